@@ -26,6 +26,31 @@ public sealed class GoJsonEncoder : JavaScriptEncoder
     public override int FindFirstCharacterToEncodeUtf8(ReadOnlySpan<byte> utf8Text) =>
         utf8Text.ContainsAnyExcept(_plainBytes) ? base.FindFirstCharacterToEncodeUtf8(utf8Text) : -1;
 
+    /// <summary>Handles plain text, quotes and backslashes quickly, because many values are JSON themselves. The base class takes over at any other byte.</summary>
+    public override OperationStatus EncodeUtf8(ReadOnlySpan<byte> utf8Source, Span<byte> utf8Destination, out int bytesConsumed, out int bytesWritten, bool isFinalBlock = true)
+    {
+        var (read, written) = (0, 0);
+        for (; read < utf8Source.Length && written + 2 <= utf8Destination.Length; read++)
+        {
+            byte next = utf8Source[read];
+            if (next is (byte)'"' or (byte)'\\')
+            {
+                utf8Destination[written++] = (byte)'\\';
+            }
+            else if (!char.IsAscii((char)next) || WillEncode(next))
+            {
+                break;
+            }
+
+            utf8Destination[written++] = next;
+        }
+
+        var status = base.EncodeUtf8(utf8Source[read..], utf8Destination[written..], out bytesConsumed, out bytesWritten, isFinalBlock);
+        bytesConsumed += read;
+        bytesWritten += written;
+        return status;
+    }
+
     public override unsafe int FindFirstCharacterToEncode(char* text, int textLength)
     {
         if (!new ReadOnlySpan<char>(text, textLength).ContainsAnyExcept(_plainCharacters))
