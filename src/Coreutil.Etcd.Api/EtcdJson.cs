@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
 
@@ -94,12 +93,14 @@ public static class EtcdJson
     public static KeyEvent ReadEvent(ReadOnlySpan<byte> json)
     {
         var reader = new Utf8JsonReader(json, _readerOptions);
-        using var document = JsonDocument.ParseValue(ref reader);
-        var root = document.RootElement;
-        return root.ValueKind == JsonValueKind.Object && root.TryGetProperty("action"u8, out var action) && root.TryGetProperty("node"u8, out var node)
-            && action.ValueKind == JsonValueKind.String && node.ValueKind == JsonValueKind.Object
-            ? new KeyEvent(action.GetString() ?? "", ReadNode(node), root.TryGetProperty("prevNode"u8, out var previous) && previous.ValueKind == JsonValueKind.Object ? ReadNode(previous) : null)
-            : throw new JsonException("not an event of the v2 API: it has no action and node");
+        try
+        {
+            return EventReader.Read(ref reader);
+        }
+        catch (InvalidOperationException noText)
+        {
+            throw new JsonException("a text in the event is no Unicode", noText);
+        }
     }
 
     /// <summary>Reads an error from a server. Null if the JSON is something else, for example a proxy's page or the answer of another API.</summary>
@@ -199,25 +200,6 @@ public static class EtcdJson
         }
 
         EndNode(writer, node, hasChildren: !children.IsEmpty);
-    }
-
-    private static KeyNode ReadNode(JsonElement node)
-    {
-        bool isDirectory = node.TryGetProperty("dir"u8, out var dir) && dir.ValueKind == JsonValueKind.True;
-        return new KeyNode
-        {
-            Key = Text(node, "key"u8),
-            Value = node.TryGetProperty("value"u8, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null,
-            IsDirectory = isDirectory,
-            Expiration = node.TryGetProperty("expiration"u8, out var expiration) && expiration.ValueKind == JsonValueKind.String
-                && DateTimeOffset.TryParse(expiration.GetString(), CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time) ? time : null,
-            TtlSeconds = node.TryGetProperty("ttl"u8, out var ttl) && ttl.ValueKind == JsonValueKind.Number && ttl.TryGetInt64(out long seconds) ? seconds : 0,
-            Nodes = node.TryGetProperty("nodes"u8, out var nodes) && nodes.ValueKind == JsonValueKind.Array
-                ? [.. nodes.EnumerateArray().Where(child => child.ValueKind == JsonValueKind.Object).Select(ReadNode)]
-                : ImmutableArray<KeyNode>.Empty,
-            ModifiedIndex = Number(node, "modifiedIndex"u8),
-            CreatedIndex = Number(node, "createdIndex"u8),
-        };
     }
 
     private static string Text(JsonElement parent, ReadOnlySpan<byte> name) =>

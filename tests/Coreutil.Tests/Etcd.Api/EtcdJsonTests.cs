@@ -54,6 +54,45 @@ public sealed class EtcdJsonTests
     }
 
     [Fact]
+    public void Unknown_fields_and_fields_of_the_wrong_type_are_ignored()
+    {
+        var read = EtcdJson.ReadEvent(
+            """{"x":{"node":{"key":"/no"}},"node":{"key":[1],"ttl":1.5,"dir":false,"nodes":[1,[{}],{"key":"/a","value":null}],"modifiedIndex":-1,"createdIndex":3},"prevNode":7,"action":"get"}"""u8);
+
+        Assert.Equal(("get", null), (read.Action, read.PrevNode));
+        Assert.Equal(new KeyNode { Key = "", CreatedIndex = 3, Nodes = read.Node.Nodes }, read.Node);
+        Assert.Equal(new KeyNode { Key = "/a" }, Assert.Single(read.Node.Nodes));
+    }
+
+    // The programs catch only this exception when they read an answer.
+    [Theory]
+    [InlineData("")]
+    [InlineData("[]")]
+    [InlineData("""{"action":"get"}""")]
+    [InlineData("""{"action":1,"node":{}}""")]
+    [InlineData("""{"action":"get","node":{"nodes":[{}""")]
+    [InlineData("""{"action":"get","node":{}""")]
+    [InlineData("""{"action":"get","node":{"value":"\ud800"}}""")]
+    public void Other_text_is_no_event(string json) => Assert.ThrowsAny<System.Text.Json.JsonException>(() => EtcdJson.ReadEvent(Encoding.UTF8.GetBytes(json)));
+
+    // Keys are escaped as characters, and values as bytes.
+    [Fact]
+    public void A_value_has_the_same_escapes_as_a_key_and_is_read_unchanged()
+    {
+        string[] parts = ["a", "\"", "\\", "\n", "<", "\u007f", "é", "\u2028", "😀"];
+        var random = new Random(1);
+        for (int round = 0; round < 2000; round++)
+        {
+            string text = string.Concat(random.GetItems(parts.AsSpan(0, random.Next(1, parts.Length + 1)), random.Next(1, 40)));
+            byte[] json = EtcdJson.WriteEvent(new KeyEvent("get", new KeyNode { Key = text, Value = text }));
+
+            string[] fields = Text(json)["""{"action":"get","node":{"key":""".Length..^"}}\n".Length].Split(",\"value\":");
+            Assert.Equal(fields[0], fields[1]);
+            Assert.Equal(text, EtcdJson.ReadEvent(json).Node.Value);
+        }
+    }
+
+    [Fact]
     public void Only_the_JSON_of_an_error_is_parsed_as_an_error()
     {
         var error = new EtcdError(EtcdErrorCode.KeyNotFound, "/a", 7);
