@@ -1,4 +1,4 @@
-using System.Globalization;
+using System.Buffers;
 using System.Text;
 using Coreutil.Etcd.Api;
 
@@ -7,28 +7,31 @@ namespace Coreutil.Etcd.Client;
 /// <summary>Writes paths and queries like Go's net/url and upstream etcd, so that requests are identical to those of the upstream client.</summary>
 public static class GoEscape
 {
+    private const string Unreserved = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_.~";
+    private const string Separators = "$&+,/:;=@";
+    private const string HexDigits = "0123456789ABCDEF";
+    private static readonly SearchValues<char> _plainInQuery = SearchValues.Create(Unreserved);
+    private static readonly SearchValues<char> _plainInPath = SearchValues.Create(Unreserved + Separators);
+
     /// <summary>Escapes a path. The separators <c>$ &amp; + , / : ; = @</c> stay as they are.</summary>
-    public static string Path(string path) =>
-        "$&+,/:;=@".Aggregate(Uri.EscapeDataString(path), (escaped, kept) => escaped.Replace(Uri.HexEscape(kept), kept.ToString(), StringComparison.Ordinal));
+    public static string Path(string path) => path.AsSpan().ContainsAnyExcept(_plainInPath) ? Escape(Encoding.UTF8.GetBytes(path), _plainInPath, space: "%20") : path;
 
     /// <summary>Escapes a value of a query or form. Bytes that are no UTF-8 are preserved (<see cref="RawText"/>).</summary>
-    public static string Query(string value)
+    public static string Query(string value) => value.AsSpan().ContainsAnyExcept(_plainInQuery) ? Escape(RawText.Encode(value), _plainInQuery, space: "+") : value;
+
+    /// <summary>The body of a form.</summary>
+    public static string Form(IEnumerable<KeyValuePair<string, string>> fields) => string.Join('&', fields.Select(field => $"{Query(field.Key)}={Query(field.Value)}"));
+
+    private static string Escape(ReadOnlySpan<byte> text, SearchValues<char> plain, string space)
     {
-        var escaped = new StringBuilder(value.Length);
-        foreach (byte each in RawText.Encode(value))
+        var escaped = new StringBuilder(2 * text.Length);
+        foreach (byte each in text)
         {
-            _ = each switch
-            {
-                (byte)' ' => escaped.Append('+'),
-                (byte)'-' or (byte)'_' or (byte)'.' or (byte)'~' => escaped.Append((char)each),
-                _ when char.IsAsciiLetterOrDigit((char)each) => escaped.Append((char)each),
-                _ => escaped.Append('%').Append(each.ToString("X2", CultureInfo.InvariantCulture)),
-            };
+            _ = plain.Contains((char)each) ? escaped.Append((char)each)
+                : each == ' ' ? escaped.Append(space)
+                : escaped.Append('%').Append(HexDigits[each >> 4]).Append(HexDigits[each & 15]);
         }
 
         return escaped.ToString();
     }
-
-    /// <summary>The body of a form.</summary>
-    public static string Form(IEnumerable<KeyValuePair<string, string>> fields) => string.Join('&', fields.Select(field => $"{Query(field.Key)}={Query(field.Value)}"));
 }
