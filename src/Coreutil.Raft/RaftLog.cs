@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 
 namespace Coreutil.Raft;
 
@@ -47,7 +48,7 @@ internal sealed class RaftLog(LogPosition start)
         // The disk and all followers get the same entries, so keep the last array and use it again.
         if (_lastSlice.After != after || _lastSlice.Through != through)
         {
-            _lastSlice = (after, through, [.. _entries.GetRange((int)(after - Start.Index), (int)(through - after))]);
+            _lastSlice = (after, through, ImmutableArray.Create(CollectionsMarshal.AsSpan(_entries).Slice((int)(after - Start.Index), (int)(through - after))));
         }
 
         return _lastSlice.Entries;
