@@ -106,11 +106,12 @@ internal sealed partial class ConsensusLoop(
     public async Task<EtcdError?> ReadIndexAsync(CancellationToken cancel)
     {
         long started = time.GetTimestamp();
-        var waiting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var waiting = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var limit = new WaitLimit<bool>(waiting, times.Request, time, cancel);
         try
         {
-            await PostAsync(new Input.Read(waiting, Deadline(started)), cancel).AsTask().WaitAsync(times.Request, time, cancel);
-            await waiting.Task.WaitAsync(times.Request, time, cancel);
+            await PostInTimeAsync(new Input.Read(waiting, Deadline(started)), cancel);
+            await waiting.Task;
             return null;
         }
         catch (TimeoutException)
@@ -244,15 +245,11 @@ internal sealed partial class ConsensusLoop(
     {
         long started = time.GetTimestamp();
         var waiting = new TaskCompletionSource<ProposalResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var limit = new WaitLimit<ProposalResult>(waiting, times.Request, time, cancel);
         try
         {
-            var input = new Input.Propose(id, proposal, waiting, Deadline(started));
-            if (!TryWrite(input))
-            {
-                await PostAsync(input, cancel).AsTask().WaitAsync(times.Request, time, cancel);
-            }
-
-            return await waiting.Task.WaitAsync(times.Request, time, cancel);
+            await PostInTimeAsync(new Input.Propose(id, proposal, waiting, Deadline(started)), cancel);
+            return await waiting.Task;
         }
         catch (TimeoutException)
         {
@@ -278,8 +275,11 @@ internal sealed partial class ConsensusLoop(
         return isTaken;
     }
 
+    private Task PostInTimeAsync(Input input, CancellationToken cancel) =>
+        TryWrite(input) ? Task.CompletedTask : PostAsync(input, cancel).WaitAsync(times.Request, time, cancel);
+
     /// <summary>Waits while the queue is full.</summary>
-    private async ValueTask PostAsync(Input input, CancellationToken cancel)
+    private async Task PostAsync(Input input, CancellationToken cancel)
     {
         await _inputs.Writer.WriteAsync(input, cancel);
         _wake.Set();

@@ -14,7 +14,7 @@ internal abstract record Input
     public sealed record Propose(ulong Id, Proposal Proposal, TaskCompletionSource<ProposalResult> Waiting, long DeadlineTimestamp) : Input;
 
     /// <summary>A linearizable read. It completes when this member has applied everything that was committed before it.</summary>
-    public sealed record Read(TaskCompletionSource Waiting, long DeadlineTimestamp) : Input;
+    public sealed record Read(TaskCompletionSource<bool> Waiting, long DeadlineTimestamp) : Input;
 
     public sealed record Received(Message Message) : Input;
 

@@ -42,7 +42,7 @@ internal sealed class PendingReads(ulong firstId)
             {
                 foreach (var read in _confirmed[i].Reads)
                 {
-                    read.Waiting.TrySetResult();
+                    read.Waiting.TrySetResult(true);
                 }
 
                 _confirmed.RemoveAt(i);

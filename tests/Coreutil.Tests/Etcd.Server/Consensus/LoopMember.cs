@@ -143,7 +143,7 @@ internal sealed class LoopMember : IAsyncDisposable
     /// <summary>Begins a linearizable read.</summary>
     public Task Read()
     {
-        var waiting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var waiting = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         Assert.True(Loop.TryPost(new Input.Read(waiting, Time.GetTimestamp() + Times.Request.Ticks)));
         return waiting.Task;
     }
