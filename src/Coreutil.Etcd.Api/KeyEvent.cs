@@ -7,6 +7,9 @@ public sealed record KeyEvent(string Action, KeyNode Node, KeyNode? PrevNode = n
 {
     /// <summary>True if the key no longer exists after the event.</summary>
     public bool IsRemoval => Action is "delete" or "compareAndDelete" or "expire";
+
+    /// <summary>The size of the new and the previous value.</summary>
+    public int ValueBytes => (Node.Content?.Length ?? 0) + (PrevNode?.Content?.Length ?? 0);
 }
 
 /// <summary>

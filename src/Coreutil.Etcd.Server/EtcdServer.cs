@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
 using Coreutil.Etcd.Api;
-using Coreutil.Etcd.Server.Startup;
 using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Metrics;
 using Coreutil.Etcd.Server.Peers;
 using Coreutil.Etcd.Server.Settings;
+using Coreutil.Etcd.Server.Sockets;
+using Coreutil.Etcd.Server.Startup;
 using Coreutil.Etcd.Server.Store;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
@@ -29,6 +30,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
     private readonly EtcdConfig _config;
     private readonly TimeProvider _time;
     private readonly MemberLog _log;
+    private readonly LoopTransport _clientLoops;
     private readonly Listeners _clients;
     private readonly Listeners _peers;
     private DataDirectory? _data;
@@ -46,7 +48,8 @@ public sealed partial class EtcdServer : IAsyncDisposable
     {
         (_config, _time) = (config, time);
         _log = new MemberLog(logger);
-        _clients = new Listeners(_log, time, ConnectionLimit.OfProcess(_log));
+        _clientLoops = new LoopTransport(RootSocket.Bind, LoopTransport.LoopsOfMachine, time);
+        _clients = new Listeners(_log, time, ConnectionLimit.OfProcess(_log), _clientLoops);
         _peers = new Listeners(_log, time);
     }
 
@@ -154,6 +157,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
             await _clients.StopAsync(patience.Token);
         }
 
+        await _clientLoops.DisposeAsync();
         await _stopping.CancelAsync();
         await _peers.DisposeAsync();
         await _loop;

@@ -1,4 +1,5 @@
 using Coreutil.Etcd.Server.Membership;
+using Coreutil.Etcd.Server.Sockets;
 using Coreutil.Raft;
 
 namespace Coreutil.Etcd.Server.Consensus;
@@ -70,6 +71,7 @@ internal sealed partial class ConsensusLoop
 
     private void AnswerReads(Ready ready)
     {
+        using var answers = WakeSignal.BeginBatch();
         foreach (var read in ready.Reads)
         {
             _reads.OnConfirmed(read);
@@ -118,6 +120,7 @@ internal sealed partial class ConsensusLoop
             return;
         }
 
+        using var answers = WakeSignal.BeginBatch();
         long started = time.GetTimestamp();
         foreach (var entry in committed)
         {

@@ -2,6 +2,7 @@ using System.Threading.Channels;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Metrics;
+using Coreutil.Etcd.Server.Sockets;
 using Coreutil.Etcd.Server.Store;
 using Coreutil.Raft;
 using Microsoft.Extensions.Logging;

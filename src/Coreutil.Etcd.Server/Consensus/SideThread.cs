@@ -1,4 +1,5 @@
 using System.Runtime.ExceptionServices;
+using Coreutil.Etcd.Server.Sockets;
 
 namespace Coreutil.Etcd.Server.Consensus;
 

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using Coreutil.Core.Go;
 using Coreutil.Etcd.Server.Http;
+using Coreutil.Etcd.Server.Sockets;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -56,6 +57,14 @@ internal sealed class ClientHandler(
 
         try
         {
+            if (KeyOf(clean) is { } key)
+            {
+                await keys.HandleAsync(context, key, target.Query);
+                return;
+            }
+
+            // The other handlers may hash passwords and read files.
+            await LongWork.BeginAsync();
             await DispatchAsync(context, clean, target.Query);
         }
         catch (OperationCanceledException) when (!context.RequestAborted.IsCancellationRequested)
@@ -65,10 +74,10 @@ internal sealed class ClientHandler(
         }
     }
 
+    private static string? KeyOf(string path) => path == KeysPrefix ? "/" : path.StartsWith(KeysPrefix + "/", StringComparison.Ordinal) ? path[KeysPrefix.Length..] : null;
+
     private Task DispatchAsync(HttpContext context, string path, ReadOnlyMemory<byte> query) => path switch
     {
-        KeysPrefix => keys.HandleAsync(context, "/", query),
-        _ when path.StartsWith(KeysPrefix + "/", StringComparison.Ordinal) => keys.HandleAsync(context, path[KeysPrefix.Length..], query),
         "/v2/members" => members.HandleAsync(context, ""),
         _ when path.StartsWith("/v2/members/", StringComparison.Ordinal) => members.HandleAsync(context, path["/v2/members/".Length..]),
         "/version" => status.VersionAsync(context),

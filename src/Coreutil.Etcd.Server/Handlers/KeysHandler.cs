@@ -8,6 +8,7 @@ using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Metrics;
 using Coreutil.Etcd.Server.Peers;
 using Coreutil.Etcd.Server.Settings;
+using Coreutil.Etcd.Server.Sockets;
 using Coreutil.Etcd.Server.Store;
 using Microsoft.AspNetCore.Http;
 
@@ -54,7 +55,7 @@ internal sealed class KeysHandler(
                 return;
             case KeysRequest.Read read:
                 refusal = read.IsQuorum ? await member.Loop.ReadIndexAsync(context.RequestAborted) : null;
-                await (refusal is not null ? Reply.ErrorAsync(context, refusal) : read.IsRecursive ? ReadInTurnAsync(context, read) : ReadAsync(context, read));
+                await (refusal is not null ? Reply.ErrorAsync(context, refusal) : ReadAsync(context, read));
                 break;
             case KeysRequest.Write write:
                 await SendAsync(context, await member.Loop.ProposeAsync(write.Command, context.RequestAborted));
@@ -120,6 +121,7 @@ internal sealed class KeysHandler(
             }
         }
 
+        await LongWork.BeginIfLargeAsync(body.Length);
         return Parse(request.Method, key, body.Written, query);
     }
 
@@ -147,15 +149,21 @@ internal sealed class KeysHandler(
 
     private Task WatchAsync(HttpContext context, KeysRequest.Watch watch) => watches.RunAsync(context, watch, () => MayPassAsync(context, watch.Key, watch));
 
-    private async Task ReadInTurnAsync(HttpContext context, KeysRequest.Read read)
+    private async Task ReadAsync(HttpContext context, KeysRequest.Read read)
     {
-        await _listings.EnterAsync(context, member.Loop.View.Keys.Find(KeyPath.Parse(read.Key).Components)?.Bytes ?? 0);
-        await ReadAsync(context, read);
+        var path = KeyPath.Parse(read.Key);
+        if (member.Loop.View.Keys.Find(path.Components) is { IsDirectory: true, Bytes: var bytes })
+        {
+            await _listings.EnterAsync(context, read.IsRecursive ? bytes : 0);
+            await LongWork.BeginIfLargeAsync(bytes);
+        }
+
+        await ReadNowAsync(context, read, path);
     }
 
-    private Task ReadAsync(HttpContext context, KeysRequest.Read read)
+    private Task ReadNowAsync(HttpContext context, KeysRequest.Read read, KeyPath path)
     {
-        var (path, now, view) = (KeyPath.Parse(read.Key), member.Loop.Time.GetUtcNow(), member.Loop.View);
+        var (now, view) = (member.Loop.Time.GetUtcNow(), member.Loop.View);
         var (node, refusal) = MachinesDirectory.Overlay(view, read.Key).Find(StoreSpace.Keys, path);
         statistics.CountGet(node is not null);
         if (node is null)
@@ -184,6 +192,7 @@ internal sealed class KeysHandler(
 
     private static async Task SendAsync(HttpContext context, int status, KeyEvent occurred)
     {
+        await LongWork.BeginIfLargeAsync(occurred.ValueBytes);
         using var json = new RentedBuffer();
         EtcdJson.WriteEvent(json, occurred);
         await Reply.WriteAsync(context, status, Reply.Json, json.WrittenMemory);
@@ -210,7 +219,7 @@ internal sealed class KeysHandler(
         while (!listing.IsComplete)
         {
             // Other requests get the thread between two parts.
-            await Task.Yield();
+            await LongWork.BeginAsync();
             await context.Response.Body.WriteAsync(listing.NextPart(), context.RequestAborted);
         }
     }

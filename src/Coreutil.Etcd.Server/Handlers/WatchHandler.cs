@@ -3,6 +3,7 @@ using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Metrics;
+using Coreutil.Etcd.Server.Sockets;
 using Coreutil.Etcd.Server.Store;
 using Microsoft.AspNetCore.Http;
 
@@ -86,12 +87,14 @@ internal sealed class WatchHandler(int maximumWatches, ConsensusLoop loop, Watch
                 return;
             }
 
+            await LongWork.BeginIfLargeAsync(notice.ValueBytes);
             byte[] json = notice.ToJson();
             output.Write(json);
             written += json.Length;
             if (output.UnflushedBytes >= PacketBytes)
             {
                 await output.FlushAsync(draining);
+                await LongWork.BeginAsync();
             }
 
             if (!isStream && (!watcher.IsReplaying || written >= BatchBytes))

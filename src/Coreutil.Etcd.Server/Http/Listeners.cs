@@ -5,19 +5,23 @@ using Coreutil.Core.Net;
 using Coreutil.Core.Tls;
 using Coreutil.Etcd.Server.Auth;
 using Coreutil.Etcd.Server.Settings;
+using Coreutil.Etcd.Server.Sockets;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Etcd.Server.Http;
 
 /// <summary>Opens the ports on which a member answers.</summary>
-internal sealed partial class Listeners(ILogger logger, TimeProvider time, ConnectionLimit? connections = null) : IAsyncDisposable
+/// <param name="loops">Serves the ports without TLS. Without it all requests run in the thread pool.</param>
+internal sealed partial class Listeners(ILogger logger, TimeProvider time, ConnectionLimit? connections = null, LoopTransport? loops = null) : IAsyncDisposable
 {
     private readonly List<WebApplication> _running = [];
     private readonly RefusedHandshakes _refused = new((client, reason, untold) => LogRefused(logger, client, reason, untold), time);
@@ -29,7 +33,7 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
         foreach (var url in urls.Where(UnixUrl.Is))
         {
             await RootSocket.PrepareAsync(url, cancel);
-            await StartAsync(options => options.ListenUnixSocket(url.LocalPath, listen => Secure(listen, null)), Text(url), purpose, handler, cancel);
+            await StartAsync(options => options.ListenUnixSocket(url.LocalPath, listen => Secure(listen, null)), isTls: false, Text(url), purpose, handler, cancel);
         }
 
         urls = urls.RemoveAll(UnixUrl.Is);
@@ -40,7 +44,7 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
                 bool isTls = urls.Any(url => url.Scheme == Uri.UriSchemeHttps);
                 await StartAsync(
                     options => options.ListenHandle((ulong)descriptor, listen => Secure(listen, isTls ? ReadTls(tls, purpose, urls[0]) : null)),
-                    $"descriptor {descriptor} of the service manager", purpose, handler, cancel);
+                    isTls, $"descriptor {descriptor} of the service manager", purpose, handler, cancel);
             }
 
             return;
@@ -54,7 +58,7 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
                 LogKeysIgnored(logger, Text(url));
             }
 
-            await StartAsync(options => Bind(options, url, files), Text(url), purpose, handler, cancel);
+            await StartAsync(options => Bind(options, url, files), isTls: files is not null, Text(url), purpose, handler, cancel);
         }
     }
 
@@ -75,7 +79,7 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
     /// <summary>The URL as the user wrote it, without a slash at the end.</summary>
     public static string Text(Uri url) => url.OriginalString.TrimEnd('/');
 
-    private async Task StartAsync(Action<KestrelServerOptions> bind, string where, string purpose, RequestDelegate handler, CancellationToken cancel)
+    private async Task StartAsync(Action<KestrelServerOptions> bind, bool isTls, string where, string purpose, RequestDelegate handler, CancellationToken cancel)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(options =>
@@ -91,6 +95,12 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
             options.WaitForDataBeforeAllocatingBuffer = false;
             options.CreateBoundListenSocket = RootSocket.Bind;
         });
+        // A handshake is long work, so TLS stays in the thread pool.
+        if (loops is not null && !isTls)
+        {
+            builder.Services.Replace(ServiceDescriptor.Singleton<IConnectionListenerFactory>(loops));
+        }
+
         var listener = builder.Build();
         listener.Run(handler);
         try

@@ -149,9 +149,8 @@ internal sealed class EventHistory(EventWindow window, ulong startsAfter)
 
     private Slot Keep(StoreEvent occurred)
     {
-        var (_, node, previous) = occurred.Event;
-        int values = (node.Content?.Length ?? 0) + (previous?.Content?.Length ?? 0);
-        var slot = new Slot(node.Key, _encoded.End, values, occurred.Removed is not null);
+        int values = occurred.Event.ValueBytes;
+        var slot = new Slot(occurred.Event.Node.Key, _encoded.End, values, occurred.Removed is not null);
         if (values > LargestEncoded)
         {
             return slot with { Large = occurred };

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
+using System.Net.Sockets;
 using Coreutil.Core.Tls;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Settings;
+using Coreutil.Etcd.Server.Sockets;
 using Coreutil.Tests.Shared;
 using Microsoft.AspNetCore.Http;
 
@@ -12,10 +14,11 @@ public sealed class ListenersTests : IAsyncLifetime
 {
     private static readonly TlsSettings _tls = new("/none/certificate", "/none/key", "", false);
     private readonly RecordedLog _log = new();
+    private readonly LoopTransport _loops = new(RootSocket.Bind, loopCount: 2, TimeProvider.System);
     private readonly Listeners _listeners;
     private readonly HttpClient _http = new();
 
-    public ListenersTests() => _listeners = new Listeners(_log, TimeProvider.System);
+    public ListenersTests() => _listeners = new Listeners(_log, TimeProvider.System, loops: _loops);
 
     public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
@@ -23,6 +26,7 @@ public sealed class ListenersTests : IAsyncLifetime
     {
         _http.Dispose();
         await _listeners.DisposeAsync();
+        await _loops.DisposeAsync();
     }
 
     [Fact]
@@ -78,6 +82,31 @@ public sealed class ListenersTests : IAsyncLifetime
 
         Assert.Equal(1, _log.Count($"The scheme of url {url.OriginalString} is http while key/cert files are presented"));
         Assert.Equal("here", await _http.GetStringAsync(url, TestContext.Current.CancellationToken));
+    }
+
+    // The loop delivers the body. The handler of users hashes a password after it, and must not do so on the loop.
+    [Fact]
+    public async Task Long_work_stays_in_the_pool_after_a_late_body()
+    {
+        var url = new Uri($"http://127.0.0.1:{FreePorts.Next()}");
+        var (waiting, isInPool) = (new TaskCompletionSource(), new TaskCompletionSource<bool>());
+        await _listeners.ListenAsync([url], [], TlsSettings.None, "tests", HandleAsync, TestContext.Current.CancellationToken);
+        using var client = new TcpClient(url.Host, url.Port);
+
+        client.Client.Send("PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\n"u8);
+        await waiting.Task.Soon();
+        client.Client.Send("{}"u8);
+
+        Assert.True(await isInPool.Task.Soon());
+
+        async Task HandleAsync(HttpContext context)
+        {
+            await LongWork.BeginAsync();
+            var reading = JsonBody.ReadAsync(context);
+            _ = Task.Run(waiting.SetResult);
+            await reading;
+            isInPool.SetResult(Thread.CurrentThread.IsThreadPoolThread);
+        }
     }
 
     private static Uri Local(Uri url) => new($"http://127.0.0.1:{url.Port}");

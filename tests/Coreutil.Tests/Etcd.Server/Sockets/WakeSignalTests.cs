@@ -1,6 +1,6 @@
-using Coreutil.Etcd.Server.Consensus;
+using Coreutil.Etcd.Server.Sockets;
 
-namespace Coreutil.Tests.Etcd.Server.Consensus;
+namespace Coreutil.Tests.Etcd.Server.Sockets;
 
 public sealed class WakeSignalTests
 {
@@ -31,18 +31,38 @@ public sealed class WakeSignalTests
     }
 
     [Fact]
-    public async Task Several_signals_before_a_wait_end_only_that_wait()
+    public void Several_signals_before_a_wait_end_only_that_wait()
     {
         var signal = new WakeSignal();
         signal.Set();
         signal.Set();
+        Assert.True(IsSet(signal));
+
         signal.Wait();
 
-        var sleeper = new Thread(signal.Wait) { IsBackground = true };
-        sleeper.Start();
-        await Eventually.IsTrueAsync(() => sleeper.ThreadState.HasFlag(ThreadState.WaitSleepJoin), "the second wait ended without a signal");
-        signal.Set();
+        Assert.False(IsSet(signal));
+    }
 
-        Assert.True(sleeper.Join(TimeSpan.FromMinutes(1)));
+    [Fact]
+    public void A_batch_holds_back_the_signals_of_its_own_thread_until_its_end()
+    {
+        var (own, other) = (new WakeSignal(), new WakeSignal());
+        using (WakeSignal.BeginBatch())
+        {
+            own.Set();
+            var thread = new Thread(other.Set);
+            thread.Start();
+            thread.Join();
+            Assert.Equal((false, true), (IsSet(own), IsSet(other)));
+        }
+
+        Assert.True(IsSet(own));
+    }
+
+    private static bool IsSet(WakeSignal signal)
+    {
+        using var epoll = new Epoll();
+        epoll.Add(signal.Descriptor, 1);
+        return !epoll.Wait(new Epoll.Report[1], mayBlock: false).IsEmpty;
     }
 }

@@ -1,0 +1,110 @@
+using System.Collections.Concurrent;
+
+namespace Coreutil.Etcd.Server.Sockets;
+
+/// <summary>
+/// One thread that waits for many connections and runs their requests itself. A request that awaits something also continues on this thread. README.md has
+/// the rule for handlers. Other threads may only post work and dispose the loop.
+/// </summary>
+internal sealed class SocketLoop : SynchronizationContext, IAsyncDisposable
+{
+    /// <summary>A turn takes at most this many readable sockets, and then this many posted actions. Neither kind can starve the other.</summary>
+    private const int TurnSize = 64;
+    private const long WakeNumber = 0;
+    private readonly Epoll _epoll = new();
+    private readonly WakeSignal _wake = new();
+    private readonly Dictionary<long, LoopConnection> _watched = [];
+    private readonly ConcurrentQueue<(SendOrPostCallback Work, object? State)> _posted = new();
+    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private long _lastNumber = WakeNumber;
+    private bool _isStopping;
+
+    public SocketLoop()
+    {
+        _epoll.Add(_wake.Descriptor, WakeNumber);
+        // An exception on this thread ends the process. A member must not stay alive with a port that no longer answers.
+        new Thread(Run) { IsBackground = true, Name = "etcd clients" }.UnsafeStart();
+    }
+
+    /// <summary>
+    /// Lets the connection receive its input. The result is its number in this loop. No number is used twice, so a late report of the kernel cannot
+    /// reach another connection with the same descriptor.
+    /// </summary>
+    /// <exception cref="IOException">The kernel has no room for another descriptor.</exception>
+    public long Watch(LoopConnection connection)
+    {
+        _epoll.Add(connection.Socket.SafeHandle, ++_lastNumber);
+        _watched.Add(_lastNumber, connection);
+        return _lastNumber;
+    }
+
+    /// <summary>A paused connection is only told of its end.</summary>
+    public void SetPaused(long number, bool isPaused)
+    {
+        if (_watched.TryGetValue(number, out var connection))
+        {
+            _epoll.Modify(connection.Socket.SafeHandle, number, wantsInput: !isPaused);
+        }
+    }
+
+    /// <summary>Does nothing if the number is already forgotten.</summary>
+    public void Forget(long number)
+    {
+        if (_watched.Remove(number, out var connection))
+        {
+            _epoll.Remove(connection.Socket.SafeHandle);
+        }
+    }
+
+    public override void Post(SendOrPostCallback d, object? state)
+    {
+        _posted.Enqueue((d, state));
+        _wake.Set();
+    }
+
+    /// <summary>Ends the thread after the work that was posted before. Later work is dropped, and so is a second call.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        Post(_ => _isStopping = true, null);
+        await _ended.Task;
+        _epoll.Dispose();
+    }
+
+    private void Run()
+    {
+        SetSynchronizationContext(this);
+        Span<Epoll.Report> room = stackalloc Epoll.Report[TurnSize];
+        while (!_isStopping)
+        {
+            Receive(_epoll.Wait(room, mayBlock: _posted.IsEmpty));
+            RunPosted();
+        }
+
+        _ended.SetResult();
+    }
+
+    private void Receive(ReadOnlySpan<Epoll.Report> reports)
+    {
+        using var batch = WakeSignal.BeginBatch();
+        foreach (var (_, number) in reports)
+        {
+            if (number == WakeNumber)
+            {
+                _wake.Wait();
+            }
+            else if (_watched.TryGetValue(number, out var connection))
+            {
+                connection.OnReady();
+            }
+        }
+    }
+
+    private void RunPosted()
+    {
+        using var batch = WakeSignal.BeginBatch();
+        for (int done = 0; done < TurnSize && _posted.TryDequeue(out var posted); done++)
+        {
+            posted.Work(posted.State);
+        }
+    }
+}
