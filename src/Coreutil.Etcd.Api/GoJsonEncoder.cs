@@ -77,17 +77,14 @@ public sealed class GoJsonEncoder : JavaScriptEncoder
     public override unsafe bool TryEncodeUnicodeScalar(int unicodeScalar, char* buffer, int bufferLength, out int numberOfCharactersWritten)
     {
         var output = new Span<char>(buffer, bufferLength);
-        string escaped = unicodeScalar switch
+        return unicodeScalar switch
         {
-            '"' => "\\\"",
-            '\\' => "\\\\",
-            '\n' => "\\n",
-            '\r' => "\\r",
-            '\t' => "\\t",
-            _ when unicodeScalar == Rune.ReplacementChar.Value || WillEncode(unicodeScalar) => $"\\u{unicodeScalar:x4}",
-            _ => char.ConvertFromUtf32(unicodeScalar),
+            '"' or '\\' => output.TryWrite($"\\{(char)unicodeScalar}", out numberOfCharactersWritten),
+            '\n' => output.TryWrite($"\\n", out numberOfCharactersWritten),
+            '\r' => output.TryWrite($"\\r", out numberOfCharactersWritten),
+            '\t' => output.TryWrite($"\\t", out numberOfCharactersWritten),
+            _ when unicodeScalar == Rune.ReplacementChar.Value || WillEncode(unicodeScalar) => output.TryWrite($"\\u{unicodeScalar:x4}", out numberOfCharactersWritten),
+            _ => new Rune(unicodeScalar).TryEncodeToUtf16(output, out numberOfCharactersWritten),
         };
-        numberOfCharactersWritten = escaped.TryCopyTo(output) ? escaped.Length : 0;
-        return numberOfCharactersWritten > 0;
     }
 }

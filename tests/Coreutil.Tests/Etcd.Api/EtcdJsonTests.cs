@@ -79,7 +79,7 @@ public sealed class EtcdJsonTests
     [Fact]
     public void A_value_has_the_same_escapes_as_a_key_and_is_read_unchanged()
     {
-        string[] parts = ["a", "\"", "\\", "\n", "<", "\u007f", "é", "\u2028", "😀"];
+        string[] parts = ["a", "\"", "\\", "\n", "\r", "\t", "\0", "<", "\u007f", "é", "\u2028", "😀"];
         var random = new Random(1);
         for (int round = 0; round < 2000; round++)
         {
