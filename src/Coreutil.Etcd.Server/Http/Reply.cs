@@ -9,6 +9,7 @@ internal static class Reply
 {
     public const string Json = "application/json";
     private const string PlainText = "text/plain; charset=utf-8";
+    private const int PartSize = 64 << 10;
 
     public static Task WriteAsync(HttpContext context, int status, string? contentType, ReadOnlyMemory<byte> body)
     {
@@ -17,7 +18,7 @@ internal static class Reply
         response.ContentType = contentType;
         response.ContentLength = status == StatusCodes.Status204NoContent ? null : body.Length;
         // Kestrel ends the write when the client disconnects, so it needs no token.
-        return HttpMethods.IsHead(context.Request.Method) || body.IsEmpty ? Task.CompletedTask : response.Body.WriteAsync(body).AsTask();
+        return HttpMethods.IsHead(context.Request.Method) || body.IsEmpty ? Task.CompletedTask : WriteInPartsAsync(response.Body, body);
     }
 
     public static Task TextAsync(HttpContext context, int status, string text) =>
@@ -72,4 +73,13 @@ internal static class Reply
     }
 
     public static string Text(ulong number) => number.ToString(System.Globalization.CultureInfo.InvariantCulture);
+
+    /// <summary>Kestrel copies all bytes of a write before it sends one. A large value would be in memory twice, also for a client that is gone.</summary>
+    private static async Task WriteInPartsAsync(Stream output, ReadOnlyMemory<byte> body)
+    {
+        for (int start = 0; start < body.Length; start += PartSize)
+        {
+            await output.WriteAsync(body.Slice(start, Math.Min(PartSize, body.Length - start)));
+        }
+    }
 }
