@@ -48,8 +48,9 @@ public sealed partial class EtcdServer : IAsyncDisposable
     {
         (_config, _time) = (config, time);
         _log = new MemberLog(logger);
-        _clientLoops = new LoopTransport(RootSocket.Bind, LoopTransport.LoopsOfMachine, time);
-        _clients = new Listeners(_log, time, ConnectionLimit.OfProcess(_log), _clientLoops);
+        var limit = ConnectionLimit.OfProcess(_log);
+        _clientLoops = new LoopTransport(RootSocket.Bind, limit, LoopTransport.LoopsOfMachine, time);
+        _clients = new Listeners(_log, time, limit, _clientLoops);
         _peers = new Listeners(_log, time);
     }
 

@@ -181,7 +181,7 @@ internal sealed class KeysHandler(
     {
         if (result.Outcome.Refusal is { } refusal)
         {
-            return Reply.ErrorAsync(context, refusal);
+            return SendAsync(context, refusal);
         }
 
         var occurred = result.Outcome.Event!;
@@ -190,9 +190,19 @@ internal sealed class KeysHandler(
         return SendAsync(context, isNew ? StatusCodes.Status201Created : StatusCodes.Status200OK, occurred);
     }
 
+    /// <summary>The cause of a failed comparison contains both values.</summary>
+    private static async Task SendAsync(HttpContext context, EtcdError refusal)
+    {
+        await LongWork.BeginIfLargeAsync(refusal.Cause.Length);
+        await Reply.ErrorAsync(context, refusal);
+    }
+
     private static async Task SendAsync(HttpContext context, int status, KeyEvent occurred)
     {
         await LongWork.BeginIfLargeAsync(occurred.ValueBytes);
+
+        // The client may have left while this request waited for the pool. Thousands of such answers would fill the memory.
+        context.RequestAborted.ThrowIfCancellationRequested();
         using var json = new RentedBuffer();
         EtcdJson.WriteEvent(json, occurred);
         await Reply.WriteAsync(context, status, Reply.Json, json.WrittenMemory);

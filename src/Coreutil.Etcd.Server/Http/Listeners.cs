@@ -20,7 +20,7 @@ using Microsoft.Extensions.Logging;
 namespace Coreutil.Etcd.Server.Http;
 
 /// <summary>Opens the ports on which a member answers.</summary>
-/// <param name="loops">Serves the ports without TLS. Without it all requests run in the thread pool.</param>
+/// <param name="loops">Serves the ports without TLS. It applies the limit of connections itself. Without it all requests run in the thread pool.</param>
 internal sealed partial class Listeners(ILogger logger, TimeProvider time, ConnectionLimit? connections = null, LoopTransport? loops = null) : IAsyncDisposable
 {
     private readonly List<WebApplication> _running = [];
@@ -95,14 +95,13 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
             options.WaitForDataBeforeAllocatingBuffer = false;
             options.CreateBoundListenSocket = RootSocket.Bind;
         });
-        // A handshake is long work, so TLS stays in the thread pool.
-        if (loops is not null && !isTls)
+        if (IsOnLoops(isTls))
         {
-            builder.Services.Replace(ServiceDescriptor.Singleton<IConnectionListenerFactory>(loops));
+            builder.Services.Replace(ServiceDescriptor.Singleton<IConnectionListenerFactory>(loops!));
         }
 
         var listener = builder.Build();
-        listener.Run(handler);
+        listener.Run(LongWork.InTurn(handler));
         try
         {
             await listener.StartAsync(cancel);
@@ -117,6 +116,9 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
         _running.Add(listener);
         LogListening(logger, purpose, where);
     }
+
+    /// <summary>A handshake is long work, so TLS stays in the thread pool.</summary>
+    private bool IsOnLoops(bool isTls) => loops is not null && !isTls;
 
     private TlsFiles ReadTls(TlsSettings tls, string purpose, Uri url)
     {
@@ -142,7 +144,8 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
         options.AllowHostHeaderOverride = true;
         options.RequestHeaderEncodingSelector = _ => System.Text.Encoding.Latin1;
         options.ResponseHeaderEncodingSelector = _ => System.Text.Encoding.Latin1;
-        options.Limits.MaxRequestHeaderCount = 10_000;
+        // The cost of headers with the same name grows with the square of their number.
+        options.Limits.MaxRequestHeaderCount = 1000;
         // Forms have their own limit with its own answer. Go accepts one megabyte for the request line and the headers.
         options.Limits.MaxRequestBodySize = null;
         options.Limits.MaxRequestLineSize = 1 << 20;
@@ -185,7 +188,7 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
 
     private void Secure(ListenOptions listen, TlsFiles? tls)
     {
-        if (connections is not null)
+        if (connections is not null && !IsOnLoops(isTls: tls is not null))
         {
             listen.Use(connections.Around);
         }

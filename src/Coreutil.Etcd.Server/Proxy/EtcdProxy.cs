@@ -5,6 +5,7 @@ using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Peers;
 using Coreutil.Etcd.Server.Settings;
+using Coreutil.Etcd.Server.Sockets;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Etcd.Server.Proxy;

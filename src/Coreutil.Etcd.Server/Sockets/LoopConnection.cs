@@ -13,7 +13,7 @@ namespace Coreutil.Etcd.Server.Sockets;
 /// </summary>
 internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSocketFeature, IDuplexPipe
 {
-    /// <summary>The connection pauses while Kestrel has not seen this much input. This also limits the pipelined requests that run in one turn of the loop.</summary>
+    /// <summary>The connection pauses while Kestrel has not seen this much input.</summary>
     private const int InputBytes = 16 << 10;
 
     /// <summary>A flush waits while this much output is not yet in the kernel.</summary>
@@ -22,22 +22,25 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
     /// <summary>A pipe's blocks have twice this size. One read thus gives a connection a small share of the loop.</summary>
     private const int SmallestRead = 2 << 10;
 
+    private const int MostDropped = 1 << 20;
+
     private static readonly PipeOptions _inputOptions = Bounded(InputBytes);
     private static readonly PipeOptions _outputOptions = Bounded(OutputBytes);
     private readonly Pipe _input = new(_inputOptions);
     private readonly Pipe _output = new(_outputOptions);
     private readonly CancellationTokenSource _closed = new();
     private readonly SocketLoop _loop;
+    private readonly Action _onClosed;
     private readonly Task _sending;
     private long _number;
     private bool _isPaused;
     private bool _isClosed;
 
-    public LoopConnection(Socket socket, SocketLoop loop)
+    /// <param name="socket">It must not block.</param>
+    /// <param name="onClosed">Called once, when the descriptor is free again.</param>
+    public LoopConnection(Socket socket, SocketLoop loop, Action onClosed)
     {
-        socket.Blocking = false;
-        (Socket, _loop) = (socket, loop);
-        (LocalEndPoint, RemoteEndPoint) = (socket.LocalEndPoint, socket.RemoteEndPoint);
+        (Socket, _loop, _onClosed) = (socket, loop, onClosed);
         (Transport, ConnectionClosed) = (this, _closed.Token);
         Features.Set<IConnectionSocketFeature>(this);
         _sending = KeepSendingAsync();
@@ -55,7 +58,7 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
     {
         if (_isPaused)
         {
-            EndInput(null);
+            EndInput(new ConnectionResetException("the client left before its input was read"));
             return;
         }
 
@@ -191,12 +194,20 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
             Socket.Close(timeout: 0);
         }
 
+        _onClosed();
         _output.Reader.CancelPendingRead();
         EndInput(failure);
     }
 
+    /// <summary>Drops the unread input first. The kernel would otherwise reset the connection, and the client would lose the end of its answer.</summary>
     private void ShutDown()
     {
+        Span<byte> dropped = stackalloc byte[InputBytes];
+        for (int left = MostDropped; left > 0 && Socket.Receive(dropped, SocketFlags.None, out _) == dropped.Length;)
+        {
+            left -= dropped.Length;
+        }
+
         try
         {
             Socket.Shutdown(SocketShutdown.Both);

@@ -6,7 +6,8 @@ namespace Coreutil.Etcd.Server.Sockets;
 
 /// <summary>Replaces Kestrel's own sockets. It gives the accepted connections to the loops in turn.</summary>
 /// <param name="bind">Creates a bound socket.</param>
-internal sealed class LoopTransport(Func<EndPoint, Socket> bind, int loopCount, TimeProvider time) : IConnectionListenerFactory, IAsyncDisposable
+/// <param name="limit">A refused socket never reaches a loop. A busy loop would close it too late, and the log would find no free descriptor.</param>
+internal sealed class LoopTransport(Func<EndPoint, Socket> bind, ConnectionLimit limit, int loopCount, TimeProvider time) : IConnectionListenerFactory, IAsyncDisposable
 {
     /// <summary>The kernel lowers this number to <c>net.core.somaxconn</c>.</summary>
     private const int Backlog = 4096;
@@ -50,12 +51,20 @@ internal sealed class LoopTransport(Func<EndPoint, Socket> bind, int loopCount, 
             try
             {
                 socket = await port.AcceptAsync(cancel);
-                if (socket.LocalEndPoint is IPEndPoint)
+                socket.Blocking = false;
+                var (local, remote) = (socket.LocalEndPoint, socket.RemoteEndPoint);
+                if (local is IPEndPoint)
                 {
                     socket.NoDelay = true;
                 }
 
-                return new LoopConnection(socket, _loops[Interlocked.Increment(ref _accepted) % _loops.Length]);
+                if (limit.TryOpen())
+                {
+                    var loop = _loops[Interlocked.Increment(ref _accepted) % _loops.Length];
+                    return new LoopConnection(socket, loop, limit.OnClosed) { LocalEndPoint = local, RemoteEndPoint = remote };
+                }
+
+                socket.Close(timeout: 0);
             }
             catch (Exception closed) when (closed is ObjectDisposedException or SocketException { SocketErrorCode: SocketError.OperationAborted })
             {

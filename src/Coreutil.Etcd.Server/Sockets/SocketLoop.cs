@@ -8,7 +8,7 @@ namespace Coreutil.Etcd.Server.Sockets;
 /// </summary>
 internal sealed class SocketLoop : SynchronizationContext, IAsyncDisposable
 {
-    /// <summary>A turn takes at most this many readable sockets, and then this many posted actions. Neither kind can starve the other.</summary>
+    /// <summary>A turn takes at most this many readable sockets, and then this many posted actions. Each of them begins at most one request.</summary>
     private const int TurnSize = 64;
     private const long WakeNumber = 0;
     private readonly Epoll _epoll = new();
@@ -18,6 +18,7 @@ internal sealed class SocketLoop : SynchronizationContext, IAsyncDisposable
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _lastNumber = WakeNumber;
     private bool _isStopping;
+    private bool _hasBegunRequest;
 
     public SocketLoop()
     {
@@ -55,6 +56,9 @@ internal sealed class SocketLoop : SynchronizationContext, IAsyncDisposable
             _epoll.Remove(connection.Socket.SafeHandle);
         }
     }
+
+    /// <summary>False if the current read or action has already begun a request. A client that sends many requests at once must not keep the loop.</summary>
+    public bool TryBeginRequest() => !Interlocked.Exchange(ref _hasBegunRequest, true);
 
     public override void Post(SendOrPostCallback d, object? state)
     {
@@ -94,6 +98,7 @@ internal sealed class SocketLoop : SynchronizationContext, IAsyncDisposable
             }
             else if (_watched.TryGetValue(number, out var connection))
             {
+                _hasBegunRequest = false;
                 connection.OnReady();
             }
         }
@@ -104,6 +109,7 @@ internal sealed class SocketLoop : SynchronizationContext, IAsyncDisposable
         using var batch = WakeSignal.BeginBatch();
         for (int done = 0; done < TurnSize && _posted.TryDequeue(out var posted); done++)
         {
+            _hasBegunRequest = false;
             posted.Work(posted.State);
         }
     }

@@ -1,11 +1,16 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Net.Sockets;
+using System.Text;
 using Coreutil.Core.Tls;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Etcd.Server.Sockets;
 using Coreutil.Tests.Shared;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Tests.Etcd.Server.Http;
 
@@ -14,7 +19,7 @@ public sealed class ListenersTests : IAsyncLifetime
 {
     private static readonly TlsSettings _tls = new("/none/certificate", "/none/key", "", false);
     private readonly RecordedLog _log = new();
-    private readonly LoopTransport _loops = new(RootSocket.Bind, loopCount: 2, TimeProvider.System);
+    private readonly LoopTransport _loops = new(RootSocket.Bind, new ConnectionLimit(100, NullLogger.Instance), loopCount: 2, TimeProvider.System);
     private readonly Listeners _listeners;
     private readonly HttpClient _http = new();
 
@@ -108,6 +113,80 @@ public sealed class ListenersTests : IAsyncLifetime
             isInPool.SetResult(Thread.CurrentThread.IsThreadPoolThread);
         }
     }
+
+    // One client with expensive pipelined requests once delayed all other clients by more than a second.
+    [Fact]
+    public async Task A_loop_never_runs_two_pipelined_requests_in_a_row()
+    {
+        const int Requests = 40;
+        var url = new Uri($"http://127.0.0.1:{FreePorts.Next()}");
+        var places = new ConcurrentQueue<char>();
+        await _listeners.ListenAsync([url], [], TlsSettings.None, "tests", Handle, TestContext.Current.CancellationToken);
+        using var client = new TcpClient(url.Host, url.Port);
+
+        // Kestrel begins each connection in the pool. It then waits for the loop.
+        while (!places.Contains('L'))
+        {
+            client.Client.Send(Pipelined(1));
+            await client.Client.ReceiveAsync(new byte[1000], TestContext.Current.CancellationToken).Soon();
+        }
+
+        places.Clear();
+        client.Client.Send(Pipelined(Requests));
+        await Eventually.IsTrueAsync(() => places.Count == Requests, "requests are missing");
+
+        Assert.DoesNotContain("LL", string.Concat(places), StringComparison.Ordinal);
+
+        Task Handle(HttpContext context)
+        {
+            places.Enqueue(Thread.CurrentThread.IsThreadPoolThread ? 'p' : 'L');
+            return Task.CompletedTask;
+        }
+    }
+
+    [Fact]
+    public async Task The_pipelined_requests_of_a_lost_client_are_dropped()
+    {
+        var url = new Uri($"http://127.0.0.1:{FreePorts.Next()}");
+        var (begun, ended, count) = (new TaskCompletionSource(), new TaskCompletionSource(), 0);
+        await _listeners.ListenAsync([url], [], TlsSettings.None, "tests", HandleAsync, TestContext.Current.CancellationToken);
+        using (var client = new TcpClient(url.Host, url.Port))
+        {
+            client.Client.Send(Pipelined(40));
+            await begun.Task.Soon();
+        }
+
+        await ended.Task.Soon();
+
+        Assert.InRange(count, 1, 2);
+
+        async Task HandleAsync(HttpContext context)
+        {
+            if (Interlocked.Increment(ref count) == 1)
+            {
+                context.Features.GetRequiredFeature<IConnectionCompleteFeature>().OnCompleted(_ => Task.FromResult(ended.TrySetResult()), ended);
+                begun.SetResult();
+                await Task.Delay(Timeout.Infinite, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+    }
+
+    [Theory]
+    [InlineData(999, "200")]
+    [InlineData(1000, "431")]
+    public async Task A_request_has_at_most_a_thousand_headers(int besideHost, string status)
+    {
+        var url = new Uri($"http://127.0.0.1:{FreePorts.Next()}");
+        await ListenAsync(TlsSettings.None, url);
+        using var client = new TcpClient(url.Host, url.Port);
+        using var answer = new StreamReader(client.GetStream());
+
+        client.Client.Send(Encoding.ASCII.GetBytes($"GET / HTTP/1.1\r\nHost: a\r\n{string.Concat(Enumerable.Repeat("a:b\r\n", besideHost))}\r\n"));
+
+        Assert.StartsWith($"HTTP/1.1 {status} ", await answer.ReadLineAsync(TestContext.Current.CancellationToken).Soon(), StringComparison.Ordinal);
+    }
+
+    private static byte[] Pipelined(int requests) => Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat("GET / HTTP/1.1\r\nHost: a\r\n\r\n", requests)));
 
     private static Uri Local(Uri url) => new($"http://127.0.0.1:{url.Port}");
 

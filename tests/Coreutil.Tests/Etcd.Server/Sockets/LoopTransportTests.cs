@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Sockets;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Tests.Etcd.Server.Sockets;
 
@@ -12,7 +13,8 @@ public sealed class LoopTransportTests : IAsyncLifetime
 {
     /// <summary>More than the buffers of the kernel take.</summary>
     private const int Flood = 64 << 20;
-    private readonly LoopTransport _transport = new(RootSocket.Bind, loopCount: 1, TimeProvider.System);
+    private const int Connections = 2;
+    private readonly LoopTransport _transport = new(RootSocket.Bind, new ConnectionLimit(Connections, NullLogger.Instance), loopCount: 1, TimeProvider.System);
     private readonly List<(Socket Client, ConnectionContext Server)> _open = [];
     private IConnectionListener _port = null!;
 
@@ -127,6 +129,66 @@ public sealed class LoopTransportTests : IAsyncLifetime
             isInPool.Add(Thread.CurrentThread.IsThreadPoolThread);
             await LongWork.BeginIfLargeAsync(1 << 20);
             isInPool.Add(Thread.CurrentThread.IsThreadPoolThread);
+        }
+    }
+
+    [Fact]
+    public async Task Unread_input_does_not_turn_an_orderly_end_into_a_reset()
+    {
+        var (client, server) = await ConnectAsync();
+        await client.SendAsync(new byte[40_000], Cancel);
+        await WaitForPauseAsync();
+
+        // The client's kernel takes only a part of this before the client reads.
+        server.Transport.Output.Write(new byte[300_000]);
+        var closing = server.DisposeAsync().AsTask();
+        using var received = new MemoryStream();
+        await new NetworkStream(client).CopyToAsync(received, Cancel).Soon();
+        await closing.Soon();
+
+        Assert.Equal(300_000, received.Length);
+        Assert.Equal(0, client.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.Error));
+    }
+
+    // Sockets that wait for a busy loop once used up the descriptors of the log, and the member stopped.
+    [Fact]
+    public async Task A_connection_beyond_the_limit_is_closed_while_the_loop_is_busy()
+    {
+        var (client, server) = await ConnectAsync();
+        var (_, other) = await ConnectAsync();
+        using var free = new ManualResetEventSlim();
+        var blocked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var blocking = BlockAsync();
+        await client.SendAsync(new byte[1], Cancel);
+        await blocked.Task.Soon();
+        var accepting = _port.AcceptAsync(Cancel);
+        try
+        {
+            // This connection still has its descriptor.
+            other.Abort();
+            using var refused = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+            await Assert.ThrowsAsync<SocketException>(async () =>
+            {
+                await refused.ConnectAsync(_port.EndPoint, Cancel);
+                await refused.ReceiveAsync(new byte[1], Cancel).Soon();
+            });
+        }
+        finally
+        {
+            free.Set();
+        }
+
+        await blocking.Soon();
+        await Eventually.IsTrueAsync(() => other.ConnectionClosed.IsCancellationRequested, "the aborted connection stays open");
+        using var admitted = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        await admitted.ConnectAsync(_port.EndPoint, Cancel);
+        (await accepting.Soon())!.Abort();
+
+        async Task BlockAsync()
+        {
+            await server.Transport.Input.ReadAsync(Cancel);
+            blocked.SetResult();
+            free.Wait(Cancel);
         }
     }
 

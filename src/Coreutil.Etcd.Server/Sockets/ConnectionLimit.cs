@@ -2,7 +2,7 @@ using Coreutil.Etcd.Server.Metrics;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 
-namespace Coreutil.Etcd.Server.Http;
+namespace Coreutil.Etcd.Server.Sockets;
 
 /// <summary>
 /// Closes new connections at once when clients use most of the process's file descriptors. The rest is reserved for the log, snapshots and connections to other
@@ -24,29 +24,47 @@ internal sealed partial class ConnectionLimit(int maximum, ILogger logger)
     internal static int MostConnections(long descriptors) =>
         descriptors == 0 ? int.MaxValue : (int)Math.Min(Math.Max(descriptors - DescriptorsKept, descriptors / 2), int.MaxValue);
 
+    /// <summary>Counts a new connection. False if it must be closed at once. It does not count then.</summary>
+    public bool TryOpen()
+    {
+        if (Interlocked.Increment(ref _open) <= maximum)
+        {
+            return true;
+        }
+
+        if (Interlocked.Exchange(ref _isTold, 1) == 0)
+        {
+            LogFull(logger, maximum);
+        }
+
+        OnClosed();
+        return false;
+    }
+
+    public void OnClosed()
+    {
+        if (Interlocked.Decrement(ref _open) < maximum / 2)
+        {
+            _isTold = 0;
+        }
+    }
+
+    /// <summary>Applies the limit to Kestrel's own sockets.</summary>
     public ConnectionDelegate Around(ConnectionDelegate next) => async connection =>
     {
+        if (!TryOpen())
+        {
+            connection.Abort();
+            return;
+        }
+
         try
         {
-            if (Interlocked.Increment(ref _open) > maximum)
-            {
-                if (Interlocked.Exchange(ref _isTold, 1) == 0)
-                {
-                    LogFull(logger, maximum);
-                }
-
-                connection.Abort();
-                return;
-            }
-
             await next(connection);
         }
         finally
         {
-            if (Interlocked.Decrement(ref _open) < maximum / 2)
-            {
-                _isTold = 0;
-            }
+            OnClosed();
         }
     };
 

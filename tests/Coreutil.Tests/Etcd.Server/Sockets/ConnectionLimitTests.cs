@@ -1,7 +1,7 @@
-using Coreutil.Etcd.Server.Http;
+using Coreutil.Etcd.Server.Sockets;
 using Microsoft.AspNetCore.Connections;
 
-namespace Coreutil.Tests.Etcd.Server.Http;
+namespace Coreutil.Tests.Etcd.Server.Sockets;
 
 /// <summary>The limit of connections leaves enough file descriptors for the log. A functional test uses real descriptors.</summary>
 public sealed class ConnectionLimitTests
