@@ -8,8 +8,8 @@ using Microsoft.AspNetCore.Connections.Features;
 namespace Coreutil.Etcd.Server.Sockets;
 
 /// <summary>
-/// A client's socket as the two pipes that Kestrel needs. The thread that flushes the output also sends it. Only the loop's thread fills the input and closes
-/// the socket, so the connection needs no lock.
+/// A client's socket as the two pipes that Kestrel needs. The thread that flushes the output also sends it, a loop at the end of its turn. Only the loop's
+/// thread fills the input and closes the socket, so the connection needs no lock.
 /// </summary>
 internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSocketFeature, IDuplexPipe
 {
@@ -24,8 +24,8 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
 
     private const int MostDropped = 1 << 20;
 
-    private static readonly PipeOptions _inputOptions = Bounded(InputBytes);
-    private static readonly PipeOptions _outputOptions = Bounded(OutputBytes);
+    private static readonly PipeOptions _inputOptions = Bounded(InputBytes, PipeScheduler.Inline);
+    private static readonly PipeOptions _outputOptions = Bounded(OutputBytes, SocketLoop.Sends);
     private readonly Pipe _input = new(_inputOptions);
     private readonly Pipe _output = new(_outputOptions);
     private readonly CancellationTokenSource _closed = new();
@@ -86,8 +86,8 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
         await base.DisposeAsync();
     }
 
-    private static PipeOptions Bounded(int bytes) => new(
-        readerScheduler: PipeScheduler.Inline, writerScheduler: PipeScheduler.Inline, pauseWriterThreshold: bytes, resumeWriterThreshold: bytes / 2, useSynchronizationContext: false);
+    private static PipeOptions Bounded(int bytes, PipeScheduler reader) => new(
+        readerScheduler: reader, writerScheduler: PipeScheduler.Inline, pauseWriterThreshold: bytes, resumeWriterThreshold: bytes / 2, useSynchronizationContext: false);
 
     private void Watch()
     {

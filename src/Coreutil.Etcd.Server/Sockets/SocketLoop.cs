@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.IO.Pipelines;
 
 namespace Coreutil.Etcd.Server.Sockets;
 
@@ -9,12 +10,13 @@ namespace Coreutil.Etcd.Server.Sockets;
 internal sealed class SocketLoop : SynchronizationContext, IAsyncDisposable
 {
     /// <summary>A turn takes at most this many readable sockets, and then this many posted actions. Each of them begins at most one request.</summary>
-    private const int TurnSize = 64;
+    private const int TurnSize = 32;
     private const long WakeNumber = 0;
     private readonly Epoll _epoll = new();
     private readonly WakeSignal _wake = new();
     private readonly Dictionary<long, LoopConnection> _watched = [];
     private readonly ConcurrentQueue<(SendOrPostCallback Work, object? State)> _posted = new();
+    private readonly Queue<(Action<object?> Send, object? State)> _sends = [];
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _lastNumber = WakeNumber;
     private bool _isStopping;
@@ -26,6 +28,12 @@ internal sealed class SocketLoop : SynchronizationContext, IAsyncDisposable
         // An exception on this thread ends the process. A member must not stay alive with a port that no longer answers.
         new Thread(Run) { IsBackground = true, Name = "etcd clients" }.UnsafeStart();
     }
+
+    /// <summary>
+    /// Starts the sends of a loop after the requests of its turn, and those of other threads at once. The kernel then wakes a client with many connections once
+    /// for all answers, and the code of each step stays in the processor's cache.
+    /// </summary>
+    public static PipeScheduler Sends { get; } = new SendScheduler();
 
     /// <summary>
     /// Lets the connection receive its input. The result is its number in this loop. No number is used twice, so a late report of the kernel cannot
@@ -80,8 +88,10 @@ internal sealed class SocketLoop : SynchronizationContext, IAsyncDisposable
         Span<Epoll.Report> room = stackalloc Epoll.Report[TurnSize];
         while (!_isStopping)
         {
-            Receive(_epoll.Wait(room, mayBlock: _posted.IsEmpty));
+            Receive(_epoll.Wait(room, mayBlock: _posted.IsEmpty && _sends.Count == 0));
+            Send();
             RunPosted();
+            Send();
         }
 
         _ended.SetResult();
@@ -111,6 +121,30 @@ internal sealed class SocketLoop : SynchronizationContext, IAsyncDisposable
         {
             _hasBegunRequest = false;
             posted.Work(posted.State);
+        }
+    }
+
+    private void Send()
+    {
+        for (int left = _sends.Count; left > 0; left--)
+        {
+            var (send, state) = _sends.Dequeue();
+            send(state);
+        }
+    }
+
+    private sealed class SendScheduler : PipeScheduler
+    {
+        public override void Schedule(Action<object?> action, object? state)
+        {
+            if (Current is SocketLoop loop)
+            {
+                loop._sends.Enqueue((action, state));
+            }
+            else
+            {
+                action(state);
+            }
         }
     }
 }
