@@ -47,6 +47,8 @@ internal sealed class WatchHandler(int maximumWatches, ConsensusLoop loop, Watch
         KeysHandler.SetIndexes(context, watcher.RegisteredIndex, loop.AppliedIndex, loop.Term);
         try
         {
+            // One event may have thousands of watchers. The pool sends it on all cores, and the loop stays free for other requests.
+            await LongWork.BeginAsync();
             await SendAsync(context, watcher, watch.IsStream, mayWatch);
             if (watcher.IsOverrun)
             {
@@ -87,14 +89,12 @@ internal sealed class WatchHandler(int maximumWatches, ConsensusLoop loop, Watch
                 return;
             }
 
-            await LongWork.BeginIfLargeAsync(notice.ValueBytes);
             byte[] json = notice.ToJson();
             output.Write(json);
             written += json.Length;
             if (output.UnflushedBytes >= PacketBytes)
             {
                 await output.FlushAsync(draining);
-                await LongWork.BeginAsync();
             }
 
             if (!isStream && (!watcher.IsReplaying || written >= BatchBytes))

@@ -89,8 +89,6 @@ internal sealed class Notice(KeyEvent occurred)
 
     public ulong Index => occurred.Node.ModifiedIndex;
 
-    public int ValueBytes => occurred.ValueBytes;
-
     public byte[] ToJson()
     {
         byte[] json = _json ?? EtcdJson.WriteEvent(occurred);

@@ -13,9 +13,11 @@ public sealed class WatchHandlerTests
         await using var member = await LoopMember.StartAsync(members: 1);
         var written = await member.Propose(LoopMember.Set("/k", new string('v', 1_000_000))).Soon();
         using var draining = new CancellationTokenSource();
-        var context = new DefaultHttpContext { Response = { Body = new Pipe().Writer.AsStream() } };
+        var client = new Pipe();
+        var context = new DefaultHttpContext { Response = { Body = client.Writer.AsStream() } };
         var watch = new WatchHandler(maximumWatches: 1, member.Loop, member.Watchers, member.Metrics, draining.Token)
             .RunAsync(context, new KeysRequest.Watch("/k", IsRecursive: false, IsStream: false, written.Outcome.Index), () => new(true));
+        await client.Reader.ReadAsync(TestContext.Current.CancellationToken).Soon();
         Assert.False(watch.IsCompleted);
         Assert.Equal(1, member.Watchers.Count);
 
