@@ -147,7 +147,8 @@ internal sealed class KeysHandler(
         request is KeysRequest.Read { IsRecursive: true } or KeysRequest.Watch { IsRecursive: true } or KeysRequest.Write { Command.IsRecursive: true },
         isWrite: context.Request.Method is not ("GET" or "HEAD"));
 
-    private Task WatchAsync(HttpContext context, KeysRequest.Watch watch) => watches.RunAsync(context, watch, () => MayPassAsync(context, watch.Key, watch));
+    private Task WatchAsync(HttpContext context, KeysRequest.Watch watch) =>
+        watches.RunAsync(context, watch, () => access.IsEnabled ? MayPassAsync(context, watch.Key, watch) : new(true));
 
     private async Task ReadAsync(HttpContext context, KeysRequest.Read read)
     {

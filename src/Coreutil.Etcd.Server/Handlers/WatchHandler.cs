@@ -68,7 +68,8 @@ internal sealed class WatchHandler(int maximumWatches, ConsensusLoop loop, Watch
     /// <summary>Leaves a small last event in the buffer, so that it shares a packet with the end of the response.</summary>
     private async Task SendAsync(HttpContext context, Watcher watcher, bool isStream, Func<ValueTask<bool>> mayWatch)
     {
-        var (rights, output, gone) = (loop.View.Auth, context.Response.BodyWriter, context.RequestAborted);
+        StoreNode? rights = null;
+        var (output, gone) = (context.Response.BodyWriter, context.RequestAborted);
         await context.Response.StartAsync(draining);
         for (long written = 0; !gone.IsCancellationRequested;)
         {
@@ -83,7 +84,7 @@ internal sealed class WatchHandler(int maximumWatches, ConsensusLoop loop, Watch
                 continue;
             }
 
-            // Check the permission again after every change of users or roles. Upstream etcd checks it only at the start.
+            // Check the permission again before the first event, and after every change of users or roles. Upstream etcd checks it only at the start.
             if (rights != (rights = loop.View.Auth) && !await mayWatch())
             {
                 return;
