@@ -199,7 +199,7 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
         EndInput(failure);
     }
 
-    /// <summary>Drops the unread input first. The kernel would otherwise reset the connection, and the client would lose the end of its answer.</summary>
+    /// <summary>Drops the input that has arrived by now. The kernel would otherwise reset the connection, and the client would lose the end of its answer.</summary>
     private void ShutDown()
     {
         Span<byte> dropped = stackalloc byte[InputBytes];
