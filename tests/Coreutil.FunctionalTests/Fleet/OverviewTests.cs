@@ -70,6 +70,9 @@ public sealed class OverviewTests : IAsyncLifetime
         await using var cluster = await FleetCluster.StartAsync(_directory, 3, _slow);
         await browser.OpenAsync($"http://127.0.0.1:{cluster[0].Port}/");
         await browser.UntilAsync("#counts", "Machines up 3 Machines lost 0 Units wanted 0");
+
+        // A new leader records only the changes after its first look at the registry, which can take a second.
+        await browser.UntilAsync("#events", "leads the cluster");
         await StartUnitsAsync(cluster);
         await browser.UntilAsync("#counts", "wanted 5 Units running 3 Units pending 1 Units restarting 1");
         await browser.UntilAsync("#events", "restarting");
