@@ -14,12 +14,15 @@ export CMAKE_EXTRA_ARGS="${CMAKE_EXTRA_ARGS:-} --no-warn-unused-cli"
 say() { printf '%s\n' "build.sh: $*" >&2; }
 fail() { say "$*"; exit 1; }
 
+. scripts/test-runs.sh
+
 usage() {
   cat <<'TEXT'
 usage: ./build.sh VERB
   build             compile everything, without the native binary
-  check             check the format, build, and run the unit tests
-  test              run everything that CI runs: check, publish, functional tests
+  check             check the format, lint the scripts, build, and run the unit tests
+  test              run everything that CI runs: check, publish, functional tests; print what took the time
+  test PATTERN      run the unit and functional tests whose NAMESPACE.CLASS.METHOD matches a regular expression, in any case
   publish           make out/coreutil (one static binary) and its links in out/bin
   install DESTDIR   install the binary, links, units, man pages and completions below DESTDIR
   package           make a .tar.gz, a .deb, a container image and an SBOM in out/release
@@ -156,61 +159,19 @@ build() {
   dotnet build coreutil.sln -c $configuration -nodeReuse:false -v quiet
 }
 
-number_of() { sed -n "s/.*$1: \([0-9]*\).*/\1/p" <<<"$2"; }
-
-# Other work on the machine can make a test of real processes fail. Each failed test therefore runs a second time, alone. A test that passes only then is
-# named, because it still has a fault. Prints the number of tests that failed again.
-most_repeated=5
-repeat_failed() {
-  local exe=$1 log=$2 failures=$3 names test report line again=0 count skips
-  names=$(sed 's/\x1b\[[0-9;]*m//g' "$log" | sed -n 's/^ *\([A-Za-z0-9_.]*\)\((.*\)\? \[FAIL\]$/\1/p')
-  [ "$(wc -l <<<"$names")" = "$failures" ] || { echo "$failures"; return; }
-  for test in $(sort -u <<<"$names"); do
-    report=$("$exe" -noColor -method "$test" 2>&1) || true
-    line=$(grep -E 'Total: [0-9]+' <<<"$report" | tail -n 1)
-    # A theory may skip some of its rows in both runs. The failed row must not be one of them.
-    skips=$(grep -cE "$test(\(.*)? \[SKIP\]" "$log") || true
-    if [[ "$line" =~ Total:\ [1-9][0-9]*,\ Errors:\ 0,\ Failed:\ 0,\ Skipped:\ $skips, ]]; then
-      say "$test passed only in its second run. Its first run said:"
-      grep -E -m 1 -A 20 "$test(\(.*)? \[FAIL\]" "$log" >&2
-    else
-      printf '%s\n' "$report" >&2
-      count=$(number_of Failed "$line")
-      again=$((again + (${count:-0} > 0 ? ${count:-0} : 1)))
-    fi
-  done
-  echo "$again"
-}
-
-# Runs a test assembly and adds its summary to the totals.
-passed=0 failed=0 skipped=0
-run_tests() {
-  local name=$1 log; shift
-  log=$(mktemp)
-  local exe; exe=$(find "tests/$name/bin/$configuration" -name "$name" -type f -perm -u+x | head -n 1)
-  local code=0
-  "$exe" "$@" 2>&1 | tee "$log" || code=$?
-  local line; line=$(grep -E 'Total: [0-9]+' "$log" | tail -n 1)
-  [ -n "$line" ] || fail "$name ended without a summary"
-  local total f e s; total=$(number_of Total "$line") f=$(number_of Failed "$line") e=$(number_of Errors "$line") s=$(number_of Skipped "$line")
-  [ "$code" = 0 ] || [ $((f + e)) -gt 0 ] || e=1
-  if [ "$f" -gt 0 ] && [ "$f" -le $most_repeated ] && [ "$e" = 0 ]; then f=$(repeat_failed "$exe" "$log" "$f"); fi
-  failed=$((failed + f + e)) skipped=$((skipped + s)) passed=$((passed + total - f - s))
-  rm -f "$log"
-}
-
 check_format() {
   dotnet format whitespace --folder --verify-no-changes --exclude out || fail "the format differs from .editorconfig; repair it with: dotnet format whitespace --folder"
 }
 
-summary() {
-  echo "$passed passed, $failed failed, $skipped skipped"
-  [ "$failed" = 0 ]
+lint() {
+  need shellcheck=shellcheck npm=npm
+  scripts/lint.sh
 }
 
 check() {
   need_sdk
   check_format
+  lint
   build
   run_tests Coreutil.Tests
   summary
@@ -244,17 +205,40 @@ publish_if_stale() {
 run_all_tests() {
   need_sdk
   need_toolchain
+  phases=$(mktemp)
+  trap 'rm -f "$phases"' EXIT
   # Install packages while the compiler works: one needs the network, the other one the processor.
-  want_peers & local peers=$!
-  check_format
-  build
+  { phase "packages (background)" want_peers; phase "lint (background)" lint; } & local peers=$!
+  phase format check_format
+  phase build build
   link_managed tests/Coreutil.Tests/bin/$configuration/net10.0/linux-x64
   wait $peers
-  make_host_root & local host_root=$!
-  COREUTIL_SIMULATE_SEEDS=${COREUTIL_SIMULATE_SEEDS:-8000} run_tests Coreutil.Tests
-  publish
+  phase "root of test hosts (background)" make_host_root & local host_root=$!
+  COREUTIL_SIMULATE_SEEDS=${COREUTIL_SIMULATE_SEEDS:-8000} phase "unit tests" run_tests Coreutil.Tests
+  phase publish publish
   wait $host_root
-  run_tests Coreutil.FunctionalTests
+  phase "functional tests" run_functional_tests
+  print_durations
+  summary
+}
+
+run_matching_tests() {
+  [ $# = 1 ] || fail "test takes one pattern; join several with |"
+  local unit functional
+  build
+  unit=$(matching_tests Coreutil.Tests "$1")
+  functional=$(matching_tests Coreutil.FunctionalTests "$1")
+  [ -n "$unit$functional" ] || fail "no test matches '$1'"
+  if [ -n "$unit" ]; then
+    run_named_tests Coreutil.Tests "$unit"
+  fi
+  if [ -n "$functional" ]; then
+    link_managed tests/Coreutil.Tests/bin/$configuration/net10.0/linux-x64
+    want_peers
+    make_host_root
+    publish_if_stale
+    run_named_tests Coreutil.FunctionalTests "$functional"
+  fi
   summary
 }
 
@@ -289,8 +273,9 @@ run_story() {
 
 # A managed program does not know the name of the link that started it. So each link is a script beside the program, where units look for it.
 link_managed() {
-  local name
-  for name in $("$1/coreutil" --list); do
+  local names name
+  names=$("$1/coreutil" --list)
+  for name in $names; do
     printf '#!/bin/sh\nexec "${0%%/*}/coreutil" %s "$@"\n' "$name" >"$1/$name"
     chmod +x "$1/$name"
   done
@@ -315,7 +300,7 @@ run_long() {
   publish_if_stale
   dotnet build tests/Coreutil.FunctionalTests -c $configuration -nodeReuse:false -v quiet
   run_tests Coreutil.FunctionalTests -class "$1" -showLiveOutput
-  summary
+  long_summary
 }
 
 fuzz() {
@@ -330,7 +315,7 @@ fuzz() {
       dotnet build tests/Coreutil.Tests -c $configuration -nodeReuse:false -v quiet
       say "$seconds seconds for each test, seed $seed"
       COREUTIL_FUZZ_SECONDS=$seconds COREUTIL_FUZZ_SEED=$seed run_tests Coreutil.Tests -class '*.TemplateFuzzTests'
-      summary ;;
+      long_summary ;;
     unitd)
       need_sdk
       dotnet build tests/Coreutil.Tests -c $configuration -nodeReuse:false -v quiet
@@ -381,12 +366,12 @@ simulate() {
     fleet) prefix=COREUTIL_FLEETS seeds=${seeds:-500} test='*FleetSimulationTests.No_seed_runs_a_unit_twice_or_loses_one' ;;
     *) fail "simulate has no target '$target'; targets: raft fleet" ;;
   esac
-  [[ "$seeds $from" =~ ^[0-9]{1,9}\ [0-9]{1,9}$ ]] || fail "--seeds and --from need numbers"
+  [[ "$seeds $from" =~ ^[1-9][0-9]{0,8}\ [0-9]{1,9}$ ]] || fail "--seeds and --from need numbers, and at least one seed"
   need_sdk
   dotnet build tests/Coreutil.Tests -c $configuration -nodeReuse:false -v quiet
   export "${prefix}_SEEDS=$seeds" "${prefix}_FROM=$from" "${prefix}_CORES=$(nproc)"
   run_tests Coreutil.Tests -method "$test" -showliveoutput
-  [ "$failed" = 0 ]
+  long_summary
 }
 
 clean() {
@@ -399,7 +384,7 @@ verb=${1:-}
 case $verb in
   build) build ;;
   check) check ;;
-  test) run_all_tests ;;
+  test) if [ $# = 0 ]; then run_all_tests; else run_matching_tests "$@"; fi ;;
   publish) publish ;;
   install) install_tree "$@" ;;
   package) package ;;

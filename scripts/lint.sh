@@ -1,0 +1,97 @@
+#!/usr/bin/env bash
+# Runs shellcheck and ESLint on all shell and JavaScript files, except those in unlinted.txt. build.sh installs shellcheck and npm.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+unlinted=scripts/unlinted.txt
+
+fail() {
+  printf '%s\n' "lint.sh: $*" >&2
+  exit 1
+}
+
+# Sets $language to shell, javascript or nothing. The extension decides, or else the first line.
+detect_language() {
+  local first=''
+  case $1 in
+    *.sh | *.bash) language=shell; return ;;
+    *.js | *.mjs | *.cjs) language=javascript; return ;;
+  esac
+  IFS= read -r -n 200 first <"$1" || true
+  language=''
+  if [[ $first =~ ^#!.*[/\ ](sh|bash|dash|ksh)(\ |$) ]]; then
+    language=shell
+  elif [[ $first =~ ^#!.*[/\ ](node|nodejs)(\ |$) ]]; then
+    language=javascript
+  fi
+}
+
+# Uses find and not git, because an archive has no history.
+find_scripts() {
+  local file
+  while IFS= read -r -d '' file; do
+    detect_language "$file"
+    if [ -n "$language" ]; then
+      scripts[${file#./}]=$language
+    fi
+  done < <(find . \( -name .git -o -path ./out -o -name bin -o -name obj -o -name node_modules \) -prune -o -type f -print0)
+}
+
+# A listed file that is gone has moved if exactly one other script has its name.
+drop_unlinted() {
+  local path gone=() file namesakes
+  while read -r path; do
+    if [ -n "${scripts[$path]:-}" ]; then
+      unset 'scripts[$path]'
+    else
+      gone+=("$path")
+    fi
+  done < <(grep -v -e '^#' -e '^$' "$unlinted")
+
+  for path in "${gone[@]}"; do
+    namesakes=()
+    for file in "${!scripts[@]}"; do
+      if [ "${file##*/}" = "${path##*/}" ]; then
+        namesakes+=("$file")
+      fi
+    done
+    [ ${#namesakes[@]} = 1 ] || fail "$unlinted names $path, which does not exist; give its new path, or remove the line"
+    file=${namesakes[0]}
+    unset 'scripts[$file]'
+  done
+}
+
+# Debian's ESLint is too old for today's syntax, so npm installs it in the cache. The configuration has to lie beside the packages.
+install_eslint() {
+  local version new
+  version=$(cat scripts/eslint/* | sha256sum | cut -c 1-16)
+  eslint_home=${XDG_CACHE_HOME:-$HOME/.cache}/coreutil/eslint-$version
+  [ ! -d "$eslint_home" ] || return 0
+  mkdir -p "${eslint_home%/*}"
+  new=$(mktemp -d "$eslint_home.XXXXXX")
+  cp scripts/eslint/* "$new"
+  if ! (cd "$new" && npm ci --ignore-scripts --no-audit --no-fund --loglevel error >&2); then
+    rm -rf "$new"
+    fail "npm cannot install ESLint"
+  fi
+  # Another run may have been faster.
+  mv -T "$new" "$eslint_home" 2>/dev/null || rm -rf "$new"
+}
+
+declare -A scripts=()
+find_scripts
+drop_unlinted
+
+shell_files=() javascript_files=()
+for file in "${!scripts[@]}"; do
+  case ${scripts[$file]} in
+    shell) shell_files+=("./$file") ;;
+    javascript) javascript_files+=("./$file") ;;
+  esac
+done
+
+install_eslint
+is_clean=true
+shellcheck --external-sources "${shell_files[@]}" || is_clean=false
+"$eslint_home/node_modules/.bin/eslint" --config "$eslint_home/eslint.config.mjs" --max-warnings 0 "${javascript_files[@]}" ||
+  is_clean=false
+$is_clean || fail "the linters found the faults above"

@@ -1,0 +1,127 @@
+# shellcheck shell=bash
+# Runs the test programs and counts their results. build.sh reads this file, and provides say, fail and $configuration.
+
+repeatable_tests=tests/repeatable-tests.txt
+slowest_classes_shown=15
+
+passed=0 failed=0 skipped=0
+
+# One line for each test of the last run, and of all runs: RESULT SECONDS CLASS METHOD.
+last_results=''
+all_results=''
+
+test_program() { find "tests/$1/bin/${configuration:?}" -name "$1" -type f -perm -u+x -print -quit; }
+
+# matching_tests ASSEMBLY PATTERN: prints the full names of the tests that match an extended regular expression, in any case.
+matching_tests() {
+  local names
+  names=$("$(test_program "$1")" -list methods -noColor | grep "^$1\.") || fail "$1 cannot list its tests"
+  grep -iE -- "$2" <<<"$names" || [ $? = 1 ] || fail "'$2' is no regular expression"
+}
+
+number_of() { sed -n "s/.*$1: \([0-9]*\).*/\1/p" <<<"$2"; }
+
+# Turns xunit's XML report into lines of RESULT SECONDS CLASS METHOD.
+read_results() {
+  tr '<' '\n' <"$1" | awk '
+    function attribute(name) {
+      match($0, " " name "=\"[^\"]*")
+      return substr($0, RSTART + length(name) + 3, RLENGTH - length(name) - 3)
+    }
+    /^test / { print attribute("result"), attribute("time"), attribute("type"), attribute("method") }'
+}
+
+# count_results RESULT TEST: prints how many rows of a test had this result in the last run.
+count_results() {
+  awk -v result="$1" -v test="$2" '$1 == result && $3 "." $4 == test { rows++ } END { print rows + 0 }' <<<"$last_results"
+}
+
+# run_tests ASSEMBLY [XUNIT_OPTION …]: runs tests once, and adds their results to the totals.
+run_tests() {
+  local name=$1 directory code=0 line total failures errors skips
+  shift
+  directory=$(mktemp -d)
+  touch "$directory/results.xml"
+  "$(test_program "$name")" "$@" -result-xml "$directory/results.xml" 2>&1 | tee "$directory/log" || code=$?
+  line=$(grep -aE 'Total: [0-9]+' "$directory/log" | tail -n 1) || true
+  last_results=$(read_results "$directory/results.xml")
+  rm -r "$directory"
+  [ -n "$line" ] || fail "$name ended without a summary"
+
+  total=$(number_of Total "$line")
+  [ "$total" -gt 0 ] || fail "$name has no test for: $*"
+  failures=$(number_of Failed "$line")
+  errors=$(number_of Errors "$line")
+  skips=$(number_of Skipped "$line")
+  # xunit ends with 1 after a failed test. Any other code means that the program itself broke.
+  if [ "$code" -gt 1 ] || { [ "$code" = 1 ] && [ $((failures + errors)) = 0 ]; }; then
+    say "$name ended with the exit code $code"
+    errors=$((errors + 1))
+  fi
+  passed=$((passed + total - failures - skips))
+  failed=$((failed + failures + errors))
+  skipped=$((skipped + skips))
+  all_results+=$last_results$'\n'
+}
+
+# Runs all functional tests. A failed one runs a second time only if the list of repeatable tests allows it.
+run_functional_tests() {
+  local name=Coreutil.FunctionalTests repeater test failures passes
+  run_tests "$name"
+  while read -r -u 3 repeater test _; do
+    [ "$repeater" = build.sh ] || continue
+    failures=$(count_results Fail "$name.$test")
+    [ "$failures" -gt 0 ] || continue
+    passes=$(count_results Pass "$name.$test")
+    say "$test failed. It runs again, because $repeatable_tests names it"
+    if passes_alone "$name" "$name.$test" $((passes + failures)); then
+      say "$test passed only in its second run"
+      passed=$((passed + failures))
+      failed=$((failed - failures))
+    fi
+  done 3<"$repeatable_tests"
+}
+
+# passes_alone ASSEMBLY TEST ROWS: succeeds if that many rows pass, so a skip cannot replace a failure. The run has its own totals.
+passes_alone() {
+  local passed=0 failed=0 skipped=0
+  run_tests "$1" -method "$2"
+  [ "$failed" = 0 ] && [ "$passed" = "$3" ]
+}
+
+# run_named_tests ASSEMBLY NAMES: runs the tests with these full names, one in each line.
+run_named_tests() {
+  local filters=() test
+  while read -r test; do
+    filters+=(-method "$test")
+  done <<<"$2"
+  run_tests "$1" "${filters[@]}"
+}
+
+# phase NAME COMMAND …: runs a command, and adds its duration to the file $phases. A variable would miss the phases in the background.
+phase() {
+  local name=$1 begun=$SECONDS
+  shift
+  "$@"
+  printf '%7d s  %s\n' $((SECONDS - begun)) "$name" >>"${phases:?}"
+}
+
+print_durations() {
+  echo "Slowest test classes (the sum of their tests, which run beside others):"
+  LC_ALL=C awk 'NF { seconds[$3] += $2 } END { for (class in seconds) printf "%7d s  %s\n", seconds[class], class }' <<<"$all_results" |
+    sort -rn | sed -n "1,${slowest_classes_shown}p"
+  echo "Phases:"
+  cat "$phases"
+  printf '%7d s  in all\n' "$SECONDS"
+}
+
+summary() {
+  echo "$passed passed, $failed failed, $skipped skipped"
+  [ "$failed" = 0 ]
+}
+
+# The summary of a verb that exists for one check. If every test was skipped, the verb has checked nothing.
+long_summary() {
+  summary
+  [ "$passed" -gt 0 ] || fail "every test was skipped, so nothing was checked"
+}

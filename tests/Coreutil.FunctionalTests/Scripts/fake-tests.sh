@@ -1,0 +1,30 @@
+#!/usr/bin/env bash
+# Plays a test program of xunit. Each line of ASSEMBLY.plan has the name of a test, and its result for each run: Pass, Fail, Skip or Crash.
+# Only -method with a full name selects tests.
+set -euo pipefail
+assembly=${0##*/}
+selected=' '
+while [ $# -gt 0 ]; do
+  case $1 in
+    -list) exec cut -d ' ' -f 1 "$assembly.plan" ;;
+    -result-xml) report=$2 ;;
+    -method) [[ $2 = \** ]] || selected+="$2 " ;;
+  esac
+  shift
+done
+
+declare -A counts=([Pass]=0 [Fail]=0 [Skip]=0 [Crash]=0)
+while read -r -a plan; do
+  test=${plan[0]}
+  [[ $selected = ' ' || $selected = *" $test "* ]] || continue
+  echo "$test" >>calls
+  result=${plan[$(grep -cxF "$test" calls)]}
+  counts[$result]=$((counts[$result] + 1))
+  printf '<test name="%s" result="%s" time="2.5" time-rtf="0" type="%s" method="%s" />' \
+    "$test" "$result" "${test%.*}" "${test##*.}" >>"$report"
+done <"$assembly.plan"
+
+total=$((counts[Pass] + counts[Fail] + counts[Skip] + counts[Crash]))
+echo "   $assembly  Total: $total, Errors: 0, Failed: ${counts[Fail]}, Skipped: ${counts[Skip]}, Not Run: 0, Time: 1s"
+[ "${counts[Crash]}" = 0 ] || exit 134
+[ "${counts[Fail]}" = 0 ]
