@@ -14,7 +14,7 @@ public enum Activity
 }
 
 /// <summary>Whether the file of a unit can be used. These are systemd's load states.</summary>
-public enum Loading
+public enum LoadStatus
 {
     /// <summary>A state that coreutil does not know, for example of a newer systemd.</summary>
     Other,
@@ -38,16 +38,16 @@ public readonly record struct UnitState(string LoadState, string ActiveState, st
 
     public Activity Activity => ActivityOf(ActiveState);
 
-    public Loading Loading => LoadingOf(LoadState);
+    public LoadStatus Loading => LoadingOf(LoadState);
 
-    public static Loading LoadingOf(string loadState) => loadState switch
+    public static LoadStatus LoadingOf(string loadState) => loadState switch
     {
-        "loaded" => Loading.Loaded,
-        "not-found" => Loading.NotFound,
-        "bad-setting" => Loading.BadSetting,
-        "error" => Loading.Error,
-        "masked" => Loading.Masked,
-        _ => Loading.Other,
+        "loaded" => LoadStatus.Loaded,
+        "not-found" => LoadStatus.NotFound,
+        "bad-setting" => LoadStatus.BadSetting,
+        "error" => LoadStatus.Error,
+        "masked" => LoadStatus.Masked,
+        _ => LoadStatus.Other,
     };
 
     public static Activity ActivityOf(string activeState) => activeState switch

@@ -19,7 +19,7 @@ public sealed record UnitStateEntry(string Name, string MachineId, string Hash, 
 {
     public Activity Activity => UnitState.ActivityOf(ActiveState);
 
-    public bool IsLoaded => UnitState.LoadingOf(LoadState) == Loading.Loaded;
+    public bool IsLoaded => UnitState.LoadingOf(LoadState) == LoadStatus.Loaded;
 
     /// <summary>How often systemd or unitd restarted the unit automatically since its last start. Only coreutil's fleetd reports it.</summary>
     public int Restarts { get; init; }

@@ -77,13 +77,14 @@ public sealed class RegistryApi : IFleetApi, IDisposable
     public async Task PutUnitAsync(string name, string desiredState, ImmutableArray<UnitOption>? options, CancellationToken cancel)
     {
         var existing = (await ReadAsync(cancel)).Jobs.GetValueOrDefault(name);
-        var change = UnitsHandler.Judge(name, new(name, desiredState, options ?? []), existing, out var refusal) ?? throw new FleetApiException(refusal!.Message);
-        await CallAsync(() => change.Unit is { } unit
+        var change = UnitChange.Judge(name, new(name, desiredState, options ?? []), existing, out var refusal)
+            ?? throw new FleetApiException(refusal!.Message);
+        await RegistryCall.RunAsync(() => change.Unit is { } unit
             ? _registry.CreateJobAsync(name, unit, change.Target, cancel)
             : _registry.SetTargetStateAsync(name, change.Target, cancel));
     }
 
-    public Task<bool> DeleteUnitAsync(string name, CancellationToken cancel) => CallAsync(_registry.DestroyJobAsync(name, cancel));
+    public Task<bool> DeleteUnitAsync(string name, CancellationToken cancel) => RegistryCall.RunAsync(_registry.DestroyJobAsync(name, cancel));
 
     public async Task<(string Text, int ExitCode)?> ReadStatusAsync(string name, string machineId, CancellationToken cancel)
     {
@@ -117,13 +118,13 @@ public sealed class RegistryApi : IFleetApi, IDisposable
 
     public async Task<bool> ForgetMachineAsync(string machineId, CancellationToken cancel)
     {
-        await CallAsync(() => _registry.MarkGoneAsync(machineId, cancel));
+        await RegistryCall.RunAsync(() => _registry.MarkGoneAsync(machineId, cancel));
         return true;
     }
 
     public async Task<bool> AdoptRegistryAsync(CancellationToken cancel)
     {
-        await CallAsync(() => _registry.AdoptAsync(cancel));
+        await RegistryCall.RunAsync(() => _registry.AdoptAsync(cancel));
         return true;
     }
 
@@ -140,7 +141,7 @@ public sealed class RegistryApi : IFleetApi, IDisposable
     private async Task<RegistrySnapshot> ReadAsync(CancellationToken cancel)
     {
         var view = new RegistryView();
-        await CallAsync(async () =>
+        await RegistryCall.RunAsync(async () =>
         {
             try
             {
@@ -153,29 +154,5 @@ public sealed class RegistryApi : IFleetApi, IDisposable
             }
         });
         return view.Snapshot();
-    }
-
-    /// <summary>Turns a failure of the store into a <see cref="FleetApiException"/>.</summary>
-    internal static async Task<T> CallAsync<T>(Task<T> call)
-    {
-        await CallAsync(() => call);
-        return await call;
-    }
-
-    internal static async Task CallAsync(Func<Task> call)
-    {
-        try
-        {
-            await call();
-        }
-        catch (EtcdUnavailableException away)
-        {
-            string errors = string.Join("\n", away.Errors.Select((error, number) => string.Create(CultureInfo.InvariantCulture, $"error #{number}: {error}")));
-            throw new FleetApiException($"{EtcdUnavailableException.Summary}; {errors}", away);
-        }
-        catch (Exception refused) when (refused is EtcdException or EtcdProtocolException or RegistryConflictException)
-        {
-            throw new FleetApiException(refused.Message, refused);
-        }
     }
 }

@@ -36,7 +36,7 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
         var deployment = new Deployment(snapshot.Deployments.Keys.LastOrDefault() + 1, new(time.GetUtcNow(), pace, steps, request.Undoes), DeployProgress.Start);
         if (!request.IsDryRun && !steps.IsEmpty)
         {
-            Refuse(await RegistryApi.CallAsync(registry.BeginDeploymentAsync(deployment, files.Values.Distinct(), cancel)) ? null : "another deployment has just begun: see 'fleetctl history'");
+            Refuse(await RegistryCall.RunAsync(registry.BeginDeploymentAsync(deployment, files.Values.Distinct(), cancel)) ? null : "another deployment has just begun: see 'fleetctl history'");
         }
 
         return deployment;
@@ -61,7 +61,7 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
         }
 
         var next = deployment.Progress.Fail("a user aborted it");
-        Refuse(!deployment.Progress.IsOver && await RegistryApi.CallAsync(registry.AdvanceDeploymentAsync(deployment, next, cancel)) ? null
+        Refuse(!deployment.Progress.IsOver && await RegistryCall.RunAsync(registry.AdvanceDeploymentAsync(deployment, next, cancel)) ? null
             : $"deployment {number} has continued meanwhile: run the command again");
         return new(next);
     }
@@ -87,7 +87,7 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
     {
         var snapshot = await (isDrained ? ReadNativeAsync(cancel) : read(cancel));
         Refuse(snapshot.Machines.ContainsKey(machineId) || snapshot.Drained.Contains(machineId) ? null : $"Machine({machineId}) is not registered: see 'fleetctl list-machines'");
-        await RegistryApi.CallAsync(() => registry.SetDrainedAsync(machineId, isDrained, cancel));
+        await RegistryCall.RunAsync(() => registry.SetDrainedAsync(machineId, isDrained, cancel));
         return Report(ClusterState.Of(await read(cancel)));
     }
 
@@ -97,7 +97,7 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
         Refuse(WhyBusy(state));
         if (state.Move is null && Moves.Rebalance(state).FirstOrDefault() is { } move)
         {
-            Refuse(await RegistryApi.CallAsync(registry.ChangeMoveAsync(null, move, cancel)) ? null : "another move has just begun: run the command again");
+            Refuse(await RegistryCall.RunAsync(registry.ChangeMoveAsync(null, move, cancel)) ? null : "another move has just begun: run the command again");
             return Report(state with { Move = move });
         }
 
@@ -113,7 +113,7 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
         string? text = file.Text;
         if (text is null && file.Hash is { Length: 40 } hash && hash.All(char.IsAsciiHexDigit) && !texts.TryGetValue(hash, out text))
         {
-            texts[hash] = text = await RegistryApi.CallAsync(registry.ReadUnitAsync(hash, cancel));
+            texts[hash] = text = await RegistryCall.RunAsync(registry.ReadUnitAsync(hash, cancel));
         }
 
         var options = UnitText.Read(text ?? throw new FleetApiException($"{file.Name}: this version is not in the registry any more: deploy its file"));

@@ -1,4 +1,3 @@
-using Coreutil.Fleet.Registry;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Fleet.Engine;
@@ -22,9 +21,6 @@ internal static partial class EngineLog
 
     [LoggerMessage(23, LogLevel.Warning, "Units stay assigned to Machine({Id}), which does not answer: {Reason}")]
     public static partial void MachineLate(this ILogger log, string id, string reason);
-
-    [LoggerMessage(50, LogLevel.Information, "Deployment {Number} is {Phase}: {Reason}")]
-    public static partial void DeploymentChanged(this ILogger log, int number, DeployPhase phase, string reason);
 
     [LoggerMessage(37, LogLevel.Error, "This engine has not been able to read the registry for {Blindness}: it leaves the lease to another machine")]
     public static partial void EngineBlind(this ILogger log, TimeSpan blindness);

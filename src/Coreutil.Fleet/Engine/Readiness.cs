@@ -16,7 +16,7 @@ public static class Readiness
         _ when machineId is null => "has no machine",
         _ when !state.Machines.ContainsKey(machineId) => "is on a machine that does not answer",
         null => "is not loaded yet",
-        { State: { Loading: not Loading.Loaded } unit } => $"cannot be loaded ({unit.LoadState})",
+        { State: { Loading: not LoadStatus.Loaded } unit } => $"cannot be loaded ({unit.LoadState})",
         _ when job.TargetState == TargetState.Loaded => null,
         { State.Activity: Activity.Inactive } when job.Requirements.IsOneTime && (job.IsGlobal || job.LaunchedOn == machineId) => null,
         { State: var unit } when !unit.Activity.IsUp() => $"is {unit.ActiveState} ({unit.SubState})",
@@ -32,7 +32,7 @@ public static class Readiness
     /// <summary>Returns a trouble that makes further waiting useless, or null.</summary>
     public static string? FindFailure(ClusterState state, Job job, string? machineId) => state.StateOf(job, machineId) switch
     {
-        { State: { Loading: Loading.BadSetting or Loading.Error } unit } => $"cannot be loaded ({unit.LoadState})",
+        { State: { Loading: LoadStatus.BadSetting or LoadStatus.Error } unit } => $"cannot be loaded ({unit.LoadState})",
         _ when job.TargetState != TargetState.Launched => null,
         { State.Activity: Activity.Failed } => "failed",
         { State: { Restarts: > 0 } or { SubState: "auto-restart" } } => "ended and is started again",

@@ -101,10 +101,10 @@ internal static class Survey
             Activity.Deactivating => UnitRow.Stopping,
             _ when !isWanted => UnitRow.Stopped,
             Activity.Failed => UnitRow.Failed,
-            _ when state.Loading is Loading.BadSetting or Loading.Error or Loading.Masked => UnitRow.Failed,
+            _ when state.Loading is LoadStatus.BadSetting or LoadStatus.Error or LoadStatus.Masked => UnitRow.Failed,
             _ => isLaunched ? UnitRow.Inactive : UnitRow.Starting,
         };
-        string detail = state.Loading == Loading.Loaded ? published.Trouble ?? $"{state.ActiveState} ({state.SubState})" : state.LoadState;
+        string detail = state.Loading == LoadStatus.Loaded ? published.Trouble ?? $"{state.ActiveState} ({state.SubState})" : state.LoadState;
         return new(name, id, isWanted, word, state.Restarts, published.Container is { } container ? $"{detail}, container {container}" : detail);
     }
 }

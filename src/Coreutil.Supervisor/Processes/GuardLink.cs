@@ -8,7 +8,7 @@ using Coreutil.Supervisor.Machine;
 namespace Coreutil.Supervisor.Processes;
 
 /// <summary>
-/// unitd's end of the connection to its <see cref="Guard"/>. unitd learns from it how processes of an earlier unitd ended, and gets the sockets on which the
+/// unitd's end of the connection to its <see cref="GuardProcess"/>. unitd learns from it how processes of an earlier unitd ended, and gets the sockets on which the
 /// earlier unitd listened.
 /// </summary>
 public sealed class GuardLink

@@ -25,9 +25,3 @@ internal static class SystemError
         _ => failure.Message,
     };
 }
-
-/// <summary>A mandatory EnvironmentFile= cannot be read.</summary>
-internal sealed class EnvironmentFileException(string path, Exception failure) : IOException(SystemError.TextOf(failure), failure)
-{
-    public string Path => path;
-}

@@ -12,7 +12,7 @@ internal static class ServiceProperties
     {
         var settings = service.Settings;
         bool isLoaded = service.Definition.LoadError is null;
-        list.Add("Type", isLoaded || service.State.Loading == Loading.BadSetting ? settings.Type.ToString().ToLowerInvariant() : "");
+        list.Add("Type", isLoaded || service.State.Loading == LoadStatus.BadSetting ? settings.Type.ToString().ToLowerInvariant() : "");
         AddLife(list, settings, service.Times.InactiveExit is not null || service.Times.ActiveEnter is not null);
         AddProcesses(list, service);
         foreach (var commands in settings.Commands.GroupBy(command => command.Setting, command => command.Command))

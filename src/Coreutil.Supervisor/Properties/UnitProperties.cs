@@ -86,7 +86,7 @@ internal static class UnitProperties
         list.AddTime("ActiveEnterTimestamp", times.ActiveEnter);
         list.AddTime("ActiveExitTimestamp", times.ActiveExit);
         list.AddTime("InactiveEnterTimestamp", times.InactiveEnter);
-        list.Add("CanStart", state.Loading == Loading.Loaded && !definition.RefusesManualStart);
+        list.Add("CanStart", state.Loading == LoadStatus.Loaded && !definition.RefusesManualStart);
         list.Add("CanStop", !definition.RefusesManualStop);
         list.Add("CanReload", unit is { CanReload: true });
         list.Add("StopWhenUnneeded", definition.IsStoppedWhenUnneeded);
@@ -111,9 +111,9 @@ internal static class UnitProperties
     public static (string Name, string Text)? LoadErrorOf(SupervisedUnit? unit, string name) => unit?.State.Loading switch
     {
         null => ("org.freedesktop.systemd1.NoSuchUnit", $"Unit {name} not found."),
-        Loading.Masked => ("org.freedesktop.systemd1.UnitMasked", $"Unit {name} is masked."),
-        Loading.BadSetting => ("org.freedesktop.systemd1.BadUnitSetting", $"Unit {name} has a bad unit file setting."),
-        Loading.Error => ("org.freedesktop.systemd1.LoadFailed", unit.Definition.LoadError!),
+        LoadStatus.Masked => ("org.freedesktop.systemd1.UnitMasked", $"Unit {name} is masked."),
+        LoadStatus.BadSetting => ("org.freedesktop.systemd1.BadUnitSetting", $"Unit {name} has a bad unit file setting."),
+        LoadStatus.Error => ("org.freedesktop.systemd1.LoadFailed", unit.Definition.LoadError!),
         _ => null,
     };
 

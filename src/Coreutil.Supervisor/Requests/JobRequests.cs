@@ -78,7 +78,7 @@ internal sealed class JobRequests(UnitSupervisor supervisor)
         }
 
         var unit = supervisor.Units.Find(name);
-        if (unit is null || (verb is "stop" && unit.State.Loading is Loading.BadSetting or Loading.Error && unit.IsIdle))
+        if (unit is null || (verb is "stop" && unit.State.Loading is LoadStatus.BadSetting or LoadStatus.Error && unit.IsIdle))
         {
             return (null, $"Failed to {verb} {name}: Unit {name} {(verb is "stop" ? "not loaded" : "not found")}.", ExitNotFound);
         }
@@ -112,7 +112,7 @@ internal sealed class JobRequests(UnitSupervisor supervisor)
             _ => JobKind.Restart,
         };
         var (job, refusal) = supervisor.Units.Enqueue(name, kind);
-        return refusal is null ? (job, null, 0) : Refuse(refusal.IsNotFound ? ExitNotFound : 1, refusal.Reason, hasAdvice: !refusal.IsNotFound && unit.State.Loading != Loading.Masked);
+        return refusal is null ? (job, null, 0) : Refuse(refusal.IsNotFound ? ExitNotFound : 1, refusal.Reason, hasAdvice: !refusal.IsNotFound && unit.State.Loading != LoadStatus.Masked);
 
         (Job? Job, string? Refusal, int ExitCode) Refuse(int code, string why, bool hasAdvice = false) =>
             (null, $"Failed to {verb} {name}: {why}{(hasAdvice ? $"\nSee unitd's log and 'unitctl status {name}' for details." : "")}", code);

@@ -72,12 +72,12 @@ internal static class StatusPage
     {
         string detail = unit.State.Loading switch
         {
-            Loading.Loaded => unit.Definition.Path is { } path ? $"{path}; {installer.StateOf(unit.Name)}" : "provided by the host",
-            Loading.Masked or Loading.BadSetting => $"Reason: {UnitProperties.LoadErrorOf(unit, unit.Name)!.Value.Text}",
+            LoadStatus.Loaded => unit.Definition.Path is { } path ? $"{path}; {installer.StateOf(unit.Name)}" : "provided by the host",
+            LoadStatus.Masked or LoadStatus.BadSetting => $"Reason: {UnitProperties.LoadErrorOf(unit, unit.Name)!.Value.Text}",
             _ => $"Reason: {unit.Definition.LoadError}",
         };
         text.Append(CultureInfo.InvariantCulture, $"     Loaded: {unit.State.LoadState} ({detail})\n");
-        if (unit.State.Loading == Loading.BadSetting)
+        if (unit.State.Loading == LoadStatus.BadSetting)
         {
             // systemd reports this only in its log.
             text.Append(CultureInfo.InvariantCulture, $"             {unit.Definition.LoadError}\n");

@@ -24,7 +24,7 @@ public static class UnitArgument
             return (argument.StartsWith("/dev/", StringComparison.Ordinal) || argument.StartsWith("/sys/", StringComparison.Ordinal) ? $"{path}.device" : $"{path}.mount", false);
         }
 
-        if (UnitPatterns.IsPattern(argument) && argument.AsSpan().IndexOfAnyExcept($"{Valid}[]!^*?") < 0)
+        if (ShellPattern.IsPattern(argument) && argument.AsSpan().IndexOfAnyExcept($"{Valid}[]!^*?") < 0)
         {
             return (argument, false);
         }

@@ -63,5 +63,5 @@ internal sealed class UnitLists(TimeProvider time)
             .Select(row => ImmutableArray.Create(row.Address, row.socket.Name, row.socket.Definition.Socket!.Service)),
     ];
 
-    private static bool IsWanted(string name, UnitdRequest request) => request.Names.IsEmpty || request.Names.Any(pattern => UnitPatterns.IsMatch(pattern, name));
+    private static bool IsWanted(string name, UnitdRequest request) => request.Names.IsEmpty || request.Names.Any(pattern => ShellPattern.IsMatch(pattern, name));
 }

@@ -148,7 +148,7 @@ public sealed partial class UnitSupervisor
             _memories.Note([unit]);
 
             // The unit has no file any more, or it served one connection. No client will ask for it again.
-            if (unit.State.Loading == Loading.NotFound || Units.Sockets.Any(socket => socket.HasInstance(unit.Name)))
+            if (unit.State.Loading == LoadStatus.NotFound || Units.Sockets.Any(socket => socket.HasInstance(unit.Name)))
             {
                 Drop(unit.Name);
             }

@@ -107,7 +107,10 @@ public sealed partial class UnitSupervisor : IDisposable
             NotifyAddress = _notify.Address,
             Post = Post,
             Guard = _guard,
-            Units = Units,
+            EnqueueRestart = name => Units.Enqueue(name, JobKind.Restart),
+            PropagateReload = Units.PropagateReload,
+            Sockets = () => Units.Sockets,
+            StartersOf = Units.StartersOf,
         };
         _triggers = new TriggerHost
         {

@@ -98,7 +98,8 @@ public sealed class CommandSpecs(string stateDirectory, ImmutableArray<KeyValueP
             Directories = [.. ServiceDirectories.SpecsOf(context, user?.Id, group ?? user?.GroupId), .. ServiceDirectories.PrivateOf(context, circumstances.PrivateDirectory, user?.Id)],
             Links = [.. context.Directories.SelectMany(kind => kind.Links)],
             Network = circumstances.Network,
-            Sandbox = command.IsPrivileged ? null : ServiceDirectories.SandboxOf(context, circumstances),
+            Sandbox = command.IsPrivileged ? null
+                : ServiceDirectories.SandboxOf(context, circumstances.PrivateDirectory, circumstances.NotifySocket),
             Credentials = !circumstances.IsStart ? [] : [.. context.Credentials.Select(credential => credential with { User = user?.Id })],
             WorkingDirectory = context.WorkingDirectory == "~" ? user?.Home : context.WorkingDirectory,
             IsWorkingDirectoryOptional = context.IsWorkingDirectoryOptional,

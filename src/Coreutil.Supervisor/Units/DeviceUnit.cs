@@ -1,3 +1,4 @@
+using Coreutil.Supervisor.Machine;
 using Coreutil.Supervisor.Processes;
 using Coreutil.Units;
 using Coreutil.Units.Files;

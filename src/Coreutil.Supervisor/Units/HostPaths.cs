@@ -1,3 +1,5 @@
+using Coreutil.Units.Files;
+
 namespace Coreutil.Supervisor.Units;
 
 /// <summary>Finds existing paths for the paths that units name. The last part may contain <c>*</c> and <c>?</c>.</summary>

@@ -3,22 +3,6 @@ using Coreutil.Units;
 
 namespace Coreutil.Supervisor.Units;
 
-/// <summary>How a job ended, in systemd's words.</summary>
-public enum JobResult
-{
-    Done,
-    Failed,
-    Dependency,
-    Canceled,
-    Assert,
-
-    Timeout,
-    Unsupported,
-
-    /// <summary>The unit cannot be reloaded, or is not active.</summary>
-    Invalid,
-}
-
 /// <summary>A waiting or running job of a unit. A unit has at most one.</summary>
 public sealed class Job(SupervisedUnit unit, JobKind kind)
 {

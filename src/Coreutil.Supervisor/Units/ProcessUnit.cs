@@ -240,10 +240,10 @@ public abstract partial class ProcessUnit : SupervisedUnit
                     Clear(clear.IsRestarting);
                     break;
                 case ServiceAction.RequestRestart:
-                    _host.Post(() => _host.Units.Enqueue(Name, JobKind.Restart));
+                    _host.Post(() => _host.EnqueueRestart(Name));
                     break;
                 case ServiceAction.PropagateReload:
-                    _host.Post(() => _host.Units.PropagateReload(this));
+                    _host.Post(() => _host.PropagateReload(this));
                     break;
                 case ServiceAction.TellLeftOvers left:
                     TellLeftOvers(left.IsStarting);
@@ -351,7 +351,7 @@ public abstract partial class ProcessUnit : SupervisedUnit
             }
 
             bool isMain = run.Role == ProcessRole.Main || (_machine.Settings.Type == ServiceType.Forking && _machine.State == ServiceState.Start);
-            (int Descriptor, string Name)[] sockets = isMain ? [.. _host.Units.Sockets.SelectMany(socket => socket.SocketsFor(Name))] : [];
+            (int Descriptor, string Name)[] sockets = isMain ? [.. _host.Sockets().SelectMany(socket => socket.SocketsFor(Name))] : [];
             bool isReported = isMain && _machine.Settings.Type == ServiceType.Exec;
             var spec = _host.Commands.SpecOf(run.Command, Definition.Context, CircumstancesOf(run.Role, [.. sockets.Select(socket => socket.Name)], limited));
             bool isIdle = run.Role == ProcessRole.Main && _machine.Settings.Type == ServiceType.Idle;
@@ -380,7 +380,7 @@ public abstract partial class ProcessUnit : SupervisedUnit
     /// <summary>Returns the service whose end has started this one. Null if there is none, or more than one.</summary>
     private ProcessUnit? FindStarter()
     {
-        var starters = _host.Units.StartersOf(this);
+        var starters = _host.StartersOf(this);
         if (starters.Length > 1)
         {
             Report($"multiple trigger source candidates for exit status propagation ({starters[0].Name}, {starters[1].Name}), skipping.", Priorities.Warning);

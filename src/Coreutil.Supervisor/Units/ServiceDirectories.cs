@@ -87,14 +87,14 @@ internal static class ServiceDirectories
     /// Returns the sandbox of a service. The service's temporary directories replace those of the host. If it has its own root directory, the directories and
     /// sockets made for it are mounted there.
     /// </summary>
-    public static ExecSandbox SandboxOf(ServiceContext context, CommandCircumstances circumstances)
+    public static ExecSandbox SandboxOf(ServiceContext context, string privateDirectory, string? notifySocket)
     {
-        var temporary = context.HasPrivateTemporary ? TemporaryIn(circumstances.PrivateDirectory) : [];
+        var temporary = context.HasPrivateTemporary ? TemporaryIn(privateDirectory) : [];
         IEnumerable<string> made = context.Sandbox.Root is null ? [] :
         [
             .. context.Directories.SelectMany(directories => directories.LinksAndPaths),
             .. context.Credentials.Take(1).Select(first => Path.GetDirectoryName(first.Path)!),
-            .. circumstances.NotifySocket is ['/', ..] and var socket ? (string[])[socket] : [],
+            .. notifySocket is ['/', ..] ? (string[])[notifySocket] : [],
         ];
         return context.Sandbox with
         {

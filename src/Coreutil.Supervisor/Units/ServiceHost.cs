@@ -31,8 +31,17 @@ public sealed record ServiceHost
 
     public ProcessTable Processes { get; } = new();
 
-    /// <summary>All units and their jobs.</summary>
-    public required UnitTable Units { get; init; }
+    /// <summary>Queues a job that restarts the unit of this name.</summary>
+    public required Action<string> EnqueueRestart { get; init; }
+
+    /// <summary>Queues the reloads that follow from the reload of a unit.</summary>
+    public required Action<SupervisedUnit> PropagateReload { get; init; }
+
+    /// <summary>Returns all socket units.</summary>
+    public required Func<IEnumerable<SocketUnit>> Sockets { get; init; }
+
+    /// <summary>Returns the units that start a unit when they end, by OnFailure= or OnSuccess=.</summary>
+    public required Func<SupervisedUnit, SupervisedUnit[]> StartersOf { get; init; }
 
     /// <summary>Finds the service to which the end of a process is reported.</summary>
     public ProcessOwners Owners { get; } = new();

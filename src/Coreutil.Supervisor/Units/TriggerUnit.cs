@@ -179,7 +179,7 @@ public abstract class TriggerUnit(UnitDefinition definition, TriggerHost host) :
     protected virtual string? WhyNot() => MissingTrigger is { } name ? $"Refusing to start, unit {name} to trigger not loaded." : null;
 
     /// <summary>The name of a triggered unit that is not loaded. Null if all are loaded.</summary>
-    protected string? MissingTrigger => Definition.Dependencies.Triggers.FirstOrDefault(name => host.Find(name) is not { Definition.Loading: Loading.Loaded });
+    protected string? MissingTrigger => Definition.Dependencies.Triggers.FirstOrDefault(name => host.Find(name) is not { Definition.Loading: LoadStatus.Loaded });
 
     protected void Report(string text, int priority = Priorities.Information) => host.Journals.Report(Name, $"{Name}: {text}", priority);
 

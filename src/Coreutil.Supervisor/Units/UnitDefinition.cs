@@ -114,7 +114,7 @@ public sealed record UnitDefinition
     /// <summary>systemd's word: loaded, not-found, bad-setting, error, masked.</summary>
     public string LoadState { get; init; } = "loaded";
 
-    public Loading Loading => UnitState.LoadingOf(LoadState);
+    public LoadStatus Loading => UnitState.LoadingOf(LoadState);
 
     public string? LoadError { get; init; }
 

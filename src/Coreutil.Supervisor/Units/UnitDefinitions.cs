@@ -23,7 +23,7 @@ internal sealed class UnitDefinitions(UnitFiles files, UnitDefinitionLoader load
 
     /// <summary>True if the unit's files on disk have changed since they were read.</summary>
     public bool IsStale(UnitDefinition definition) =>
-        definition.Path is not null && definition.Loading != Loading.Masked && (files.Find(definition.Name) is not { } sources || sources.Fingerprint != definition.Fingerprint);
+        definition.Path is not null && definition.Loading != LoadStatus.Masked && (files.Find(definition.Name) is not { } sources || sources.Fingerprint != definition.Fingerprint);
 
     private UnitDefinition Define(string name, UnitSources sources)
     {

@@ -6,9 +6,6 @@ namespace Coreutil.Supervisor.Units;
 /// <summary>Finds unit files. Loaded files come first, then enabled ones, then the unit path. The first file with a name counts.</summary>
 public sealed class UnitFiles(UnitdOptions options)
 {
-    /// <summary>A drop-in with this name lets unitd run a daemon that the host would run otherwise. See <see cref="IsOfHost"/>.</summary>
-    public const string OwnDaemonDropIn = "unitd.conf";
-
     /// <summary>Links made by <c>enable</c>.</summary>
     public string EnabledDirectory { get; } = Path.Combine(options.StateDirectory, "enabled");
 
@@ -30,10 +27,10 @@ public sealed class UnitFiles(UnitdOptions options)
     /// <summary>
     /// Returns true for a daemon of the host whose only unit file comes from a package. A unit that requires docker.service means the Docker of the host, and
     /// unitd must not start a second one. The file of the package counts only if the daemon is a main unit of unitd, was enabled with <c>enable</c>, or
-    /// has the drop-in <see cref="OwnDaemonDropIn"/>.
+    /// has the drop-in <see cref="DropInNames.OwnDaemon"/>.
     /// </summary>
     public bool IsOfHost(string name) => HostStandIns.Daemons.Contains(name) && !Directories.Any(directory => File.Exists(Path.Combine(directory, name))) && !options.MainUnits.Contains(name)
-        && !DirectoriesOf(name).Any(directory => File.Exists(Path.Combine(directory, $"{name}.d", OwnDaemonDropIn)))
+        && !DirectoriesOf(name).Any(directory => File.Exists(Path.Combine(directory, $"{name}.d", DropInNames.OwnDaemon)))
         && !(Directory.Exists(EnabledDirectory) && Directory.EnumerateFiles(EnabledDirectory, name, SearchOption.AllDirectories).Any());
 
     /// <summary>The names of units that are linked into a target's .wants or .requires directories.</summary>

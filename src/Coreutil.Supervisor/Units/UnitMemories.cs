@@ -3,9 +3,6 @@ using Coreutil.Core.Files;
 
 namespace Coreutil.Supervisor.Units;
 
-/// <summary>The saved state of a unit. It is valid only in the boot in which it was written.</summary>
-internal sealed record SavedUnit(string Boot, UnitMemory Unit);
-
 /// <summary>
 /// The files from which the next supervisor restores the units, after a crash and after an upgrade. There is one file for each unit. It is written whenever the unit
 /// has changed.

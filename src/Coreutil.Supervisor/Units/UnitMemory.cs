@@ -92,6 +92,9 @@ public sealed record TriggerMemory
     public ImmutableArray<string> Connections { get; init; } = [];
 }
 
+/// <summary>The saved state of a unit. It is valid only in the boot in which it was written.</summary>
+internal sealed record SavedUnit(string Boot, UnitMemory Unit);
+
 [JsonSerializable(typeof(UnitMemory))]
 [JsonSerializable(typeof(SavedUnit))]
 [JsonSourceGenerationOptions(DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]

@@ -208,9 +208,9 @@ public sealed class UnitTable(
         unit.IsIdle,
         unit.Definition.Loading switch
         {
-            Loading.Loaded => null,
-            Loading.Masked => $"Unit {unit.Name} is masked.",
-            Loading.BadSetting => $"Unit {unit.Name} has a bad unit file setting.",
+            LoadStatus.Loaded => null,
+            LoadStatus.Masked => $"Unit {unit.Name} is masked.",
+            LoadStatus.BadSetting => $"Unit {unit.Name} has a bad unit file setting.",
             _ => unit.Definition.LoadError,
         },
         unit.State.Activity == Activity.Deactivating,

@@ -29,7 +29,7 @@ internal static class Fleets
     public static XFleetRequirements Demands(string name, params string[] lines) =>
         XFleetRequirements.Read(name, new([.. lines.Select(line => line.Split('=', 2)).Select(halves => new UnitOption(XFleetRequirements.Section, halves[0], halves[1]))]));
 
-    public static ClusterState Cluster(MachineState[] machines, params Job[] jobs) => new(
+    public static ClusterState ClusterOf(MachineState[] machines, params Job[] jobs) => new(
         machines.ToImmutableSortedDictionary(machine => machine.Id, machine => machine, StringComparer.Ordinal),
         jobs.ToImmutableSortedDictionary(job => job.Name, job => job, StringComparer.Ordinal));
 

@@ -227,7 +227,7 @@ public sealed class LateMachinesTests
     [Fact]
     public void A_late_machine_keeps_its_units_and_gets_no_new_ones()
     {
-        var cluster = Fleets.Cluster([Fleets.Machine("m1")], Fleets.Job("a.service", "m9"), Fleets.Job("b.service")) with { Late = ["m9"] };
+        var cluster = Fleets.ClusterOf([Fleets.Machine("m1")], Fleets.Job("a.service", "m9"), Fleets.Job("b.service")) with { Late = ["m9"] };
 
         Assert.Equal(["+b.service@m1"], Fleets.Decide(cluster));
     }

@@ -53,7 +53,7 @@ public sealed class PlacementTests
     [Fact]
     public void Metrics_have_the_upstream_names()
     {
-        var cluster = Cluster([Machine("m1"), Machine("m2")], Job("a.service"), Job("b.service", target: TargetState.Loaded), Job("c.service"));
+        var cluster = ClusterOf([Machine("m1"), Machine("m2")], Job("a.service"), Job("b.service", target: TargetState.Loaded), Job("c.service"));
         string text = MetricsText.Write(new(LeaderSince: 1.5, Scheduled: 2, Unscheduled: 3, Passes: 4, PassSeconds: 5.5), new() { Machines = cluster.Machines, Jobs = cluster.Jobs });
 
         Assert.Equal(

@@ -87,7 +87,7 @@ public sealed class ScheduleModelTests
                 isPossible ? demands : [],
                 (ulong)random.Next(4));
         });
-        return Fleets.Cluster([.. machines.Select(id => Fleets.Machine(id, $"disk={random.Of("ssd", "hdd")}"))], [.. jobs]) with
+        return Fleets.ClusterOf([.. machines.Select(id => Fleets.Machine(id, $"disk={random.Of("ssd", "hdd")}"))], [.. jobs]) with
         {
             Late = random.Chance(30) ? ["m5"] : [],
         };

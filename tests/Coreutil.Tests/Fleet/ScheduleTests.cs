@@ -16,7 +16,7 @@ public sealed class ScheduleTests
     [InlineData(TargetState.Loaded, null, "+a.service@m1")]
     public void The_target_state_determines_whether_a_job_has_a_machine(TargetState target, string? on, string decisions)
     {
-        Assert.Equal(decisions, string.Join(' ', Decide(Cluster([Machine("m1")], Job("a.service", on, target)))));
+        Assert.Equal(decisions, string.Join(' ', Decide(ClusterOf([Machine("m1")], Job("a.service", on, target)))));
     }
 
     [Theory]
@@ -27,7 +27,7 @@ public sealed class ScheduleTests
     [InlineData("Conflicts=x.service", "")]
     public void A_job_leaves_a_machine_that_does_not_fit(string demand, string decisions)
     {
-        var cluster = Cluster(
+        var cluster = ClusterOf(
             [Machine("m1", "disk=hdd"), Machine("m2", "disk=ssd")],
             Job("a.service", "m1", demands: [demand], created: 9), Job("b.service", "m2"), Job("c.service", "m1"));
 
@@ -37,7 +37,7 @@ public sealed class ScheduleTests
     [Fact]
     public void The_least_loaded_machine_is_chosen_and_then_the_lowest_ID()
     {
-        var cluster = Cluster([Machine("m1"), Machine("m2"), Machine("m3")], Job("a.service", "m1"), Job("b.service"), Job("c.service"), Job("d.service"));
+        var cluster = ClusterOf([Machine("m1"), Machine("m2"), Machine("m3")], Job("a.service", "m1"), Job("b.service"), Job("c.service"), Job("d.service"));
 
         Assert.Equal(["+b.service@m2", "+c.service@m3", "+d.service@m1"], Decide(cluster));
     }
@@ -46,7 +46,7 @@ public sealed class ScheduleTests
     public void A_follower_that_sorts_before_its_peer_is_placed_in_the_same_pass()
     {
         // Upstream fleet examines jobs in random order, and the follower may have to wait for the next pass.
-        var cluster = Cluster([Machine("m1"), Machine("m2")], Job("a.service", demands: ["MachineOf=z.service"]), Job("z.service"));
+        var cluster = ClusterOf([Machine("m1"), Machine("m2")], Job("a.service", demands: ["MachineOf=z.service"]), Job("z.service"));
 
         Assert.Equal(["+z.service@m1", "+a.service@m1"], Decide(cluster));
     }
@@ -54,7 +54,7 @@ public sealed class ScheduleTests
     [Fact]
     public void A_follower_leaves_with_its_peer()
     {
-        var cluster = Cluster([Machine("m2")], Job("a.service", "m2", demands: ["MachineOf=z.service"]), Job("z.service", "m1"));
+        var cluster = ClusterOf([Machine("m2")], Job("a.service", "m2", demands: ["MachineOf=z.service"]), Job("z.service", "m1"));
 
         Assert.Equal(["-a.service@m2", "-z.service@m1"], Decide(cluster));
     }
@@ -63,7 +63,7 @@ public sealed class ScheduleTests
     [Fact]
     public void A_follower_that_sorts_before_its_peer_leaves_in_the_same_pass()
     {
-        var cluster = Cluster(
+        var cluster = ClusterOf(
             [Machine("m1"), Machine("m2", "disk=ssd")],
             Job("a.service", "m1", demands: ["MachineOf=z.service"]), Job("z.service", "m1", demands: ["MachineMetadata=disk=ssd"]));
 
@@ -76,7 +76,7 @@ public sealed class ScheduleTests
     [InlineData(5, 5, "-b.service@m1")]
     public void The_later_of_two_conflicting_units_leaves(ulong first, ulong second, string evicted)
     {
-        var cluster = Cluster([Machine("m1")], Job("a.service", "m1", demands: ["Conflicts=b.*"], created: first), Job("b.service", "m1", created: second));
+        var cluster = ClusterOf([Machine("m1")], Job("a.service", "m1", demands: ["Conflicts=b.*"], created: first), Job("b.service", "m1", created: second));
 
         Assert.Equal(evicted, Decide(cluster)[0]);
     }
@@ -85,7 +85,7 @@ public sealed class ScheduleTests
     public void Conflicting_instances_are_spread_and_the_rest_waits_with_a_reason()
     {
         string[] demands = ["X-Conflicts=app@*.service"];
-        var cluster = Cluster(
+        var cluster = ClusterOf(
             [Machine("m1"), Machine("m2")], Job("app@1.service", demands: demands), Job("app@2.service", demands: demands), Job("app@3.service", demands: demands));
 
         Assert.Equal(["+app@1.service@m1", "+app@2.service@m2", "?app@3.service"], Decide(cluster));
@@ -97,7 +97,7 @@ public sealed class ScheduleTests
     [Fact]
     public void A_replaced_unit_moves_to_another_machine()
     {
-        var cluster = Cluster([Machine("m1"), Machine("m2")], Job("new.service", "m1", demands: ["Replaces=old.service"]), Job("old.service", "m1"));
+        var cluster = ClusterOf([Machine("m1"), Machine("m2")], Job("new.service", "m1", demands: ["Replaces=old.service"]), Job("old.service", "m1"));
 
         Assert.Equal(["-old.service@m1"], Decide(cluster));
         Assert.Equal(["+old.service@m2"], Decide(cluster.With(Schedule.Decide(cluster))));
@@ -112,7 +112,7 @@ public sealed class ScheduleTests
     [InlineData("m9", "", "+a.service@m2", null)] // the engine no longer waits for this machine
     public void A_unit_moves_only_after_its_old_machine_has_stopped_it(string holders, string demand, string decision, string? reason)
     {
-        var cluster = Cluster(
+        var cluster = ClusterOf(
             [Machine("m1"), Machine("m2", "disk=ssd")], Job("a.service", demands: demand.Length == 0 ? [] : [demand]), Job("b.service", "m1")) with
         {
             Late = ["m8"],
@@ -131,7 +131,7 @@ public sealed class ScheduleTests
     [Fact]
     public void Only_one_of_two_units_that_replace_each_other_is_scheduled()
     {
-        var cluster = Cluster(
+        var cluster = ClusterOf(
             [Machine("m1"), Machine("m2")], Job("a.service", "m1", demands: ["Replaces=b.service"]), Job("b.service", demands: ["Replaces=a.service"]));
 
         Assert.Equal(["?b.service"], Decide(cluster));
@@ -141,7 +141,7 @@ public sealed class ScheduleTests
     [Fact]
     public void Global_units_count_as_load_and_are_never_placed()
     {
-        var cluster = Cluster(
+        var cluster = ClusterOf(
             [Machine("m1", "role=web"), Machine("m2")], Job("a.service"), Job("g.service", demands: ["Global=true", "MachineMetadata=role=web"]));
 
         Assert.Equal(["+a.service@m2"], Decide(cluster));
@@ -153,7 +153,7 @@ public sealed class ScheduleTests
     [InlineData(null, "+a.service@m1")]
     public void A_unit_may_follow_a_global_one(string? on, string decisions)
     {
-        var cluster = Cluster(
+        var cluster = ClusterOf(
             [Machine("m1", "role=web"), Machine("m2")],
             Job("a.service", on, demands: ["MachineOf=g.service"]), Job("g.service", demands: ["Global=true", "MachineMetadata=role=web"]));
 
@@ -163,7 +163,7 @@ public sealed class ScheduleTests
     [Fact]
     public void Without_machines_every_unit_waits()
     {
-        Assert.Equal("no machine is registered", Schedule.Decide(Cluster([], Job("a.service")))[0].Reason);
+        Assert.Equal("no machine is registered", Schedule.Decide(ClusterOf([], Job("a.service")))[0].Reason);
     }
 
     // These are the texts of "fleetctl why".
@@ -179,6 +179,6 @@ public sealed class ScheduleTests
     {
         var job = Job("a.service", on, target, demand.Length > 0 ? [demand] : []);
 
-        Assert.StartsWith(summary, Schedule.Explain(Cluster([Machine("m1", "disk=hdd"), Machine("m2", "disk=ssd")], job), job).Item1, StringComparison.Ordinal);
+        Assert.StartsWith(summary, Schedule.Explain(ClusterOf([Machine("m1", "disk=hdd"), Machine("m2", "disk=ssd")], job), job).Item1, StringComparison.Ordinal);
     }
 }

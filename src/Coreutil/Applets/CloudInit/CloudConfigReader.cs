@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
-using Coreutil.Applets.Etcd;
 using Coreutil.Core.CommandLine;
-using Coreutil.Fleet.Settings;
 using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
 
@@ -24,13 +22,13 @@ internal sealed class CloudConfigReader
     /// <summary>Files with the passwords of services. They are separate files because every user of the machine can read the settings of a unit.</summary>
     private readonly List<ConfigFile> _secrets = [];
 
-    private CloudConfigReader()
-    {
-    }
+    private readonly DaemonSettingNames _known;
 
-    public static (CloudConfig Config, ImmutableArray<Finding> Findings) Read(string text)
+    private CloudConfigReader(DaemonSettingNames known) => _known = known;
+
+    public static (CloudConfig Config, ImmutableArray<Finding> Findings) Read(string text, DaemonSettingNames known)
     {
-        var reader = new CloudConfigReader();
+        var reader = new CloudConfigReader(known);
         var config = new CloudConfig();
         try
         {
@@ -63,13 +61,12 @@ internal sealed class CloudConfigReader
     {
         var units = ImmutableArray<ConfigUnit>.Empty;
         var settings = new List<ConfigUnit>();
-        var etcd = EtcdFlags.All.Select(flag => flag.Variable["ETCD_".Length..].ToLowerInvariant()).ToArray();
         ReadMap(node, "coreos", new()
         {
             ["units"] = value => units = Items(value, "units", ReadUnit),
-            ["etcd"] = value => settings.Add(Settings(value, "etcd", DaemonUnits.Etcd, "ETCD_", etcd)),
-            ["etcd2"] = value => settings.Add(Settings(value, "etcd2", DaemonUnits.Etcd2, "ETCD_", etcd)),
-            ["fleet"] = value => settings.Add(Settings(value, "fleet", DaemonUnits.Fleet, "FLEET_", FleetConfigReader.Options)),
+            ["etcd"] = value => settings.Add(Settings(value, "etcd", DaemonUnits.Etcd, "ETCD_", _known.Etcd)),
+            ["etcd2"] = value => settings.Add(Settings(value, "etcd2", DaemonUnits.Etcd2, "ETCD_", _known.Etcd)),
+            ["fleet"] = value => settings.Add(Settings(value, "fleet", DaemonUnits.Fleet, "FLEET_", _known.Fleet)),
             ["update"] = value => config = ReadUpdate(value, config, settings),
             ["flannel"] = value => Warn(value, "flannel is not part of coreutil: this section has no effect"),
             ["locksmith"] = value => Warn(value, "locksmith is not part of coreutil: this section has no effect"),

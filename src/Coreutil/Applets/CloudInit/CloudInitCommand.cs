@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
+using Coreutil.Applets.Etcd;
 using Coreutil.Applets.Unitctl;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Net;
+using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Applets.CloudInit;
 
@@ -9,6 +11,10 @@ namespace Coreutil.Applets.CloudInit;
 internal static class CloudInitCommand
 {
     private static readonly Finding _unknownKind = new(1, 1, IsError: true, "must be \"#cloud-config\" or begin with \"#!\"");
+
+    public static DaemonSettingNames SettingNames { get; } = new(
+        Etcd: [.. EtcdFlags.All.Select(flag => flag.Variable["ETCD_".Length..].ToLowerInvariant())],
+        Fleet: [.. FleetConfigReader.Options]);
 
     public static async Task<int> RunAsync(AppletContext context, CloudInitRequest request, CancellationToken cancel)
     {
@@ -36,7 +42,7 @@ internal static class CloudInitCommand
     /// </summary>
     private static int Validate(AppletContext context, string text)
     {
-        ImmutableArray<Finding> findings = IsCloudConfig(text) ? CloudConfigReader.Read(text).Findings
+        ImmutableArray<Finding> findings = IsCloudConfig(text) ? CloudConfigReader.Read(text, SettingNames).Findings
             : text.Length == 0 || IsScript(text) || IsIgnition(text) ? []
             : [_unknownKind];
         Tell(context, findings);
@@ -55,7 +61,7 @@ internal static class CloudInitCommand
         var addresses = new MachineAddresses(
             name => context.Variable(name) ?? VariableLines.Get(known, name), files.IsThisMachine ? LocalAddress.All() : []);
         var (text, used, unknown) = addresses.Insert(data.Text);
-        var (config, faults) = IsCloudConfig(text) ? CloudConfigReader.Read(text) : (new(), text.Length == 0 || IsScript(text) ? [] : [_unknownKind]);
+        var (config, faults) = IsCloudConfig(text) ? CloudConfigReader.Read(text, SettingNames) : (new(), text.Length == 0 || IsScript(text) ? [] : [_unknownKind]);
         ImmutableArray<Finding> findings = [.. unknown, .. faults];
         Tell(context, findings);
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Coreutil.Supervisor.Units;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.CloudInit;
 
@@ -45,7 +45,7 @@ internal static class DaemonUnits
     public static ImmutableArray<ConfigUnit> ForUnitd(ImmutableArray<ConfigUnit> units) =>
     [
         .. ((string[])[Etcd, Fleet]).Where(name => Runs(units, name))
-            .Select(name => new ConfigUnit { Name = name, IsRuntime = true, DropIns = [(UnitFiles.OwnDaemonDropIn, "")] }),
+            .Select(name => new ConfigUnit { Name = name, IsRuntime = true, DropIns = [(DropInNames.OwnDaemon, "")] }),
         .. units,
     ];
 

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Api;
 using Coreutil.Units.Files;
-using Shell = Coreutil.Supervisor.Requests.UnitPatterns;
 
 namespace Coreutil.Applets.Fleetctl;
 
@@ -9,7 +8,7 @@ namespace Coreutil.Applets.Fleetctl;
 internal static class UnitPatterns
 {
     /// <summary>Looks only at the last part of a path, because the name of a directory may contain any character.</summary>
-    public static bool IsPattern(string argument) => Shell.IsPattern(UnitName.Mangle(argument));
+    public static bool IsPattern(string argument) => ShellPattern.IsPattern(UnitName.Mangle(argument));
 
     /// <summary>Replaces each pattern by its units, sorted by name. Other arguments stay as they are. A pattern never repeats a unit.</summary>
     /// <exception cref="FleetApiException">A pattern matches no unit.</exception>
@@ -45,6 +44,7 @@ internal static class UnitPatterns
     {
         string escaped = pattern.Replace(@"\", @"\\", StringComparison.Ordinal);
         return (!UnitName.IsTemplate(name) || pattern.Contains("@.", StringComparison.Ordinal))
-            && (Shell.IsMatch(escaped, UnitName.WithoutSuffix(name)) || (pattern.Contains('.', StringComparison.Ordinal) && Shell.IsMatch(escaped, name)));
+            && (ShellPattern.IsMatch(escaped, UnitName.WithoutSuffix(name))
+                || (pattern.Contains('.', StringComparison.Ordinal) && ShellPattern.IsMatch(escaped, name)));
     }
 }

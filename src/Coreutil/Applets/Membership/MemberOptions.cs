@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Net;
 using Coreutil.Core.CommandLine;
-using Coreutil.Core.Net;
 
 namespace Coreutil.Applets.Membership;
 
@@ -49,12 +48,4 @@ internal sealed class MemberOptions(string applet)
 
     /// <summary>Metadata goes into a file of variables, where line breaks, quotes and backslashes would change other settings.</summary>
     private static bool IsNoPair(string text) => text.IndexOf('=', StringComparison.Ordinal) < 1 || text.AsSpan().ContainsAny("\n\r\\\"'");
-}
-
-/// <param name="Join">The cluster to join. Null: this machine begins a cluster, or continues its own.</param>
-/// <param name="Address">The address for other members. Null: not given.</param>
-/// <param name="Metadata">The metadata of the machine. Null: not given.</param>
-internal sealed record MemberChoices(JoinTarget? Join, IPAddress? Address, string? Metadata)
-{
-    public IPAddress FindAddress(ClusterDirectory cluster) => Address ?? cluster.Address ?? Join?.FindOwnAddress() ?? LocalAddress.Main();
 }

@@ -70,6 +70,3 @@ internal static class Requirements
         return found.Length == InstalledServices.Names.Length && !found.Any(path => path.StartsWith(_unitDirectories[0], StringComparison.Ordinal));
     }
 }
-
-/// <summary>The machine cannot be set up. The message tells what to do.</summary>
-internal sealed class SetupException(string message, Exception? inner = null) : Exception(message, inner);

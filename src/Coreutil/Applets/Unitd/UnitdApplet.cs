@@ -54,7 +54,7 @@ internal static class UnitdApplet
                 return Task.FromResult(ExitCode.Usage);
             }
 
-            string? guard = context.Variable(Guard.Variable);
+            string? guard = context.Variable(GuardProcess.Variable);
             if (guard is null)
             {
                 return Task.FromResult(RunGuard(context, cancel));
@@ -73,7 +73,7 @@ internal static class UnitdApplet
                     Address = given ?? LocalAddress.Main(),
                     EtcdEndpoint = endpoint,
                     GuardDescriptor = int.TryParse(guard, NumberStyles.None, CultureInfo.InvariantCulture, out int link) ? link : null,
-                    Refusal = context.Variable(Guard.RefusalVariable),
+                    Refusal = context.Variable(GuardProcess.RefusalVariable),
                 },
                 cancel);
         });
@@ -92,12 +92,12 @@ internal static class UnitdApplet
         }
 
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        PosixSignalRegistration[] registrations = [.. Guard.Endings[2..].ToArray().Select(signal => PosixSignalRegistration.Create((PosixSignal)signal, received =>
+        PosixSignalRegistration[] registrations = [.. GuardProcess.Endings[2..].ToArray().Select(signal => PosixSignalRegistration.Create((PosixSignal)signal, received =>
         {
             received.Cancel = true;
             ending.Cancel();
         }))];
-        int code = new Guard(context.ExecutablePath, context.Error, context.Time).Run(ending.Token);
+        int code = new GuardProcess(context.ExecutablePath, context.Error, context.Time).Run(ending.Token);
         Array.ForEach(registrations, registration => registration.Dispose());
         return code;
     }

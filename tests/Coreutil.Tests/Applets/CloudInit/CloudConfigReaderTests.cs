@@ -55,7 +55,7 @@ public sealed class CloudConfigReaderTests
     [InlineData("/var/lib/../a", null, 1)]
     public void Only_a_plain_data_directory_is_given_to_the_user_of_etcd(string path, string? given, int warnings)
     {
-        var (config, findings) = CloudConfigReader.Read($"coreos: {{etcd2: {{data-dir: '{path}'}}}}");
+        var (config, findings) = CloudConfigs.Read($"coreos: {{etcd2: {{data-dir: '{path}'}}}}");
 
         Assert.Equal((given, warnings), (config.Units[0].DropIns[0].Content.Split("StateDirectory=").ElementAtOrDefault(1)?.Trim(), findings.Length));
     }
@@ -132,13 +132,13 @@ public sealed class CloudConfigReaderTests
     [InlineData("write_files: [{path: /x, encoding: zip}]", "line 1: error: the content of /x cannot be decoded as \"zip\": use base64, gzip or gzip+base64 (column 15)")]
     [InlineData("users: [{name: -x}]", "line 1: error: \"-x\" is no name of a user (column 9)")]
     public void A_finding_names_the_place_and_the_remedy(string text, string remark) =>
-        Assert.Equal(remark, Assert.Single(CloudConfigReader.Read(text).Findings).ToString());
+        Assert.Equal(remark, Assert.Single(CloudConfigs.Read(text).Findings).ToString());
 
     // A wrong line must not lock the administrator out of the machine.
     [Fact]
     public void Parts_with_errors_are_left_out_and_the_others_stay()
     {
-        var (config, findings) = CloudConfigReader.Read("""
+        var (config, findings) = CloudConfigs.Read("""
             ssh_authorized_keys: [key]
             write_files:
               - path: /bad
@@ -153,7 +153,7 @@ public sealed class CloudConfigReaderTests
     [Fact]
     public void A_text_that_is_no_YAML_is_an_error_with_its_place()
     {
-        var (config, findings) = CloudConfigReader.Read("hostname: a\n  b: [");
+        var (config, findings) = CloudConfigs.Read("hostname: a\n  b: [");
 
         Assert.Equal("", config.Hostname);
         Assert.True(Assert.Single(findings) is { IsError: true, Line: 2 });
@@ -164,11 +164,11 @@ public sealed class CloudConfigReaderTests
     [InlineData("hostname: [a\nb: {", 1)]
     [InlineData("- ", 100_000)]
     public void A_hostile_text_is_an_error(string text, int times) =>
-        Assert.True(Assert.Single(CloudConfigReader.Read(string.Concat(Enumerable.Repeat(text, times))).Findings).IsError);
+        Assert.True(Assert.Single(CloudConfigs.Read(string.Concat(Enumerable.Repeat(text, times))).Findings).IsError);
 
     private static CloudConfig ReadSoundly(string text)
     {
-        var (config, findings) = CloudConfigReader.Read(text);
+        var (config, findings) = CloudConfigs.Read(text);
         Assert.Empty(findings);
         return config;
     }

@@ -11,7 +11,7 @@ public sealed class DaemonUnitsTests
     [InlineData("{name: etcd2.service, command: start, content: own}", "old")]
     public void The_unit_of_etcd_gets_the_settings_of_the_version_that_runs(string units, string name)
     {
-        var (config, _) = CloudConfigReader.Read($"coreos:\n  etcd:\n    name: old\n  etcd2:\n    name: new\n  units: [{units}]\n");
+        var (config, _) = CloudConfigs.Read($"coreos:\n  etcd:\n    name: old\n  etcd2:\n    name: new\n  units: [{units}]\n");
 
         var entries = DaemonUnits.WithOneEtcd(config.Units).Where(unit => unit.Name == "etcd.service").ToArray();
 

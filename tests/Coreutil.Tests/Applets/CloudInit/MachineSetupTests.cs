@@ -39,7 +39,7 @@ public sealed class MachineSetupTests : IDisposable
         Directory.CreateDirectory(_root + "/etc/coreos");
         File.CreateSymbolicLink(_root + "/etc/coreos/update.conf", "/etc/passwd");
 
-        Assert.True(await ApplyAsync(CloudConfigReader.Read("coreos: {update: {group: beta}}").Config));
+        Assert.True(await ApplyAsync(CloudConfigs.Read("coreos: {update: {group: beta}}").Config));
 
         Assert.Equal("GROUP=beta\n", await File.ReadAllTextAsync(_root + "/etc/coreos/update.conf", TestContext.Current.CancellationToken));
     }
@@ -49,7 +49,7 @@ public sealed class MachineSetupTests : IDisposable
     [InlineData("command: start", false)]
     public async Task The_settings_of_etcd_survive_a_boot_that_starts_it(string fleet, bool isLasting)
     {
-        Assert.True(await ApplyAsync(CloudConfigReader.Read($"coreos: {{etcd: {{name: n}}, units: [{{name: fleet.service, {fleet}}}]}}").Config));
+        Assert.True(await ApplyAsync(CloudConfigs.Read($"coreos: {{etcd: {{name: n}}, units: [{{name: fleet.service, {fleet}}}]}}").Config));
 
         Assert.Equal(isLasting, File.Exists(_root + "/etc/systemd/system/etcd.service.d/19-cloudinit.conf"));
     }
@@ -57,8 +57,8 @@ public sealed class MachineSetupTests : IDisposable
     [Fact]
     public async Task A_later_text_replaces_the_settings_that_survive_a_boot()
     {
-        Assert.True(await ApplyAsync(CloudConfigReader.Read("coreos: {fleet: {metadata: a=b}, units: [{name: fleet.socket, enable: true}]}").Config));
-        Assert.True(await ApplyAsync(CloudConfigReader.Read("coreos: {fleet: {verbosity: 1}}").Config));
+        Assert.True(await ApplyAsync(CloudConfigs.Read("coreos: {fleet: {metadata: a=b}, units: [{name: fleet.socket, enable: true}]}").Config));
+        Assert.True(await ApplyAsync(CloudConfigs.Read("coreos: {fleet: {verbosity: 1}}").Config));
 
         Assert.Equal(
             "[Service]\nEnvironment=\"FLEET_VERBOSITY=1\"\n",

@@ -49,7 +49,7 @@ public sealed class SurveyTests
 
     private static RegistrySnapshot Snapshot(params Job[] jobs)
     {
-        var cluster = Fleets.Cluster([Fleets.Machine("m1", "disk=ssd"), Fleets.Machine("m2", "disk=ssd"), Fleets.Machine("m3")], jobs);
+        var cluster = Fleets.ClusterOf([Fleets.Machine("m1", "disk=ssd"), Fleets.Machine("m2", "disk=ssd"), Fleets.Machine("m3")], jobs);
         return new() { Machines = cluster.Machines, Jobs = cluster.Jobs };
     }
 

@@ -1,3 +1,4 @@
+using Coreutil.Supervisor.Machine;
 using Coreutil.Supervisor.Processes;
 using Coreutil.Supervisor.Units;
 

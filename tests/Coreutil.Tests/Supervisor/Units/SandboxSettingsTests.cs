@@ -112,7 +112,7 @@ public sealed class SandboxSettingsTests : IDisposable
     public void The_root_directory_of_a_service_contains_its_directories_and_sockets()
     {
         var context = Load("RootDirectory=/srv/jail\nStateDirectory=app:link\nLoadCredential=secret:/s").Context;
-        var mounts = ServiceDirectories.SandboxOf(context, new() { InvocationId = "", NotifySocket = "/run/x/notify" }).Mounts;
+        var mounts = ServiceDirectories.SandboxOf(context, privateDirectory: "", notifySocket: "/run/x/notify").Mounts;
 
         Assert.Equal(
             ["/dev", "/proc", "/run/credentials/u.service", "/run/x/notify", "/sys", "/var/lib/app", "/var/lib/link"],

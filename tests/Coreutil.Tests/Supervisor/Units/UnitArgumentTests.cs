@@ -1,4 +1,5 @@
 using Coreutil.Supervisor.Requests;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Tests.Supervisor.Units;
 
@@ -26,5 +27,5 @@ public sealed class UnitArgumentTests
     [InlineData("z-[!a].service", "z-b.service", true)]
     [InlineData("z-a", "z-a.service", false)]
     public void A_pattern_matches_the_whole_name(string pattern, string name, bool isMatch) =>
-        Assert.Equal(isMatch, UnitPatterns.IsMatch(pattern, name));
+        Assert.Equal(isMatch, ShellPattern.IsMatch(pattern, name));
 }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Supervisor.Processes;
 using Coreutil.Supervisor.Requests;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Unitctl.Commands;
 
@@ -20,7 +21,7 @@ internal static class InstallCommand
         {
             string[] given = parsed.GetRequiredValue(units);
             var names = await session.NamesAsync(given);
-            if (names.FirstOrDefault(UnitPatterns.IsPattern) is { } pattern)
+            if (names.FirstOrDefault(ShellPattern.IsPattern) is { } pattern)
             {
                 throw new UnitdException($"{verb} takes no patterns: {pattern}");
             }

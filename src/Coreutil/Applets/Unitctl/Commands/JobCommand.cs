@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Coreutil.Supervisor.Requests;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Unitctl.Commands;
 
@@ -13,7 +14,7 @@ internal static class JobCommand
         command.SetAction((parsed, cancel) => session.TryAsync(async () =>
         {
             var names = await session.NamesAsync(parsed.GetRequiredValue(units));
-            if (verb == "start" && names.Any(UnitPatterns.IsPattern) && !parsed.GetValue(session.Options.All))
+            if (verb == "start" && names.Any(ShellPattern.IsPattern) && !parsed.GetValue(session.Options.All))
             {
                 await session.Context.Error.WriteLineAsync("""
                     Warning: unitctl start called with a glob pattern.

@@ -69,5 +69,5 @@ internal static class ListUnitsCommand
     private static string[] Cells(bool isPlain, bool hasJobs, string dot, string name, string load, string active, string sub, string job, string description) =>
         [.. isPlain ? (string[])[] : [dot], name, load, active, sub, .. hasJobs ? (string[])[job] : [], description];
 
-    private static bool IsConspicuous(UnitRow row) => new UnitState(row.LoadState, row.ActiveState, row.SubState) is { Activity: Activity.Failed } or { Loading: not Loading.Loaded };
+    private static bool IsConspicuous(UnitRow row) => new UnitState(row.LoadState, row.ActiveState, row.SubState) is { Activity: Activity.Failed } or { Loading: not LoadStatus.Loaded };
 }

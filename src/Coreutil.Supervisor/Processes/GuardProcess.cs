@@ -9,7 +9,7 @@ namespace Coreutil.Supervisor.Processes;
 /// inherits the units' processes, so it knows how they end while no unitd runs. It keeps copies of unitd's sockets, so clients wait and are not refused. It
 /// does nothing else, because nothing restarts the guard.
 /// </summary>
-public sealed unsafe class Guard(string executable, TextWriter error, TimeProvider time)
+public sealed unsafe class GuardProcess(string executable, TextWriter error, TimeProvider time)
 {
     /// <summary>The variable with the descriptor of unitd's connection to the guard. It also tells unitd that it has a guard.</summary>
     public const string Variable = "UNITD_GUARD";

@@ -1,0 +1,71 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Units.Files;
+using Microsoft.AspNetCore.Http;
+
+namespace Coreutil.Fleet.Api;
+
+/// <summary>A change of a unit. <see cref="Unit"/> is the new unit file, or null to keep the present one.</summary>
+internal sealed record UnitChange(StoredUnit? Unit, TargetState Target)
+{
+    /// <summary>Decides what a PUT changes, or why it is refused. The checks have upstream fleet's order.</summary>
+    public static UnitChange? Judge(string name, UnitBody body, Job? existing, out Refusal? refusal)
+    {
+        refusal = null;
+        if (body.Name is { } bodyName && bodyName != name)
+        {
+            refusal = Refusal.BadRequest($"name in URL \"{name}\" differs from unit name in request body \"{bodyName}\"");
+            return null;
+        }
+
+        if (UnitName.Refusal(name) is { } badName)
+        {
+            refusal = Refusal.BadRequest(badName);
+            return null;
+        }
+
+        // An invalid state would make the job unreadable for every fleetd of the cluster.
+        var target = TargetStateNames.Parse(body.DesiredState);
+        if (body.DesiredState is not null && target is null)
+        {
+            refusal = Refusal.BadRequest($"invalid desired state \"{body.DesiredState}\": expect inactive, loaded or launched");
+            return null;
+        }
+
+        if (existing is null && body.Options.IsEmpty)
+        {
+            refusal = new(StatusCodes.Status409Conflict, "unit does not exist and options field empty");
+            return null;
+        }
+
+        StoredUnit? unit = null;
+        if (!body.Options.IsEmpty)
+        {
+            (unit, string? badOptions) = UnitText.FromOptions(name, body.Options);
+            if (unit is null)
+            {
+                refusal = Refusal.BadRequest(badOptions!);
+                return null;
+            }
+        }
+
+        bool isNew = unit is not null && unit.Hash != existing?.Unit.Hash;
+        if (!isNew && target is null)
+        {
+            refusal = new(StatusCodes.Status409Conflict, "must provide DesiredState to update existing unit");
+            return null;
+        }
+
+        if (UnitName.IsTemplate(name) && target is not (null or TargetState.Inactive))
+        {
+            refusal = Refusal.BadRequest($"cannot activate template \"{name}\"");
+            return null;
+        }
+
+        return new(isNew ? unit : null, target ?? TargetState.Inactive);
+    }
+}
+
+internal sealed record Refusal(int Status, string Message)
+{
+    public static Refusal BadRequest(string message) => new(StatusCodes.Status400BadRequest, message);
+}
