@@ -1,5 +1,5 @@
 using Coreutil.Core.Files;
-using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Api.Server;
 using Coreutil.Fleet.Settings;
 using Coreutil.Units;
 using Microsoft.Extensions.Logging;

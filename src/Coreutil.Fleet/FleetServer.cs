@@ -3,7 +3,7 @@ using Coreutil.Core.Files;
 using Coreutil.Core.Tasks;
 using Coreutil.Core.Tls;
 using Coreutil.Etcd.Client;
-using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Api.Server;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Machines;

@@ -5,9 +5,9 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using Coreutil.Core.Files;
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Processes;
 using Coreutil.Supervisor.Requests;
-using Coreutil.Supervisor.Units;
 using Coreutil.Units;
 
 namespace Coreutil.Supervisor;

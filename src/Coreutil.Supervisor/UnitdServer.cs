@@ -2,11 +2,14 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
 using Coreutil.Core.Files;
+using Coreutil.Core.Linux;
+using Coreutil.Supervisor.Exec;
+using Coreutil.Supervisor.Guard;
 using Coreutil.Supervisor.Journal;
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Processes;
 using Coreutil.Supervisor.Requests;
 using Coreutil.Supervisor.Supervision;
-using Coreutil.Supervisor.Units;
 
 namespace Coreutil.Supervisor;
 

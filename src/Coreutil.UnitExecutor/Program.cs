@@ -1,4 +1,4 @@
-using Coreutil.Supervisor.Processes;
+using Coreutil.Supervisor.Exec;
 
 ExecutorImage.CloseInherited();
 return Executor.Run();

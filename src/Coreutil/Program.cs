@@ -1,5 +1,5 @@
 using Coreutil;
-using Coreutil.Supervisor.Processes;
+using Coreutil.Supervisor.Exec;
 
 // The static glibc must not load NSS modules of the host, because this crashes on Debian. Use only files and DNS, and set this before any lookup.
 NativeStart.PinNameServices();

@@ -67,7 +67,7 @@ public abstract class CommandLineStyle
     }
 
     /// <summary>Formats a usage error for a terminal. The upstream programs add their whole help, which scrolls the error away.</summary>
-    protected internal static string Misuse(Terminal terminal, IReadOnlyList<Command> path, string message, string? word)
+    public static string Misuse(Terminal terminal, IReadOnlyList<Command> path, string message, string? word)
     {
         var known = Listed.Commands(path[^1]).Select(child => child.Name).Concat(Listed.Options(path).SelectMany(GoFlags.Names));
         string guess = word is not null && Spelling.Nearest(word, known) is { } meant && meant != word ? $", did you mean '{meant}'?" : "";

@@ -7,7 +7,7 @@ namespace Coreutil.Core.CommandLine;
 /// Selects the commands and options for help and completion. A symbol without a description exists only for old scripts, and is left out. A hidden symbol is
 /// listed, because only the upstream form of the help hides it.
 /// </summary>
-internal static class Listed
+public static class Listed
 {
     public static bool IsDescribed(Symbol symbol) => !string.IsNullOrEmpty(symbol.Description);
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Agent;
 

@@ -1,6 +1,6 @@
-using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Api;
 

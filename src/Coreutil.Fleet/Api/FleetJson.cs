@@ -3,10 +3,10 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using Coreutil.Etcd.Api;
 using Coreutil.Fleet.Containers;
-using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Api;

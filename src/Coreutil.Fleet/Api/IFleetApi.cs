@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Containers;
-using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Overview;
+using Coreutil.Fleet.Scheduling;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 

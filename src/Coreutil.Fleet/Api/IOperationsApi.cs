@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
-using Coreutil.Fleet.Engine;
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Api;
 

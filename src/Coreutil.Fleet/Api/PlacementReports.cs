@@ -1,6 +1,7 @@
-using Coreutil.Fleet.Engine;
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Api;
 

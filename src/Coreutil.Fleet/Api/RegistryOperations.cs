@@ -1,6 +1,7 @@
-using Coreutil.Fleet.Engine;
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Api;

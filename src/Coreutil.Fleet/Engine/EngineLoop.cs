@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Fleet.Engine;

@@ -1,3 +1,5 @@
+using Coreutil.Fleet.Scheduling;
+
 namespace Coreutil.Fleet.Engine;
 
 /// <summary>The engine's numbers for /metrics, named as in upstream fleet.</summary>

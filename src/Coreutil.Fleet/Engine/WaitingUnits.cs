@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Fleet.Scheduling;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Fleet.Engine;

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text;
+using Coreutil.Core.Linux;
 using Coreutil.Supervisor.Processes;
 
 namespace Coreutil.Supervisor.Journal;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Coreutil.Core.Terminals;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Supervisor.Machine;

@@ -1,3 +1,5 @@
+using Coreutil.Core.Linux;
+
 namespace Coreutil.Supervisor.Processes;
 
 /// <summary>Reports when descriptors become readable, once for each request. One thread waits for all of them.</summary>

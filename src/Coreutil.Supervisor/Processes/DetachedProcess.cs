@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Coreutil.Core.Linux;
 
 namespace Coreutil.Supervisor.Processes;
 

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Runtime.InteropServices;
+using Coreutil.Core.Linux;
 
 namespace Coreutil.Supervisor.Processes;
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net.Sockets;
 using System.Text;
+using Coreutil.Core.Linux;
 using Coreutil.Supervisor.Machine;
 
 namespace Coreutil.Supervisor.Processes;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Coreutil.Supervisor.Machine;
-using Coreutil.Supervisor.Units;
+using Coreutil.Supervisor.State;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Supervisor.Properties;
 

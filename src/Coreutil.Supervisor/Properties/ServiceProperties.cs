@@ -1,7 +1,10 @@
 using System.Globalization;
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Machine;
+using Coreutil.Supervisor.State;
 using Coreutil.Supervisor.Units;
 using Coreutil.Units;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Supervisor.Properties;
 

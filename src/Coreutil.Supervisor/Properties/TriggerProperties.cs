@@ -1,5 +1,8 @@
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Machine;
+using Coreutil.Supervisor.State;
 using Coreutil.Supervisor.Units;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Supervisor.Properties;
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Supervision;
 using Coreutil.Supervisor.Units;
 using Coreutil.Units;

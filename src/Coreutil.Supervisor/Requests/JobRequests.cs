@@ -1,6 +1,6 @@
+using Coreutil.Supervisor.Jobs;
 using Coreutil.Supervisor.Machine;
 using Coreutil.Supervisor.Supervision;
-using Coreutil.Supervisor.Units;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 

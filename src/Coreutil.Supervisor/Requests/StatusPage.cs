@@ -1,11 +1,13 @@
 using System.Globalization;
 using System.Text;
 using Coreutil.Supervisor.Journal;
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Machine;
 using Coreutil.Supervisor.Properties;
 using Coreutil.Supervisor.Supervision;
 using Coreutil.Supervisor.Units;
 using Coreutil.Units;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Supervisor.Requests;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Coreutil.Supervisor.Units;
+using Coreutil.Supervisor.Loading;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Supervisor.Requests;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Coreutil.Supervisor.Machine;
 using Coreutil.Supervisor.Properties;
 using Coreutil.Supervisor.Supervision;
 using Coreutil.Supervisor.Units;

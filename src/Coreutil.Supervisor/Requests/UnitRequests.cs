@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Properties;
 using Coreutil.Supervisor.Supervision;
 using Coreutil.Supervisor.Units;

@@ -1,4 +1,7 @@
 using System.Threading.Channels;
+using Coreutil.Supervisor.Jobs;
+using Coreutil.Supervisor.Loading;
+using Coreutil.Supervisor.Mounts;
 using Coreutil.Supervisor.Processes;
 using Coreutil.Supervisor.Units;
 

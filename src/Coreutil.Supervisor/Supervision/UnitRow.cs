@@ -1,3 +1,4 @@
+using Coreutil.Supervisor.Jobs;
 using Coreutil.Supervisor.Units;
 using Coreutil.Units;
 

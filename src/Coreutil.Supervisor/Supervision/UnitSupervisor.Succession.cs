@@ -1,5 +1,8 @@
+using Coreutil.Core.Linux;
+using Coreutil.Supervisor.Jobs;
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Machine;
-using Coreutil.Supervisor.Processes;
+using Coreutil.Supervisor.State;
 using Coreutil.Supervisor.Units;
 using Coreutil.Units.Files;
 

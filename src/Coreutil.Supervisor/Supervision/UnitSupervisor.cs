@@ -3,9 +3,15 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Threading.Channels;
 using Coreutil.Core.Files;
+using Coreutil.Supervisor.Exec;
+using Coreutil.Supervisor.Guard;
+using Coreutil.Supervisor.Jobs;
 using Coreutil.Supervisor.Journal;
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Machine;
+using Coreutil.Supervisor.Mounts;
 using Coreutil.Supervisor.Processes;
+using Coreutil.Supervisor.State;
 using Coreutil.Supervisor.Units;
 using Coreutil.Units.Files;
 

@@ -1,5 +1,9 @@
+using Coreutil.Core.Linux;
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Machine;
+using Coreutil.Supervisor.Mounts;
 using Coreutil.Supervisor.Processes;
+using Coreutil.Supervisor.State;
 using Coreutil.Units;
 
 namespace Coreutil.Supervisor.Units;

@@ -1,6 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Runtime.InteropServices;
+using Coreutil.Core.Linux;
+using Coreutil.Supervisor.Exec;
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Machine;
 using Coreutil.Supervisor.Processes;
 using Coreutil.Units.Files;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Coreutil.Core.Linux;
 using Coreutil.Supervisor.Machine;
 using Coreutil.Supervisor.Processes;
 

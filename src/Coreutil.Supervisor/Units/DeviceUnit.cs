@@ -1,5 +1,6 @@
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Machine;
-using Coreutil.Supervisor.Processes;
+using Coreutil.Supervisor.Mounts;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 

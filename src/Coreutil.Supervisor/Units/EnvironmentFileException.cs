@@ -1,4 +1,4 @@
-using Coreutil.Supervisor.Processes;
+using Coreutil.Core.Linux;
 
 namespace Coreutil.Supervisor.Units;
 

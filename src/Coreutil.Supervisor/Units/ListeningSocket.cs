@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
-using Coreutil.Supervisor.Processes;
+using Coreutil.Core.Linux;
+using Coreutil.Supervisor.Loading;
 
 namespace Coreutil.Supervisor.Units;
 

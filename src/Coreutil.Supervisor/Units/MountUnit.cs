@@ -1,5 +1,7 @@
+using Coreutil.Core.Linux;
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Machine;
-using Coreutil.Supervisor.Processes;
+using Coreutil.Supervisor.Mounts;
 
 namespace Coreutil.Supervisor.Units;
 

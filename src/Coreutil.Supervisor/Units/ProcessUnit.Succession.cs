@@ -1,5 +1,6 @@
 using Coreutil.Supervisor.Machine;
 using Coreutil.Supervisor.Processes;
+using Coreutil.Supervisor.State;
 
 namespace Coreutil.Supervisor.Units;
 

@@ -1,6 +1,10 @@
 using System.Collections.Immutable;
+using Coreutil.Core.Linux;
+using Coreutil.Supervisor.Exec;
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Machine;
 using Coreutil.Supervisor.Processes;
+using Coreutil.Supervisor.State;
 using Coreutil.Units;
 
 namespace Coreutil.Supervisor.Units;

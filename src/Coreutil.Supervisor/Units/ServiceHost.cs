@@ -1,3 +1,5 @@
+using Coreutil.Supervisor.Exec;
+using Coreutil.Supervisor.Guard;
 using Coreutil.Supervisor.Journal;
 using Coreutil.Supervisor.Processes;
 

@@ -1,7 +1,8 @@
 using System.Globalization;
+using Coreutil.Supervisor.Exec;
 using Coreutil.Supervisor.Journal;
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Machine;
-using Coreutil.Supervisor.Processes;
 
 namespace Coreutil.Supervisor.Units;
 

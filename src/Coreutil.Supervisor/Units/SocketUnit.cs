@@ -1,7 +1,10 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Coreutil.Core.Linux;
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Machine;
 using Coreutil.Supervisor.Processes;
+using Coreutil.Supervisor.State;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Supervisor.Units;

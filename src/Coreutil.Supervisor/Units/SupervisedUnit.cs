@@ -1,4 +1,6 @@
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Machine;
+using Coreutil.Supervisor.State;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 

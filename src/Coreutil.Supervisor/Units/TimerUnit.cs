@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using Coreutil.Core.Linux;
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Machine;
-using Coreutil.Supervisor.Processes;
+using Coreutil.Supervisor.State;
 
 namespace Coreutil.Supervisor.Units;
 

@@ -1,6 +1,8 @@
+using Coreutil.Supervisor.Guard;
 using Coreutil.Supervisor.Journal;
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Machine;
-using Coreutil.Supervisor.Processes;
+using Coreutil.Supervisor.State;
 using Coreutil.Units;
 
 namespace Coreutil.Supervisor.Units;

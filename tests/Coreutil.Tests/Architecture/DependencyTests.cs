@@ -17,6 +17,9 @@ public sealed class DependencyTests
     [InlineData("Coreutil.UnitExecutor", "Coreutil.Supervisor")]
     [InlineData("Coreutil.Fleet", "Coreutil.Core Coreutil.Etcd.Api Coreutil.Etcd.Client Coreutil.Units")]
     [InlineData("Coreutil.Confd", "Coreutil.Core Coreutil.Etcd.Api Coreutil.Etcd.Client")]
+    [InlineData("Coreutil.CloudInit", "Coreutil.Core Coreutil.Units")]
+    [InlineData(
+        "Coreutil.Cluster", "Coreutil.CloudInit Coreutil.Core Coreutil.Etcd.Api Coreutil.Etcd.Client Coreutil.Etcd.Server Coreutil.Fleet")]
     public void An_assembly_references_only_what_the_architecture_allows(string assembly, string allowed)
     {
         var project = XDocument.Load(Path.Combine(Repository.Root, "src", assembly, $"{assembly}.csproj"));
@@ -29,6 +32,8 @@ public sealed class DependencyTests
 
     [Theory]
     [InlineData("coreutil")]
+    [InlineData("Coreutil.CloudInit")]
+    [InlineData("Coreutil.Cluster")]
     [InlineData("Coreutil.Confd")]
     [InlineData("Coreutil.Core")]
     [InlineData("Coreutil.Etcd.Client")]

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Coreutil.Fleet;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Settings;
 using Coreutil.Tests.Etcd.Client;

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Tests.Fleet;

@@ -1,6 +1,7 @@
 using System.Text;
+using Coreutil.Core.Linux;
+using Coreutil.Supervisor.Exec;
 using Coreutil.Supervisor.Machine;
-using Coreutil.Supervisor.Processes;
 
 namespace Coreutil.Tests.Supervisor;
 

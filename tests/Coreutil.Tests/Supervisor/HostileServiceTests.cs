@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
-using Coreutil.Supervisor.Processes;
+using Coreutil.Core.Linux;
 using Coreutil.Supervisor.Requests;
 using Coreutil.Tests.Supervisor.Processes;
 

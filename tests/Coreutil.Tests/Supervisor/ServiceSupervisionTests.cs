@@ -1,6 +1,6 @@
+using Coreutil.Supervisor.Exec;
 using Coreutil.Supervisor.Journal;
 using Coreutil.Supervisor.Machine;
-using Coreutil.Supervisor.Processes;
 using Coreutil.Supervisor.Requests;
 using Coreutil.Supervisor.Units;
 

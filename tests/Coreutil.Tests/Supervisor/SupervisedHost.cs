@@ -1,7 +1,10 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Coreutil.Core.Linux;
+using Coreutil.Supervisor.Guard;
 using Coreutil.Supervisor.Journal;
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Processes;
 using Coreutil.Supervisor.Requests;
 using Coreutil.Supervisor.Supervision;

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Coreutil.CloudInit;
 using Coreutil.Core.CommandLine;
 
 namespace Coreutil.Applets.CloudInit;

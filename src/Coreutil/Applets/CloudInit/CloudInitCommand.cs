@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Applets.Etcd;
 using Coreutil.Applets.Unitctl;
+using Coreutil.CloudInit;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Net;
 using Coreutil.Fleet.Settings;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Coreutil.Cluster.Discovery;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Logging;
 using Coreutil.Core.ServiceManager;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
+using Coreutil.Cluster.Discovery;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Go;

@@ -4,6 +4,7 @@ using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Core.CommandLine;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Applets.Fleetctl;

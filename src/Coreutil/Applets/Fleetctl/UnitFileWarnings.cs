@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Supervisor.Units;
+using Coreutil.Supervisor.Loading;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl;

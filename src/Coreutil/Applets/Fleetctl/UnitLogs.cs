@@ -1,6 +1,6 @@
 using Coreutil.Core.CommandLine;
+using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
-using Coreutil.Supervisor.Machine;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 

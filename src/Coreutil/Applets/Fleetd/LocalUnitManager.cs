@@ -6,8 +6,8 @@ using Coreutil.Core.Files;
 using Coreutil.Core.Net;
 using Coreutil.Fleet.Settings;
 using Coreutil.Supervisor;
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Processes;
-using Coreutil.Supervisor.Units;
 using Coreutil.Units;
 using Coreutil.Units.Systemd;
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Net;
+using Coreutil.Cluster.Join;
 using Coreutil.Core.CommandLine;
 
 namespace Coreutil.Applets.Membership;

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
-using Coreutil.Applets.Membership;
+using Coreutil.Cluster.Join;
+using Coreutil.Cluster.Node;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Net;

@@ -1,6 +1,8 @@
 using System.CommandLine;
 using System.Net;
 using Coreutil.Applets.Membership;
+using Coreutil.Cluster.Join;
+using Coreutil.Cluster.Node;
 using Coreutil.Core.CommandLine;
 
 namespace Coreutil.Applets.Node;

@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Net;
 using Coreutil.Applets.Fleetd;
-using Coreutil.Applets.Membership;
+using Coreutil.Cluster.Join;
+using Coreutil.Cluster.Node;
 using Coreutil.Confd;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.CommandLine;

@@ -1,5 +1,6 @@
 using System.Net;
-using Coreutil.Applets.Membership;
+using Coreutil.Cluster.Join;
+using Coreutil.Cluster.Setup;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Logging;
 using Microsoft.Extensions.Logging;

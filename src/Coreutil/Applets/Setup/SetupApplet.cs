@@ -1,7 +1,8 @@
 using System.CommandLine;
 using System.Globalization;
-using Coreutil.Applets.CloudInit;
 using Coreutil.Applets.Membership;
+using Coreutil.CloudInit;
+using Coreutil.Cluster.Setup;
 using Coreutil.Core.CommandLine;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Server.Settings;

@@ -1,14 +1,16 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Text.Json;
-using Coreutil.Applets.CloudInit;
-using Coreutil.Applets.Membership;
+using Coreutil.CloudInit;
+using Coreutil.Cluster.Join;
+using Coreutil.Cluster.Setup;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
+using Coreutil.Core.Linux;
 using Coreutil.Core.Net;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Api;
-using Coreutil.Supervisor.Processes;
+using Coreutil.Fleet.Api.Client;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Applets.Setup;

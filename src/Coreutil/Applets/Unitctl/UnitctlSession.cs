@@ -3,9 +3,9 @@ using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Supervisor;
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Processes;
 using Coreutil.Supervisor.Requests;
-using Coreutil.Supervisor.Units;
 
 namespace Coreutil.Applets.Unitctl;
 

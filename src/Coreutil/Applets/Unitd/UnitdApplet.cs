@@ -5,9 +5,11 @@ using System.Runtime.InteropServices;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Net;
 using Coreutil.Supervisor;
+using Coreutil.Supervisor.Exec;
+using Coreutil.Supervisor.Guard;
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Processes;
 using Coreutil.Supervisor.Requests;
-using Coreutil.Supervisor.Units;
 
 namespace Coreutil.Applets.Unitd;
 

@@ -1,8 +1,8 @@
 using System.Net.Sockets;
 using System.Text.Json;
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Requests;
 using Coreutil.Supervisor.Supervision;
-using Coreutil.Supervisor.Units;
 using Coreutil.Tests.Shared.Fleet;
 
 namespace Coreutil.Tests.Applets.Fleetd;

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Api.Client;
 
 namespace Coreutil.Tests.Applets.Fleetd;
 

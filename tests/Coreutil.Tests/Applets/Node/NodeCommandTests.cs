@@ -1,7 +1,8 @@
 using System.Net;
 using Coreutil.Applets.Node;
+using Coreutil.Cluster.Node;
 using Coreutil.Core.CommandLine;
-using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Api.Client;
 using Coreutil.Tests.Applets.Fleetd;
 using Coreutil.Tests.Shared;
 using Coreutil.Units.Files;

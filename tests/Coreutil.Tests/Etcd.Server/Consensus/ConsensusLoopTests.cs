@@ -8,6 +8,9 @@ using static Coreutil.Tests.Etcd.Server.Consensus.LoopMember;
 
 namespace Coreutil.Tests.Etcd.Server.Consensus;
 
+// The namespace Coreutil.Cluster hides the class otherwise.
+using Cluster = Coreutil.Etcd.Server.Membership.Cluster;
+
 /// <summary>How a member serves its clients, its peers and its disk while leaders change.</summary>
 public sealed class ConsensusLoopTests
 {

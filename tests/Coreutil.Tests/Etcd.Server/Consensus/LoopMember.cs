@@ -11,6 +11,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Tests.Etcd.Server.Consensus;
 
+// The namespace Coreutil.Cluster hides the class otherwise.
+using Cluster = Coreutil.Etcd.Server.Membership.Cluster;
+
 /// <summary>The consensus loop of member 1, with its log in memory, a clock that the test moves, and <see cref="ScriptedPeers"/>.</summary>
 internal sealed class LoopMember : IAsyncDisposable
 {

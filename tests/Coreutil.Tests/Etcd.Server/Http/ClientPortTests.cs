@@ -10,6 +10,9 @@ using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Tests.Etcd.Server.Http;
 
+// The namespace Coreutil.Cluster hides the class otherwise.
+using Cluster = Coreutil.Etcd.Server.Membership.Cluster;
+
 /// <summary>The v2 API from the request to the answer (etcd.md §1 to §3).</summary>
 public sealed class ClientPortTests
 {

@@ -7,6 +7,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Tests.Etcd.Server.Membership;
 
+// The namespace Coreutil.Cluster hides the class otherwise.
+using Cluster = Coreutil.Etcd.Server.Membership.Cluster;
+
 /// <summary>Member 1 of two applies the settings of etcd 0.4. Member 2 has no open stream, so it counts as lost.</summary>
 public sealed class ActiveSizeTests : IAsyncLifetime
 {

@@ -5,6 +5,9 @@ using Coreutil.Raft;
 
 namespace Coreutil.Tests.Etcd.Server.Membership;
 
+// The namespace Coreutil.Cluster hides the class otherwise.
+using Cluster = Coreutil.Etcd.Server.Membership.Cluster;
+
 public sealed class ClusterTests
 {
     private readonly KeyStore _store = new(StoreView.Empty);

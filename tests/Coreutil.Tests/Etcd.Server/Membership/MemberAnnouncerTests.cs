@@ -1,12 +1,14 @@
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server;
-using Coreutil.Etcd.Server.Membership;
 using Coreutil.Raft;
 using Coreutil.Tests.Etcd.Server.Http;
-using static Coreutil.Tests.Etcd.Server.Consensus.LoopMember;
 using Microsoft.Extensions.Logging.Abstractions;
+using static Coreutil.Tests.Etcd.Server.Consensus.LoopMember;
 
 namespace Coreutil.Tests.Etcd.Server.Membership;
+
+// The namespace Coreutil.Cluster hides the class otherwise.
+using Cluster = Coreutil.Etcd.Server.Membership.Cluster;
 
 public sealed class MemberAnnouncerTests
 {

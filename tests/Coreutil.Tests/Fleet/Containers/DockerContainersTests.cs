@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Api.Server;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Settings;
 using Microsoft.AspNetCore.Http;

@@ -3,6 +3,7 @@ using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
 using Coreutil.Tests.Raft.Simulation;
 
 namespace Coreutil.Tests.Fleet.Engine;

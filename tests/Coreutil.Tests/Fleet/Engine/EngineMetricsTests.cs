@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Engine;
+using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Tests.Fleet.Engine;
 

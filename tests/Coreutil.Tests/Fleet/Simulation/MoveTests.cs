@@ -1,5 +1,6 @@
-using Coreutil.Fleet.Engine;
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation;

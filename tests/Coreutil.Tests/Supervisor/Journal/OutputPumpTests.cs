@@ -1,6 +1,6 @@
 using System.Text;
+using Coreutil.Core.Linux;
 using Coreutil.Supervisor.Journal;
-using Coreutil.Supervisor.Processes;
 
 namespace Coreutil.Tests.Supervisor.Journal;
 

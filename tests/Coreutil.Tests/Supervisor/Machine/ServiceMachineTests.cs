@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using Coreutil.Supervisor.Machine;
-using Coreutil.Supervisor.Units;
+using Coreutil.Supervisor.State;
 
 namespace Coreutil.Tests.Supervisor.Machine;
 

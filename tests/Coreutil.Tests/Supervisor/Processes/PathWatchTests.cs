@@ -1,3 +1,4 @@
+using Coreutil.Core.Linux;
 using Coreutil.Supervisor.Processes;
 
 namespace Coreutil.Tests.Supervisor.Processes;

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Text;
+using Coreutil.Core.Linux;
 using Coreutil.Supervisor.Processes;
 
 namespace Coreutil.Tests.Supervisor.Processes;

@@ -1,6 +1,9 @@
 using System.Collections.Concurrent;
+using Coreutil.Core.Linux;
 using Coreutil.Supervisor.Journal;
+using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Machine;
+using Coreutil.Supervisor.Mounts;
 using Coreutil.Supervisor.Processes;
 using Coreutil.Supervisor.Units;
 

@@ -1,5 +1,5 @@
 using Coreutil.Supervisor.Machine;
-using Coreutil.Supervisor.Processes;
+using Coreutil.Supervisor.Mounts;
 using Coreutil.Supervisor.Units;
 
 namespace Coreutil.Tests.Supervisor.Units;

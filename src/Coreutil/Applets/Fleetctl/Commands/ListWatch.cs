@@ -1,6 +1,6 @@
 using Coreutil.Core.CommandLine;
+using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
-using Coreutil.Supervisor.Machine;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
 

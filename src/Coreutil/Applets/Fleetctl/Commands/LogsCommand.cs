@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
-using Coreutil.Supervisor.Journal;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
 

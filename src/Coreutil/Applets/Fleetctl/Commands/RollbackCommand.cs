@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Engine;
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units.Files;
 

@@ -5,7 +5,6 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Overview;
-using Coreutil.Supervisor.Machine;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
 

@@ -2,8 +2,8 @@ using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Scheduling;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 

@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
 using Coreutil.Core.CommandLine;
-using Coreutil.Supervisor.Journal;
 using Coreutil.Supervisor.Machine;
 using Coreutil.Supervisor.Processes;
 using Coreutil.Supervisor.Requests;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Unitctl.Commands;
 

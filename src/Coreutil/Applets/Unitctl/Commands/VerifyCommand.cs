@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
-using Coreutil.Supervisor.Units;
+using Coreutil.Supervisor.Loading;
 
 namespace Coreutil.Applets.Unitctl.Commands;
 

@@ -1,0 +1,283 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text;
+using Coreutil.Core.Files;
+using Coreutil.Core.Linux;
+using Coreutil.Core.Terminals;
+
+namespace Coreutil.CloudInit;
+
+/// <summary>
+/// Applies a cloud-config. If a step fails, the failure is reported and the other steps continue, so that an administrator can still reach the machine.
+/// </summary>
+/// <param name="files">The files of this machine, or those of an image. For an image, files are written but no programs are started.</param>
+/// <param name="run">Runs a program.</param>
+/// <param name="manager">The command line that controls the unit manager: <c>systemctl</c>, or <c>coreutil unitctl</c>.</param>
+/// <param name="log">Receives a line for each step.</param>
+/// <param name="progress">Shows the running step on a terminal.</param>
+public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArray<string> manager, Action<string> log, ProgressLine? progress = null)
+{
+    private const UnixFileMode Readable = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+    private const UnixFileMode Enterable = Readable | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
+    private const string AdministratorName = "core";
+
+    /// <summary>Adds keys that are not in the file yet. The last line of the file may lack its newline.</summary>
+    private const string AddKeys = """
+        umask 077
+        mkdir -p "$0/.ssh" && cd "$0/.ssh" && touch authorized_keys || exit
+        [ -z "$(tail -c 1 authorized_keys)" ] || echo >>authorized_keys
+        while IFS= read -r key; do grep -qxF -e "$key" authorized_keys || printf '%s\n' "$key" >>authorized_keys || exit; done
+        """;
+
+    private static readonly ImmutableArray<string> _unitDirectories = ["/etc/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"];
+
+    private bool _hasFailed;
+
+    private bool IsUnitd => files.IsThisMachine && manager[0] != "systemctl";
+
+    /// <summary>Applies the configuration. Returns true if every step succeeded.</summary>
+    /// <param name="config">The configuration.</param>
+    /// <param name="addresses">Variables to write to /etc/environment, for units that read this file.</param>
+    /// <param name="cancel">Cancels the running step.</param>
+    public async Task<bool> ApplyAsync(CloudConfig config, ImmutableSortedDictionary<string, string> addresses, CancellationToken cancel)
+    {
+        if (config.Hostname.Length > 0)
+        {
+            await TryAsync($"hostname {config.Hostname}", () => SetHostnameAsync(config.Hostname, cancel));
+        }
+
+        foreach (var user in config.Users)
+        {
+            await TryAsync($"user {user.Name}", () => SetUserAsync(user, cancel));
+        }
+
+        if (config.AuthorizedKeys.Length > 0)
+        {
+            await TryAsync($"keys of user {AdministratorName}", () => AuthorizeAsync(AdministratorName, config.AuthorizedKeys, cancel));
+        }
+
+        foreach (var file in config.Files)
+        {
+            await TryAsync($"file {file.Path}", () => Write(file));
+        }
+
+        if (addresses.Count > 0)
+        {
+            await TryAsync("file /etc/environment", () => SetVariables("/etc/environment", "/etc/environment", addresses));
+        }
+
+        if (config.Updates.Count > 0)
+        {
+            await TryAsync("file /etc/coreos/update.conf", () => SetVariables("/etc/coreos/update.conf", "/usr/share/coreos/update.conf", config.Updates));
+        }
+
+        if (config.ManagesHosts)
+        {
+            await TryAsync("file /etc/hosts", () => Write("/etc/hosts", $"127.0.0.1 localhost\n::1 localhost\n127.0.0.1 {Hostname()}\n"));
+        }
+
+        await SetUnitsAsync(config.Units, cancel);
+        return !_hasFailed;
+    }
+
+    /// <summary>Runs a script as a service. The boot therefore does not wait for it, and its output is in the journal.</summary>
+    public async Task<bool> RunScriptAsync(string text, string workspace, CancellationToken cancel)
+    {
+        string path = $"{workspace.TrimEnd('/')}/scripts/user-data";
+        await TryAsync($"file {path}", () => Write(path, text, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute));
+        await SetUnitsAsync([new()
+        {
+            Name = "coreos-cloudinit-user-data.service",
+            IsRuntime = true,
+            Content = $"[Unit]\nDescription=The user-data script of this machine\n\n[Service]\nExecStart={path}\n",
+            Command = "restart",
+        }], cancel);
+        return !_hasFailed;
+    }
+
+    private async Task TryAsync(string step, Func<Task> take)
+    {
+        try
+        {
+            using var shown = progress?.Begin(() => step);
+            await take();
+            log($"{step}: done");
+        }
+        catch (Exception failure) when (failure is CloudInitException or IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            _hasFailed = true;
+            log($"{step}: {failure.Reason()}");
+        }
+    }
+
+    private async Task RunAsync(string program, IReadOnlyList<string> arguments, string input, CancellationToken cancel)
+    {
+        int code = await run(program, arguments, input, cancel);
+        if (code != 0)
+        {
+            throw new CloudInitException(string.Create(CultureInfo.InvariantCulture, $"{program} ended with exit code {code}"));
+        }
+    }
+
+    // ---- names, users and files ----
+
+    private async Task SetHostnameAsync(string name, CancellationToken cancel)
+    {
+        if (name.Length > 64 || !name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '.'))
+        {
+            throw new CloudInitException("a host name has at most 64 letters, digits, dashes and dots");
+        }
+
+        await Write("/etc/hostname", name + "\n");
+        if (files.IsThisMachine)
+        {
+            await RunAsync("hostname", [name], "", cancel);
+        }
+    }
+
+    private string Hostname() => File.Exists(files.Resolve("/etc/hostname")) ? File.ReadAllText(files.Resolve("/etc/hostname")).Trim() : Environment.MachineName;
+
+    private async Task SetUserAsync(ConfigUser user, CancellationToken cancel)
+    {
+        string[] image = files.IsThisMachine ? [] : ["--root", files.Resolve("/")];
+        if (FindUser(user.Name) is null)
+        {
+            await RunAsync("useradd", [.. image, "--password", "*", .. user.Options, user.Name], "", cancel);
+        }
+
+        if (user.PasswordHash.Length > 0)
+        {
+            // Pass the hash on stdin, because every user can read command lines.
+            await RunAsync("chpasswd", [.. image, "--encrypted"], $"{user.Name}:{user.PasswordHash}\n", cancel);
+        }
+
+        if (user.AuthorizedKeys.Length > 0)
+        {
+            await AuthorizeAsync(user.Name, user.AuthorizedKeys, cancel);
+        }
+    }
+
+    /// <summary>Writes the keys with the user's own rights. Links in the home directory therefore cannot redirect a write by root.</summary>
+    private async Task AuthorizeAsync(string name, ImmutableArray<string> keys, CancellationToken cancel)
+    {
+        var user = FindUser(name) ?? throw new CloudInitException($"there is no user {name}; add it under users");
+        string identity = string.Create(CultureInfo.InvariantCulture, $"--userspec={user.Id}:{user.GroupId}");
+        await RunAsync("chroot", [identity, "--groups=", files.Resolve("/"), "/bin/sh", "-c", AddKeys, user.Home], string.Concat(keys.Select(key => key.Trim() + "\n")), cancel);
+    }
+
+    private UserEntry? FindUser(string name) => Users().TryFindUser(name) is { } found && found.Name == name && !name.All(char.IsAsciiDigit) ? found : null;
+
+    private UserDatabase Users() => new(files.Resolve("/etc/passwd"), files.Resolve("/etc/group"));
+
+    private Task Write(ConfigFile file)
+    {
+        if (file.Owner.Length == 0)
+        {
+            return Write(file.Path, file.Content.AsSpan(), file.Mode);
+        }
+
+        string[] names = file.Owner.Split(':');
+        var user = Users().TryFindUser(names[0]) ?? throw new CloudInitException($"unknown user {names[0]}");
+        uint group = names.Length < 2 ? user.GroupId : Users().TryFindGroup(names[1]) ?? throw new CloudInitException($"unknown group {names[1]}");
+        return Write(file.Path, file.Content.AsSpan(), file.Mode, (user.Id, group));
+    }
+
+    private Task Write(string path, string text, UnixFileMode mode = Readable) => Write(path, Encoding.UTF8.GetBytes(text), mode);
+
+    /// <summary>Writes a file. It keeps its directory open, because users that own the directory could otherwise redirect root to another one.</summary>
+    private Task Write(string path, ReadOnlySpan<byte> content, UnixFileMode mode, (uint User, uint Group)? owner = null)
+    {
+        using var directory = HeldPath.OpenDirectory(files.Resolve(Path.GetDirectoryName("/" + path.TrimStart('/'))!), Enterable);
+        AtomicFile.Write($"{directory.Path}/{Path.GetFileName(path)}", content, mode, prepare: handle =>
+        {
+            if (owner is { } named)
+            {
+                using var file = HeldPath.Open($"/proc/self/fd/{handle.DangerousGetHandle()}");
+                file.SetOwner(named.User, named.Group);
+            }
+        });
+        return Task.CompletedTask;
+    }
+
+    /// <param name="path">The file to change.</param>
+    /// <param name="origin">The file to copy if <paramref name="path"/> does not exist.</param>
+    /// <param name="values">The new values.</param>
+    private Task SetVariables(string path, string origin, ImmutableSortedDictionary<string, string> values)
+    {
+        string? source = new[] { path, origin }.Select(files.Resolve).FirstOrDefault(File.Exists);
+        return Write(path, VariableLines.Set(source is null ? "" : File.ReadAllText(source), values));
+    }
+
+    // ---- units ----
+
+    /// <summary>Sets up the units. All files are written, and the unit manager has read them, before the first unit is started.</summary>
+    private async Task SetUnitsAsync(ImmutableArray<ConfigUnit> units, CancellationToken cancel)
+    {
+        units = HasOwnFile(DaemonUnits.Etcd) && !HasOwnFile(DaemonUnits.Etcd2) ? DaemonUnits.WithOneEtcd(units) : units;
+        units = DaemonUnits.WithLastingSettings(units, path => File.Exists(files.Of(path)));
+        units = IsUnitd ? DaemonUnits.ForUnitd(units) : units;
+        var present = units.Where(unit => !unit.IsOptional || HasOwnFile(unit.Name)).ToArray();
+        foreach (var unit in present)
+        {
+            await TryAsync($"unit {unit.Name}", () => WriteUnitAsync(unit));
+        }
+
+        foreach (var unit in present.Where(unit => unit.IsEnabled && !unit.IsNetwork))
+        {
+            string[] enable = ["enable", "--force", .. unit.IsRuntime && !IsUnitd ? ["--runtime"] : (string[])[], unit.Name];
+            await TryAsync($"enable {unit.Name}", () => files.IsThisMachine
+                ? RunAsync(manager[0], [.. manager[1..], .. enable], "", cancel)
+                : RunAsync("systemctl", ["--root=" + files.Resolve("/"), .. enable], "", cancel));
+        }
+
+        if (!files.IsThisMachine)
+        {
+            return;
+        }
+
+        if (present.Length > 0)
+        {
+            await TryAsync("daemon-reload", () => RunAsync(manager[0], [.. manager[1..], "daemon-reload"], "", cancel));
+        }
+
+        if (present.Any(unit => unit.IsNetwork))
+        {
+            await TryAsync("restart systemd-networkd.service", () => RunAsync(manager[0], [.. manager[1..], "restart", "systemd-networkd.service"], "", cancel));
+        }
+
+        foreach (var unit in present.Where(unit => unit.Command.Length > 0 && !unit.IsNetwork))
+        {
+            await TryAsync($"{unit.Command} {unit.Name}", () => RunAsync(manager[0], [.. manager[1..], unit.Command, unit.Name], "", cancel));
+        }
+    }
+
+    /// <summary>True if the unit is installed, and is not only another name for a unit.</summary>
+    private bool HasOwnFile(string unit) =>
+        _unitDirectories.Any(directory => new FileInfo(files.Of($"{directory}/{unit}")) is { Exists: true, LinkTarget: null });
+
+    private async Task WriteUnitAsync(ConfigUnit unit)
+    {
+        string path = $"/{(unit.IsRuntime ? "run" : "etc")}/systemd/{(unit.IsNetwork ? "network" : "system")}/{unit.Name}";
+        string place = files.Of(path);
+        if (unit.IsMasked)
+        {
+            Directory.CreateDirectory(Path.GetDirectoryName(place)!);
+            File.Delete(place);
+            File.CreateSymbolicLink(place, "/dev/null");
+        }
+        else if (new FileInfo(place).LinkTarget == "/dev/null")
+        {
+            File.Delete(place);
+        }
+
+        if (unit.Content.Length > 0 && !unit.IsMasked)
+        {
+            await Write(path, unit.Content);
+        }
+
+        foreach (var (name, content) in unit.DropIns)
+        {
+            await Write($"{path}.d/{name}", content);
+        }
+    }
+}

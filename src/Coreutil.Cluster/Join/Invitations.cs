@@ -1,0 +1,80 @@
+using System.Security.Cryptography;
+using System.Text;
+
+namespace Coreutil.Cluster.Join;
+
+/// <summary>
+/// The invitations of a node. Each one is for one machine. The first machine that sends the secret claims the invitation with its own random number. That
+/// machine can then try again, and no other machine can use the invitation.
+/// </summary>
+public sealed class Invitations(TimeProvider time)
+{
+    public static readonly TimeSpan Validity = TimeSpan.FromMinutes(30);
+    private const int SecretBytes = 16;
+    private readonly Lock _lock = new();
+    private readonly List<Invitation> _given = [];
+
+    /// <summary>Creates an invitation and returns its secret.</summary>
+    public string Add()
+    {
+        string secret = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(SecretBytes));
+        lock (_lock)
+        {
+            _given.Add(new(secret, time.GetTimestamp()));
+        }
+
+        return secret;
+    }
+
+    /// <summary>Returns why a machine may not join, or null.</summary>
+    public string? Refuse(JoinRequest request)
+    {
+        lock (_lock)
+        {
+            // Always compare all secrets, in constant time, so that the response time reveals nothing.
+            var invitation = _given.Where(given => AreEqual(given.Secret, request.Secret)).ToArray().FirstOrDefault();
+            if (invitation is null || IsOver(invitation))
+            {
+                return "the token is unknown or has expired: invite this machine again";
+            }
+
+            if (invitation.Claim is { } claim && !AreEqual(claim, request.Claim))
+            {
+                return "another machine has used this token: each machine needs its own invitation";
+            }
+
+            // From now on, the machine again has the full time to become a member.
+            (invitation.Claim, invitation.Since) = (request.Claim, time.GetTimestamp());
+            invitation.PeerUrls.Add(request.PeerUrl);
+            return null;
+        }
+    }
+
+    /// <summary>Removes expired invitations.</summary>
+    /// <returns>The peer URLs of the machines that used them, and whether other invitations are left.</returns>
+    public (string[] PeerUrls, bool AreLeft) End()
+    {
+        lock (_lock)
+        {
+            Invitation[] over = [.. _given.Where(IsOver)];
+            _given.RemoveAll(over.Contains);
+            return ([.. over.SelectMany(given => given.PeerUrls)], _given.Count > 0);
+        }
+    }
+
+    private bool IsOver(Invitation given) => time.GetElapsedTime(given.Since) >= Validity;
+
+    private static bool AreEqual(string left, string right) => CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(left), Encoding.UTF8.GetBytes(right));
+
+    private sealed class Invitation(string secret, long since)
+    {
+        public string Secret => secret;
+
+        public long Since { get; set; } = since;
+
+        public string? Claim { get; set; }
+
+        /// <summary>The peer URLs of the machine. There are several if it has tried again with another address.</summary>
+        public HashSet<string> PeerUrls { get; } = new(StringComparer.Ordinal);
+    }
+}

@@ -1,0 +1,72 @@
+using Coreutil.CloudInit;
+using Coreutil.Fleet.Machines;
+
+namespace Coreutil.Cluster.Setup;
+
+/// <summary>The conditions under which a machine can be set up.</summary>
+public static class Requirements
+{
+    private static readonly string[] _unitDirectories = ["/etc/systemd/system", "/run/systemd/system", "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"];
+
+    /// <exception cref="SetupException">The caller is not root, or systemd does not run.</exception>
+    public static void Check()
+    {
+        if (!Environment.IsPrivilegedProcess)
+        {
+            throw new SetupException("permission denied, because only root can set up a machine: run this in a shell of root");
+        }
+
+        if (!Directory.Exists("/run/systemd/system"))
+        {
+            throw new SetupException("this machine does not run systemd: 'coreutil node' works without it, see node(8)");
+        }
+    }
+
+    /// <summary>Keeps a second run away. Only root can open the file, so no other user can hold the lock.</summary>
+    /// <exception cref="SetupException">Another run has the lock.</exception>
+    public static FileStream Lock()
+    {
+        const int WouldBlock = 11;
+        try
+        {
+            return new("/run/coreutil-setup.lock", new FileStreamOptions
+            {
+                Mode = FileMode.OpenOrCreate,
+                Access = FileAccess.Write,
+                Share = FileShare.None,
+                UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
+            });
+        }
+        catch (IOException held) when (held.HResult == WouldBlock)
+        {
+            throw new SetupException("another 'coreutil setup' runs on this machine: wait until it has ended", held);
+        }
+    }
+
+    /// <summary>The ID of this machine. It is also the name of its member in the store.</summary>
+    /// <exception cref="SetupException">The machine has no ID.</exception>
+    public static string MachineId() =>
+        File.Exists(LocalMachine.MachineIdFile) && File.ReadAllText(LocalMachine.MachineIdFile).Trim() is { Length: > 0 } id
+            ? id
+            : throw new SetupException($"{LocalMachine.MachineIdFile} has no ID: run systemd-machine-id-setup");
+
+    public static string? FindUnit(string name) => _unitDirectories.Select(directory => Path.Combine(directory, name)).FirstOrDefault(File.Exists);
+
+    /// <summary>Whether the units of coreutil are installed by a package.</summary>
+    /// <exception cref="SetupException">Another program has a unit of the same name, or the unit of etcd was left out.</exception>
+    public static bool HasPackagedUnits()
+    {
+        var found = InstalledServices.Names.Select(FindUnit).OfType<string>().ToArray();
+        if (found.FirstOrDefault(path => !File.ReadAllText(path).Contains("/coreutil ", StringComparison.Ordinal)) is { } foreign)
+        {
+            throw new SetupException($"{foreign} is from another program: remove its package first; if you want to keep this etcd, use install.sh --without-etcd");
+        }
+
+        if (found.Length > 0 && Path.GetFileName(found[0]) != DaemonUnits.Etcd)
+        {
+            throw new SetupException("coreutil was installed without etcd, so this machine uses another etcd: after an upgrade, run 'systemctl try-restart fleet confd'");
+        }
+
+        return found.Length == InstalledServices.Names.Length && !found.Any(path => path.StartsWith(_unitDirectories[0], StringComparison.Ordinal));
+    }
+}

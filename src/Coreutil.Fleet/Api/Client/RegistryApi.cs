@@ -1,0 +1,157 @@
+using System.Collections.Immutable;
+using Coreutil.Core.Tls;
+using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Overview;
+using Coreutil.Fleet.Registry;
+using Coreutil.Units;
+using Coreutil.Units.Files;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Coreutil.Fleet.Api.Client;
+
+/// <summary>Implements the API directly on the registry (fleetctl --driver=etcd), for clusters whose fleetd cannot be reached.</summary>
+public sealed class RegistryApi : IFleetApi, IDisposable
+{
+    private readonly EtcdHttpClient _http;
+    private readonly IKeysApi _keys;
+    private readonly RegistryKeys _layout;
+    private readonly EtcdRegistry _registry;
+
+    /// <exception cref="FleetApiException">The TLS files cannot be used.</exception>
+    public RegistryApi(EtcdClientOptions options, ApiVersion api, string prefix)
+    {
+        try
+        {
+            _http = new(options);
+        }
+        catch (TlsFilesException unusable)
+        {
+            throw new FleetApiException(unusable.Message, unusable);
+        }
+
+        _layout = new(prefix);
+        _keys = new RegistryHome(_http, _layout, api, TimeProvider.System).Keys(isMember: false);
+
+        // The mirror does not run. This class reads the registry itself, and its writes do not wait for the mirror.
+        _registry = new(_keys, _layout, new(_keys, _layout, TimeProvider.System, NullLogger.Instance));
+    }
+
+    public IOperationsApi Operations => new RegistryOperations(_registry, ReadAsync, TimeProvider.System);
+
+    public void Dispose() => _http.Dispose();
+
+    /// <summary>Returns the newest fleet version among the machines. fleetctl compares it with its own version.</summary>
+    public async Task<Version?> FindNewestVersionAsync(CancellationToken cancel) =>
+        (await ReadAsync(cancel)).Machines.Values.Select(machine => Version.TryParse(machine.Version.Split('+', '-')[0], out var version) ? version : null).Max();
+
+    public async Task<ImmutableArray<MachineEntry>> ListMachinesAsync(CancellationToken cancel) =>
+        [.. (await ReadAsync(cancel)).Machines.Values.Select(machine => new MachineEntry(machine.Id, machine.PublicIp, machine.Metadata))];
+
+    public async Task<ImmutableArray<UnitEntry>> ListUnitsAsync(CancellationToken cancel)
+    {
+        var snapshot = await ReadAsync(cancel);
+        return [.. snapshot.Jobs.Values.Select(job => EntryOf(snapshot, job, isListed: true))];
+    }
+
+    public async Task<ImmutableArray<UnitStateEntry>> ListStatesAsync(CancellationToken cancel) =>
+        [.. (await ReadAsync(cancel)).States.Select(state => new UnitStateEntry(
+            state.UnitName, state.MachineId, state.UnitHash, state.State.LoadState, state.State.ActiveState, state.State.SubState)
+        {
+            Restarts = state.State.Restarts,
+            Trouble = state.Trouble,
+            Container = state.Container,
+        })];
+
+    public async Task<ImmutableArray<UnitStateEntry>> FindStatesAsync(string name, CancellationToken cancel) =>
+        [.. (await ListStatesAsync(cancel)).Where(state => state.Name == name)];
+
+    public async Task<UnitEntry?> FindUnitAsync(string name, CancellationToken cancel)
+    {
+        var snapshot = await ReadAsync(cancel);
+        return snapshot.Jobs.TryGetValue(name, out var job) ? EntryOf(snapshot, job, isListed: false) : null;
+    }
+
+    public async Task PutUnitAsync(string name, string desiredState, ImmutableArray<UnitOption>? options, CancellationToken cancel)
+    {
+        var existing = (await ReadAsync(cancel)).Jobs.GetValueOrDefault(name);
+        var change = UnitChange.Judge(name, new(name, desiredState, options ?? []), existing, out var refusal)
+            ?? throw new FleetApiException(refusal!.Message);
+        await RegistryCall.RunAsync(() => change.Unit is { } unit
+            ? _registry.CreateJobAsync(name, unit, change.Target, cancel)
+            : _registry.SetTargetStateAsync(name, change.Target, cancel));
+    }
+
+    public Task<bool> DeleteUnitAsync(string name, CancellationToken cancel) => RegistryCall.RunAsync(_registry.DestroyJobAsync(name, cancel));
+
+    public async Task<(string Text, int ExitCode)?> ReadStatusAsync(string name, string machineId, CancellationToken cancel)
+    {
+        using var machine = await FindMachineAsync(machineId, cancel);
+        return machine is null ? null : await machine.ReadStatusAsync(name, machineId, cancel);
+    }
+
+    public Task<IAsyncEnumerable<string>?> OpenJournalAsync(string name, string machineId, JournalQuery query, CancellationToken cancel) =>
+        Task.FromResult<IAsyncEnumerable<string>?>(null);
+
+    public async Task<bool> RestartOnAsync(string name, string machineId, CancellationToken cancel)
+    {
+        using var machine = await FindMachineAsync(machineId, cancel);
+        return machine is not null && await machine.RestartOnAsync(name, machineId, cancel);
+    }
+
+    public async Task<PlacementReport?> ExplainAsync(string name, CancellationToken cancel)
+    {
+        var snapshot = await ReadAsync(cancel);
+        if (!snapshot.Jobs.TryGetValue(name, out var job))
+        {
+            throw new FleetApiException("unit does not exist");
+        }
+
+        return PlacementReports.Of(snapshot, job);
+    }
+
+    public async Task<ClusterOverview?> ReadOverviewAsync(CancellationToken cancel) => Survey.Of(await ReadAsync(cancel));
+
+    public async Task<AbsenceReport?> FindAbsencesAsync(CancellationToken cancel) => Absences.Of(await ReadAsync(cancel));
+
+    public async Task<bool> ForgetMachineAsync(string machineId, CancellationToken cancel)
+    {
+        await RegistryCall.RunAsync(() => _registry.MarkGoneAsync(machineId, cancel));
+        return true;
+    }
+
+    public async Task<bool> AdoptRegistryAsync(CancellationToken cancel)
+    {
+        await RegistryCall.RunAsync(() => _registry.AdoptAsync(cancel));
+        return true;
+    }
+
+    private static UnitEntry EntryOf(RegistrySnapshot snapshot, Job job, bool isListed) => new(
+        job.Name,
+        job.IsGlobal && !isListed ? null : snapshot.CurrentStateOf(job).ToWireName(),
+        job.TargetState.ToWireName(),
+        job.TargetMachine,
+        UnitText.Read(job.Unit.Text));
+
+    private async Task<FleetApiClient?> FindMachineAsync(string machineId, CancellationToken cancel) =>
+        (await ReadAsync(cancel)).Machines.GetValueOrDefault(machineId)?.ApiAddress is { } address ? new(new(address)) : null;
+
+    private async Task<RegistrySnapshot> ReadAsync(CancellationToken cancel)
+    {
+        var view = new RegistryView();
+        await RegistryCall.RunAsync(async () =>
+        {
+            try
+            {
+                var listed = await _keys.GetAsync(_layout.Tree, new(IsRecursive: true, IsQuorum: true), cancel);
+                view.Replace(RegistryTree.Flatten(listed.Node, _layout.Root));
+            }
+            catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
+            {
+                // A missing registry key means an empty registry.
+            }
+        });
+        return view.Snapshot();
+    }
+}

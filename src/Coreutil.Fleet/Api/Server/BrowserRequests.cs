@@ -1,0 +1,39 @@
+using System.Net;
+using Microsoft.AspNetCore.Http;
+
+namespace Coreutil.Fleet.Api.Server;
+
+/// <summary>
+/// Protects the API from web pages that run in a browser with access to it. A foreign page cannot change anything. It also cannot read anything through a host
+/// name that an attacker pointed to this machine (DNS rebinding). fleetd's own page can start and stop units. It cannot submit one, because another program may
+/// have served a page at the same local port before.
+/// </summary>
+internal static class BrowserRequests
+{
+    /// <summary>Returns why the request is refused, or null if it is allowed.</summary>
+    public static string? Refuse(HttpRequest request)
+    {
+        bool isRead = request.Method is "GET" or "HEAD";
+        bool isChangeByPage = !isRead && request.Headers.Origin.Count > 0;
+        if (isChangeByPage && !IsOwnButton(request))
+        {
+            return $"only fleetd's own web page can change anything, and it can only start and stop units (Origin: {request.Headers.Origin})";
+        }
+
+        // A foreign page cannot read the answer, but it could occupy streams. Its links still work.
+        if (request.Headers["Sec-Fetch-Site"] is ["cross-site" or "same-site"] && request.Headers["Sec-Fetch-Dest"] != "document")
+        {
+            return "other web pages cannot use this API";
+        }
+
+        string host = request.Host.Host;
+        return (isChangeByPage || (isRead && IsBrowser(request))) && !request.IsHttps && host != "localhost" && !IPAddress.TryParse(host, out _)
+            ? $"use the IP address of this machine or localhost in the browser, not {host}"
+            : null;
+    }
+
+    public static bool IsBrowser(HttpRequest request) => request.Headers.UserAgent.ToString().StartsWith("Mozilla/", StringComparison.Ordinal);
+
+    private static bool IsOwnButton(HttpRequest request) =>
+        request.Headers.Origin == $"{request.Scheme}://{request.Host}" && request.Path.Value?.Split('/') is ["", "fleet", "v1", "x-units", _, "start" or "stop"];
+}

@@ -1,0 +1,123 @@
+using Coreutil.Core.Tasks;
+using Coreutil.Fleet.Engine;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Settings;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
+
+namespace Coreutil.Fleet.Api.Server;
+
+internal sealed record FleetApiParts(
+    IRegistry Registry, ReadHandlers Reads, UnitsHandler Units, LocalUnitHandler Local, PlacementHandler Placement, OverviewHandler Overview, EngineMetrics Metrics);
+
+/// <summary>
+/// fleet's HTTP API. It selects the handler, refuses requests while the registry is unavailable, and writes failures in the format of upstream fleet.
+/// </summary>
+internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task<bool>> isAvailable, ILogger log)
+{
+    private readonly OperationsHandler _operations = new(new RegistryOperations(parts.Registry, _ => Task.FromResult(parts.Registry.Snapshot), TimeProvider.System));
+    private readonly Turns _planners = new();
+    private readonly Turns _readOnlyPlanners = new();
+
+    public async Task AnswerAsync(HttpContext http)
+    {
+        http.Response.Headers.Server = $"fleetd/{FleetVersion.Current}";
+        try
+        {
+            log.RequestCame(http.Request.Method, http.Request.Path, http.Request.QueryString);
+            await AnswerAvailableAsync(http);
+        }
+        catch (OperationCanceledException) when (http.RequestAborted.IsCancellationRequested)
+        {
+            log.ClientLeft(http.Request.Path);
+        }
+#pragma warning disable CA1031 // The boundary of a request: a bug ends only this request, and the client gets the cause.
+        catch (Exception failure) when (!http.Response.HasStarted && failure is not OperationCanceledException)
+#pragma warning restore CA1031
+        {
+            log.RequestFailed(http.Request.Method, http.Request.Path, failure.Message);
+            await ApiReply.RefuseAsync(http, StatusCodes.Status500InternalServerError, failure.Message);
+        }
+    }
+
+    private async Task AnswerAvailableAsync(HttpContext http)
+    {
+        if (FleetApiServer.IsReadOnly(http) && http.Request.Method is not ("GET" or "HEAD"))
+        {
+            await ApiReply.RefuseAsync(http, StatusCodes.Status403Forbidden, "this listener is read-only");
+            return;
+        }
+
+        if (BrowserRequests.Refuse(http.Request) is { } reason)
+        {
+            await ApiReply.RefuseAsync(http, StatusCodes.Status403Forbidden, reason);
+            return;
+        }
+
+        if (await WebPage.TryAnswerAsync(http))
+        {
+            return;
+        }
+
+        if (!await isAvailable(http.RequestAborted))
+        {
+            await ApiReply.RefuseAsync(http, StatusCodes.Status503ServiceUnavailable, "fleet server unable to communicate with etcd");
+            return;
+        }
+
+        await RouteAsync(http);
+    }
+
+    private Task RouteAsync(HttpContext http)
+    {
+        string path = http.Request.Path.Value ?? "/";
+        if (path is "/" or "/fleet/v1" or "/v1-alpha")
+        {
+            return ApiReply.RefuseAsync(http, StatusCodes.Status405MethodNotAllowed);
+        }
+
+        if (path == "/metrics")
+        {
+            http.Response.ContentType = MetricsText.ContentType;
+            return http.Response.WriteAsync(MetricsText.Write(parts.Metrics.Current, parts.Registry.Snapshot), http.RequestAborted);
+        }
+
+        string? resource = path.StartsWith("/fleet/v1/", StringComparison.Ordinal) ? path["/fleet/v1/".Length..]
+            : path.StartsWith("/v1-alpha/", StringComparison.Ordinal) ? path["/v1-alpha/".Length..]
+            : null;
+        return resource?.Split('/') switch
+        {
+            ["machines"] => parts.Reads.AnswerMachinesAsync(http),
+            ["units"] => parts.Units.AnswerListAsync(http),
+            ["units", { Length: > 0 } name] => parts.Units.AnswerUnitAsync(http, name),
+            ["state"] => parts.Reads.AnswerStatesAsync(http),
+            ["state", { Length: > 0 } name] => parts.Reads.AnswerStateAsync(http, name),
+            ["discovery"] => DiscoveryDocument.AnswerAsync(http),
+            ["x-overview"] => parts.Overview.AnswerAsync(http, isStream: false),
+            ["x-overview", "stream"] => parts.Overview.AnswerAsync(http, isStream: true),
+            ["x-units", { Length: > 0 } name, ("start" or "stop") and var what] => parts.Units.SwitchAsync(http, name, isStart: what == "start"),
+            ["x-units", { Length: > 0 } name, ("status" or "journal" or "restart") and var what] => parts.Local.AnswerAsync(http, name, what),
+            ["x-units", { Length: > 0 } name, "why"] => PlanAsync(http, () => parts.Placement.ExplainAsync(http, name)),
+            ["x-absences"] => PlanAsync(http, () => parts.Placement.ListAbsencesAsync(http)),
+            ["x-machines", { Length: > 0 } id] => parts.Placement.ForgetAsync(http, id),
+            ["x-deployments" or "x-moves" or "x-drained", ..] words => PlanAsync(http, () => _operations.AnswerAsync(http, words)),
+            ["x-registry", "adopt"] => parts.Placement.AdoptAsync(http),
+            _ => ApiReply.RefuseAsync(http, StatusCodes.Status404NotFound),
+        };
+    }
+
+    /// <summary>
+    /// Computes one answer about the whole cluster at a time, so that many requests cannot take the threads from the heartbeat. The turn ends when the
+    /// handler first waits, so a slow client delays nobody. Read-only listeners have their own queue.
+    /// </summary>
+    private async Task PlanAsync(HttpContext http, Func<Task> answer)
+    {
+        Task answering;
+        using (await (FleetApiServer.IsReadOnly(http) ? _readOnlyPlanners : _planners).TakeAsync(http.RequestAborted))
+        {
+            answering = answer();
+        }
+
+        await answering;
+    }
+}

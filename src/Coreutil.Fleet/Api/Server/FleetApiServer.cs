@@ -1,0 +1,182 @@
+using System.Net;
+using System.Net.Sockets;
+using Coreutil.Core.Files;
+using Coreutil.Core.Tls;
+using Coreutil.Fleet.Settings;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Https;
+using Microsoft.Extensions.Logging;
+
+namespace Coreutil.Fleet.Api.Server;
+
+/// <summary>The listening sockets of the API. They are passed by the service manager, unix sockets, or TCP sockets with or without TLS.</summary>
+internal sealed class FleetApiServer : IAsyncDisposable
+{
+    private static readonly object _readOnly = new();
+    private readonly WebApplication _server;
+
+    private FleetApiServer(WebApplication server) => _server = server;
+
+    /// <exception cref="FleetStartException">A socket is busy or cannot be created, or the TLS files cannot be used.</exception>
+    public static async Task<FleetApiServer> StartAsync(FleetConfig config, RequestDelegate answer, ILogger log, CancellationToken cancel)
+    {
+        Uri[] addresses = AddressesOf(config);
+        RefuseOpen(config, addresses, log);
+        var tls = ReadTls(config, addresses, log);
+        var refused = new RefusedHandshakes((client, reason, untold) => log.TlsClientRefused(client, reason, untold), TimeProvider.System);
+        foreach (var address in addresses.Where(address => address.Scheme == "unix"))
+        {
+            await SocketFile.ClearAsync(address, cancel);
+        }
+
+        var builder = WebApplication.CreateEmptyBuilder(new());
+        builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
+        {
+            kestrel.AddServerHeader = false;
+
+            // With a limit, Kestrel would break the connection, and the client would not see the error response.
+            kestrel.Limits.MaxRequestBodySize = null;
+            foreach (var socket in PassedSocket.Of(config))
+            {
+                kestrel.ListenHandle((ulong)SocketFile.Duplicate(socket.Descriptor), listen => Prepare(listen, socket.IsTls ? tls : null, refused, socket.IsReadOnly));
+            }
+
+            foreach (var address in addresses)
+            {
+                ListenOptionsText.TryRead(address, out var options);
+                Listen(kestrel, address, listen => Prepare(listen, address.Scheme == "https" ? tls : null, refused, options.IsReadOnly));
+            }
+        });
+        var server = builder.Build();
+        server.Run(answer);
+        try
+        {
+            await server.StartAsync(cancel);
+            foreach (var address in addresses.Where(address => address.Scheme == "unix"))
+            {
+                ListenOptionsText.TryRead(address, out var options);
+                SocketFile.SetRights(address, options);
+            }
+
+            return new(server);
+        }
+        catch (Exception failure) when (failure is IOException or SocketException or UnauthorizedAccessException)
+        {
+            await server.DisposeAsync();
+            string where = string.Join(", ", addresses.Select(address => address.OriginalString));
+            throw new FleetStartException($"cannot listen on {where}: {failure.Reason()}; choose another address with listen", failure);
+        }
+        catch (FleetStartException)
+        {
+            await server.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>True if both configurations need the same sockets. A reload can then keep them.</summary>
+    public static bool IsSame(FleetConfig one, FleetConfig other) =>
+        AddressesOf(one).SequenceEqual(AddressesOf(other)) && one.ListenDescriptors.SequenceEqual(other.ListenDescriptors)
+        && (one.TlsCertFile, one.TlsKeyFile, one.TlsClientCaFile) == (other.TlsCertFile, other.TlsKeyFile, other.TlsClientCaFile);
+
+    /// <summary>True if the request arrived at a read-only listener.</summary>
+    public static bool IsReadOnly(HttpContext http) => http.Features.Get<IConnectionItemsFeature>()?.Items.ContainsKey(_readOnly) ?? false;
+
+    /// <summary>Stops at once, even if clients still follow journals.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await _server.StopAsync(new CancellationToken(canceled: true));
+        await _server.DisposeAsync();
+    }
+
+    private static Uri[] AddressesOf(FleetConfig config) =>
+        config.Listen.IsEmpty && config.ListenDescriptors.IsEmpty ? [new(FleetConfig.DefaultListen)] : [.. config.Listen];
+
+    /// <summary>Refuses network addresses without client certificates, because the API can run commands as root on every machine.</summary>
+    private static void RefuseOpen(FleetConfig config, Uri[] addresses, ILogger log)
+    {
+        bool hasCertificates = config.TlsClientCaFile is not null;
+        foreach (var address in addresses.Where(address => address.Scheme != "unix" && !(address.Scheme == "https" && hasCertificates)))
+        {
+            ListenOptionsText.TryRead(address, out var options);
+            if (!options.IsReadOnly && !options.IsInsecure)
+            {
+                throw new FleetStartException(
+                    $"listen: everybody who reaches {address.OriginalString} could run commands as root on all machines. Add ?readonly=true, use https with " +
+                    "tls_client_ca_file, or add ?insecure=true where only trusted users and machines reach it");
+            }
+        }
+
+        foreach (var socket in PassedSocket.Of(config).Where(socket => !socket.IsReadOnly && !(socket.IsTls && hasCertificates) && socket.Address is not null))
+        {
+            log.SocketIsOpen(socket.Name);
+        }
+    }
+
+    private static TlsFiles? ReadTls(FleetConfig config, Uri[] addresses, ILogger log)
+    {
+        bool isWanted = addresses.Any(address => address.Scheme == "https") || PassedSocket.Of(config).Any(socket => socket.IsTls);
+        if (!isWanted)
+        {
+            return null;
+        }
+
+        if (config is not { TlsCertFile: { } certificate, TlsKeyFile: { } key })
+        {
+            throw new FleetStartException("listen: https needs tls_cert_file and tls_key_file");
+        }
+
+        try
+        {
+            return new(new(certificate, key, config.TlsClientCaFile ?? "", config.TlsClientCaFile is not null), failure => log.TlsFilesUnusable(failure));
+        }
+        catch (TlsFilesException failure)
+        {
+            throw new FleetStartException(failure.Message, failure);
+        }
+    }
+
+    private static void Prepare(ListenOptions listen, TlsFiles? tls, RefusedHandshakes refused, bool isReadOnly)
+    {
+        listen.Protocols = HttpProtocols.Http1;
+        if (isReadOnly)
+        {
+            listen.Use(next => connection =>
+            {
+                connection.Items[_readOnly] = true;
+                return next(connection);
+            });
+        }
+
+        if (tls is not null)
+        {
+            listen.UseHttps(new TlsHandshakeCallbackOptions
+            {
+                OnConnection = client => ValueTask.FromResult(tls.ForServer(reason => refused.Add(client.Connection.RemoteEndPoint, reason))),
+            });
+        }
+    }
+
+    private static void Listen(KestrelServerOptions kestrel, Uri address, Action<ListenOptions> prepare)
+    {
+        if (address.Scheme == "unix")
+        {
+            kestrel.ListenUnixSocket(address.AbsolutePath, prepare);
+        }
+        else if (address.Host == "localhost")
+        {
+            kestrel.ListenLocalhost(address.Port, prepare);
+        }
+        else if (IPAddress.TryParse(address.Host.Trim('[', ']'), out var ip))
+        {
+            kestrel.Listen(ip, address.Port, prepare);
+        }
+        else
+        {
+            throw new FleetStartException($"cannot listen on {address.OriginalString}: write the host as an IP address, 0.0.0.0 for every one");
+        }
+    }
+}

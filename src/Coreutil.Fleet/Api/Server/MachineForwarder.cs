@@ -1,0 +1,72 @@
+using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Settings;
+using Microsoft.AspNetCore.Http;
+
+namespace Coreutil.Fleet.Api.Server;
+
+/// <summary>Forwards a request to the fleetd of another machine. The answer is passed on piece by piece, so that a followed journal stays open.</summary>
+internal sealed class MachineForwarder : IDisposable
+{
+    /// <summary>Marks a forwarded request. Without it, two machines that disagree could forward a request to each other forever.</summary>
+    private const string ForwardedHeader = "X-Fleet-Forwarded";
+
+    private readonly HttpClient _http;
+
+    public MachineForwarder(FleetConfig config)
+    {
+        var handler = EtcdTls.CreateHandler(new() { Endpoints = [], CaFile = config.TlsClientCaFile, CertFile = config.TlsCertFile, KeyFile = config.TlsKeyFile });
+        handler.ConnectTimeout = TimeSpan.FromSeconds(3);
+        _http = new(handler) { Timeout = Timeout.InfiniteTimeSpan };
+    }
+
+    /// <param name="machine">Null if the machine is not registered.</param>
+    public async Task ForwardAsync(HttpContext http, MachineState? machine, string machineId)
+    {
+        if (machine?.ApiAddress is not { } address || http.Request.Headers.ContainsKey(ForwardedHeader))
+        {
+            string why = machine is null ? "is not registered" : "publishes no address of its API (listen, advertise_api)";
+            await ApiReply.RefuseAsync(http, StatusCodes.Status502BadGateway, $"Machine({machineId}) {why}");
+            return;
+        }
+
+        using var request = new HttpRequestMessage(new HttpMethod(http.Request.Method), $"{address}{http.Request.Path.ToUriComponent()}{http.Request.QueryString.ToUriComponent()}");
+        request.Headers.Add(ForwardedHeader, "1");
+        HttpResponseMessage reply;
+        try
+        {
+            reply = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, http.RequestAborted);
+        }
+        catch (HttpRequestException unreachable)
+        {
+            await ApiReply.RefuseAsync(http, StatusCodes.Status502BadGateway, $"Machine({machineId}) does not answer on {address}: {unreachable.Message}");
+            return;
+        }
+
+        using (reply)
+        {
+            http.Response.StatusCode = (int)reply.StatusCode;
+            http.Response.ContentType = reply.Content.Headers.ContentType?.ToString();
+            if (reply.Headers.TryGetValues("X-Exit-Code", out var code))
+            {
+                http.Response.Headers["X-Exit-Code"] = code.First();
+            }
+
+            await CopyAsync(reply, http);
+        }
+    }
+
+    public void Dispose() => _http.Dispose();
+
+    // Flush each piece at once, because the client may follow a journal.
+    private static async Task CopyAsync(HttpResponseMessage reply, HttpContext http)
+    {
+        await using var body = await reply.Content.ReadAsStreamAsync(http.RequestAborted);
+        byte[] buffer = new byte[8192];
+        for (int count; (count = await body.ReadAsync(buffer, http.RequestAborted)) > 0;)
+        {
+            await http.Response.Body.WriteAsync(buffer.AsMemory(0, count), http.RequestAborted);
+            await http.Response.Body.FlushAsync(http.RequestAborted);
+        }
+    }
+}

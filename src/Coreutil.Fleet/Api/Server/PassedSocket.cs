@@ -1,0 +1,26 @@
+using System.Net;
+using System.Net.Sockets;
+using Coreutil.Fleet.Settings;
+
+namespace Coreutil.Fleet.Api.Server;
+
+/// <summary>A listening socket that the service manager passed on. Only its name can carry options: FileDescriptorName= of systemd.socket(5).</summary>
+internal readonly record struct PassedSocket(int Descriptor, string Name)
+{
+    public bool IsTls => Name.Contains("tls", StringComparison.Ordinal);
+
+    public bool IsReadOnly => Name.Contains("readonly", StringComparison.Ordinal);
+
+    /// <summary>Null for a unix socket.</summary>
+    public IPEndPoint? Address
+    {
+        get
+        {
+            using var handle = new SafeSocketHandle(Descriptor, ownsHandle: false);
+            using var socket = new Socket(handle);
+            return socket.LocalEndPoint as IPEndPoint;
+        }
+    }
+
+    public static IEnumerable<PassedSocket> Of(FleetConfig config) => config.ListenDescriptors.Select(socket => new PassedSocket(socket.Descriptor, socket.Name));
+}

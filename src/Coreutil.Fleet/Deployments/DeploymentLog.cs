@@ -1,0 +1,10 @@
+using Coreutil.Fleet.Registry;
+using Microsoft.Extensions.Logging;
+
+namespace Coreutil.Fleet.Deployments;
+
+internal static partial class DeploymentLog
+{
+    [LoggerMessage(50, LogLevel.Information, "Deployment {Number} is {Phase}: {Reason}")]
+    public static partial void DeploymentChanged(this ILogger log, int number, DeployPhase phase, string reason);
+}

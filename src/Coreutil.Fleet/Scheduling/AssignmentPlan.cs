@@ -1,0 +1,68 @@
+using System.Collections.Immutable;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Fleet.Scheduling;
+
+/// <summary>
+/// The changes to the assignments of the machines. If the cluster contains an upstream fleetd, there are no assignments: all agents then read the whole
+/// registry, as upstream's agent does.
+/// </summary>
+public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignment>> Written, ImmutableArray<string> Removed)
+{
+    /// <summary>
+    /// The number of machines that check the lease in every interval. The others check it rarely, because a thousand machines would load the store.
+    /// </summary>
+    private const int Standbys = 6;
+
+    /// <param name="snapshot">The present registry.</param>
+    /// <param name="after">The cluster after the decisions.</param>
+    public static AssignmentPlan Of(RegistrySnapshot snapshot, ClusterState after)
+    {
+        if (!snapshot.Layout.HasAssignments())
+        {
+            return new([], [.. snapshot.Assignments.Keys]);
+        }
+
+        var board = new Board(after);
+        var standbys = snapshot.Machines.Values.Where(machine => !machine.IsEngineDisabled).Take(Standbys).Select(machine => machine.Id).ToHashSet(StringComparer.Ordinal);
+        var states = snapshot.States.ToLookup(state => state.MachineId, state => state.UnitName, StringComparer.Ordinal);
+        var wanted = snapshot.Machines.Keys.Select(id => KeyValuePair.Create(
+            id, OrdersFor(id, board.UnitsOn(id), states[id], snapshot.Epoch) with { IsStandby = standbys.Contains(id) }));
+        var absent = snapshot.Assignments.Where(told => !snapshot.Machines.ContainsKey(told.Key));
+        return new(
+            [.. wanted.Where(pair => !IsTold(snapshot.Assignments.GetValueOrDefault(pair.Key)?.Orders, pair.Value))],
+            [.. absent.Where(told => IsOutdated(told.Key, told.Value.Orders, after)).Select(told => told.Key)]);
+    }
+
+    /// <summary>
+    /// True if the orders of an absent machine are no longer right. The machine follows the orders that it finds when it comes back. Without orders it waits
+    /// for new ones.
+    /// </summary>
+    private static bool IsOutdated(string machineId, Assignment? told, ClusterState after) =>
+        !after.Late.Contains(machineId)
+        || told?.Units.All(unit =>
+            after.Jobs.TryGetValue(unit.Name, out var job) && unit == DesiredUnit.Of(job, machineId) && (job.IsGlobal || job.TargetMachine == machineId)) != true;
+
+    /// <summary>Returns the orders for one machine.</summary>
+    /// <param name="machineId">The machine.</param>
+    /// <param name="units">The units that belong on the machine.</param>
+    /// <param name="published">The units whose state the machine has published.</param>
+    /// <param name="epoch">The name of the registry.</param>
+    public static Assignment OrdersFor(string machineId, IReadOnlyCollection<Job> units, IEnumerable<string> published, string? epoch)
+    {
+        var names = units.Select(job => job.Name).ToHashSet(StringComparer.Ordinal);
+        return new(IsStandby: false, [.. units.OrderBy(job => job.Name, StringComparer.Ordinal).Select(job => DesiredUnit.Of(job, machineId))])
+        {
+            Leaving = [.. published.Where(name => !names.Contains(name))],
+            Epoch = epoch,
+        };
+    }
+
+    /// <summary>
+    /// True if the machine already has these orders. Units that have left since then do not matter to the machine, so they are not worth a write.
+    /// </summary>
+    private static bool IsTold(Assignment? told, Assignment wanted) =>
+        told is not null && (told.IsStandby, told.Epoch) == (wanted.IsStandby, wanted.Epoch)
+        && told.Units.SequenceEqual(wanted.Units) && wanted.Leaving.All(told.Leaving.Contains);
+}

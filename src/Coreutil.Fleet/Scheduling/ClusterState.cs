@@ -1,0 +1,86 @@
+using System.Collections.Immutable;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Fleet.Scheduling;
+
+/// <summary>The input of scheduling: machines, jobs and their placement.</summary>
+public sealed record ClusterState(
+    ImmutableSortedDictionary<string, MachineState> Machines,
+    ImmutableSortedDictionary<string, Job> Jobs)
+{
+    /// <summary>Machines that do not answer but may come back. Their units stay assigned.</summary>
+    public ImmutableHashSet<string> Late { get; init; } = [];
+
+    /// <summary>True if a machine may run a unit whose state it has not published yet.</summary>
+    public bool IsSettling { get; init; }
+
+    /// <summary>
+    /// The published states by unit and machine. A machine publishes a state before it starts a unit, and removes the state when the unit has stopped.
+    /// </summary>
+    public ImmutableSortedDictionary<string, ImmutableSortedDictionary<string, PublishedState>> States { get; init; } =
+        RegistrySnapshot.Sorted<ImmutableSortedDictionary<string, PublishedState>>();
+
+    /// <summary>Machines that vanished without a normal shutdown.</summary>
+    public IEnumerable<string> Lost { get; init; } = [];
+
+    public ImmutableSortedSet<string> Drained { get; init; } = [];
+
+    public ImmutableSortedSet<string> UnitHashes { get; init; } = [];
+
+    public Move? Move { get; init; }
+
+    /// <summary>The deployment that is under way, or null.</summary>
+    public Deployment? Deployment { get; init; }
+
+    public static ClusterState Of(RegistrySnapshot snapshot, IEnumerable<string> late) => new(snapshot.Machines, snapshot.Jobs)
+    {
+        Late = [.. late],
+        States = snapshot.StatesByUnit,
+        IsSettling = snapshot.IsSettling,
+        Lost = snapshot.LostMachines,
+        Drained = snapshot.Drained,
+        UnitHashes = snapshot.UnitHashes,
+        Move = snapshot.Layout.HasOperations() ? snapshot.Move : null,
+        Deployment = snapshot.Deployments.Values.LastOrDefault() is { Progress.IsOver: false } last ? last : null,
+    };
+
+    /// <summary>
+    /// Returns the cluster for callers that do not know the engine's late machines. Every absent machine with published states counts as late.
+    /// </summary>
+    public static ClusterState Of(RegistrySnapshot snapshot) => Of(
+        snapshot,
+        snapshot.States.Select(state => state.MachineId)
+            .Where(id => !snapshot.Machines.ContainsKey(id) && snapshot.Absent.GetValueOrDefault(id) is not { IsGone: true }));
+
+    /// <summary>Returns the machines where the unit may still run.</summary>
+    public IEnumerable<string> HoldersOf(string unit) => States.TryGetValue(unit, out var states)
+        ? states.Keys.Where(id => Machines.ContainsKey(id) || Late.Contains(id))
+        : [];
+
+    /// <summary>Returns the unit's state on the machine. Returns null if there is none, or if it is the state of another file.</summary>
+    public PublishedState? StateOf(Job job, string? machineId) =>
+        machineId is not null && States.GetValueOrDefault(job.Name)?.GetValueOrDefault(machineId) is { } state && state.UnitHash == job.Version.On(machineId) ? state : null;
+
+    /// <summary>Returns the units that belong on the machine.</summary>
+    public ImmutableArray<Job> UnitsOn(MachineState machine) => Placement.UnitsOn(
+        machine,
+        Jobs.Values.Where(job => !job.IsGlobal && job.TargetMachine == machine.Id && job.TargetState != TargetState.Inactive),
+        Jobs.Values.Where(job => job.IsGlobal && job.TargetState != TargetState.Inactive));
+
+    /// <summary>Returns the cluster after these decisions.</summary>
+    public ClusterState With(IEnumerable<Decision> decisions)
+    {
+        var jobs = Jobs.ToBuilder();
+        foreach (var decision in decisions)
+        {
+            if (decision is not Decision.Wait)
+            {
+                jobs[decision.UnitName] = jobs[decision.UnitName] with { TargetMachine = (decision as Decision.Schedule)?.MachineId };
+            }
+        }
+
+        return this with { Jobs = jobs.ToImmutable() };
+    }
+}

@@ -1,0 +1,44 @@
+using Coreutil.Fleet.Jobs;
+
+namespace Coreutil.Fleet.Scheduling;
+
+/// <summary>Runs the scheduler on a copy of the cluster, to find out whether new unit files would cost any unit its place.</summary>
+internal static class Forecast
+{
+    /// <summary>A unit leaves in one pass and is placed in the next. There it may replace another unit.</summary>
+    private const int MostPasses = 8;
+
+    /// <summary>Describes the first loss, or returns null.</summary>
+    public static string? FindLoss(ClusterState present, ClusterState planned)
+    {
+        var (before, after) = (Settle(present), Settle(planned));
+        var (boardBefore, boardAfter) = (new Board(before), new Board(after));
+        return (
+            from machine in before.Machines.Values
+            from old in boardBefore.UnitsOn(machine.Id)
+            let job = after.Jobs[old.Name]
+            let obstacle = Placement.FindObstacle(job, machine, boardAfter.UnitsOn(machine.Id))
+            where obstacle is not null && Placement.FindObstacle(old, machine, boardBefore.UnitsOn(machine.Id)) is null
+            let loss = job switch
+            {
+                // A global unit may choose other machines by their metadata.
+                { IsGlobal: true } when Placement.FindMismatch(job, machine, []) is not null => boardAfter.MachinesOf(job).Any() ? null : "would have no machine",
+                { IsGlobal: true } => $"would lose Machine({machine.Id})",
+                { Requirements.IsSticky: true } => "has Sticky=true and would not fit its machine",
+                { TargetMachine: null, TargetState: not TargetState.Inactive } => "would have no machine",
+                _ => null,
+            }
+            where loss is not null
+            select $"{job.Name} {loss}: {obstacle}").FirstOrDefault();
+    }
+
+    private static ClusterState Settle(ClusterState state)
+    {
+        for (int pass = 0; pass < MostPasses && Schedule.Decide(state).RemoveAll(decision => decision is Decision.Wait) is { IsEmpty: false } decisions; pass++)
+        {
+            state = state.With(decisions) with { States = state.States.RemoveRange(decisions.OfType<Decision.Unschedule>().Select(decision => decision.UnitName)) };
+        }
+
+        return state;
+    }
+}

@@ -1,0 +1,97 @@
+using System.Collections.Immutable;
+using Coreutil.Core.Go;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
+
+namespace Coreutil.Fleet.Scheduling;
+
+/// <summary>Decides whether a job may run on a machine, beside the machine's other units.</summary>
+public static class Placement
+{
+    /// <summary>Returns the units of a machine: the jobs placed there, and each global unit that fits beside the units before it.</summary>
+    public static ImmutableArray<Job> UnitsOn(MachineState machine, IEnumerable<Job> placed, IEnumerable<Job> globals)
+    {
+        List<Job> units = [.. placed];
+        foreach (var job in globals)
+        {
+            if (FindObstacle(job, machine, units) is null)
+            {
+                units.Add(job);
+            }
+        }
+
+        return [.. units];
+    }
+
+    /// <summary>Returns the first reason why the job cannot run there, or null.</summary>
+    public static string? FindObstacle(Job job, MachineState machine, IEnumerable<Job> neighbours) =>
+        FindMismatch(job, machine, neighbours) ?? FindShortage(job, machine, neighbours);
+
+    /// <summary>Returns why the machine cannot reserve the job's memory, or null.</summary>
+    public static string? FindShortage(Job job, MachineState machine, IEnumerable<Job> neighbours)
+    {
+        double needed = job.Requirements.Resources.Reserved;
+        double free = needed == 0 ? 0 : Math.Max(0, machine.Memory - Resources.Sum(neighbours.Where(other => other.Name != job.Name)).Reserved);
+        return needed <= free ? null : $"not enough memory: {Resources.Size(needed)} needed, {Resources.Size(free)} of {Resources.Size(machine.Memory)} free";
+    }
+
+    /// <summary>Checks the conditions of upstream fleet's engine, in its order.</summary>
+    public static string? FindMismatch(Job job, MachineState machine, IEnumerable<Job> neighbours)
+    {
+        var requirements = job.Requirements;
+        if (!requirements.IsMetBy(machine.Id))
+        {
+            return $"agent ID \"{machine.Id}\" does not match required \"{requirements.MachineId}\"";
+        }
+
+        if (requirements.FirstUnmetMetadata(machine.Metadata) is { } unmet)
+        {
+            return $"local Machine metadata insufficient: {unmet} is required";
+        }
+
+        if (!requirements.NamesOtherUnits && !neighbours.Any(other => other.Requirements.NamesOtherUnits))
+        {
+            return null;
+        }
+
+        var others = neighbours.Where(other => other.Name != job.Name).ToList();
+        if (requirements.Peers.FirstOrDefault(peer => others.All(other => other.Name != peer)) is { } missing)
+        {
+            return $"required peer Unit({missing}) is not scheduled locally";
+        }
+
+        if (others.Find(other => IsConflict(job, other)) is { } conflicting)
+        {
+            return $"found conflict with locally-scheduled Unit({conflicting.Name})";
+        }
+
+        return others.Find(other => IsReplacedBy(job, other)) is { } successor
+            ? $"replaced by locally-scheduled Unit({successor.Name})"
+            : null;
+    }
+
+    /// <summary>True if a pattern of either job matches the other.</summary>
+    public static bool IsConflict(Job one, Job other) => Matches(one.Requirements.Conflicts, other) || Matches(other.Requirements.Conflicts, one);
+
+    /// <summary>
+    /// True if each job names the other in Replaces. Only one of them is scheduled in the whole cluster, because two would move each other forever.
+    /// </summary>
+    public static bool IsCircular(Job one, Job other) =>
+        one.Name != other.Name && Matches(one.Requirements.Replaces, other) && Matches(other.Requirements.Replaces, one);
+
+    // Two units that replace each other stay where they are. As in upstream fleet, only a one-sided Replaces moves a unit.
+    public static bool IsReplacedBy(Job job, Job other) => Matches(other.Requirements.Replaces, job) && !Matches(job.Requirements.Replaces, other);
+
+    private static bool Matches(ImmutableSortedSet<string> patterns, Job job)
+    {
+        for (int next = 0; next < patterns.Count; next++)
+        {
+            if (GoPath.IsMatch(patterns[next], job.Name))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+}

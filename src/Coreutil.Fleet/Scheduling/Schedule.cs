@@ -1,0 +1,245 @@
+using System.Collections.Immutable;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
+
+namespace Coreutil.Fleet.Scheduling;
+
+/// <summary>
+/// Decides which job runs on which machine. First it removes jobs from machines where they may not run, until all others may stay. Then it gives each job
+/// without a machine the least loaded machine that fits, until no more jobs can be placed. Jobs are sorted by name, so the same state always leads to the same
+/// decisions. A job that may stay is moved only by a drain or a rebalance.
+/// <para>
+/// No unit runs twice. After a job was removed from a machine, only a later pass places it again. While another machine still has a state of the unit, the job
+/// waits. An agent first publishes the state, then reads whether the unit is still assigned to it, and then starts it. So either the agent sees that the unit
+/// was removed, or the engine sees the state.
+/// </para>
+/// </summary>
+public static class Schedule
+{
+    /// <summary>The reason for a job that has no machine although one fits.</summary>
+    internal const string NotYet = "not scheduled yet; the engine has not looked at it, or there is none";
+
+    private const int LongestList = 8;
+
+    public static ImmutableArray<Decision> Decide(ClusterState state)
+    {
+        var decisions = ImmutableArray.CreateBuilder<Decision>();
+        var board = new Board(state);
+        var homeless = new SortedDictionary<string, Job>(StringComparer.Ordinal);
+        foreach (var job in state.Jobs.Values)
+        {
+            if (job is { IsGlobal: false, TargetMachine: null } && job.TargetState != TargetState.Inactive)
+            {
+                homeless[job.Name] = job;
+            }
+        }
+
+        decisions.AddRange(TakeMisplaced(state, board));
+        var waiting = new SortedDictionary<string, Job>(StringComparer.Ordinal);
+        while (homeless.Count > 0)
+        {
+            var job = homeless.First().Value;
+            homeless.Remove(job.Name);
+            if (FindPlace(job, state, board) is not { } placed)
+            {
+                waiting[job.Name] = job;
+                continue;
+            }
+
+            decisions.Add(placed);
+            board.Place(job, placed.MachineId);
+
+            // A new placement can only help the jobs that need this job as a peer.
+            foreach (var follower in waiting.Values.Where(other => other.Requirements.Peers.Contains(job.Name)).ToList())
+            {
+                waiting.Remove(follower.Name);
+                homeless[follower.Name] = follower;
+            }
+        }
+
+        decisions.AddRange(waiting.Values.Select(job => new Decision.Wait(job.Name, WhyNowhere(job, state, board))));
+        return decisions.ToImmutable();
+    }
+
+    /// <summary>Explains why a job is on its machine, or why it has none, with the same texts as the decisions.</summary>
+    public static (string Summary, ImmutableArray<MachineVerdict> Machines) Explain(ClusterState state, Job job)
+    {
+        var board = new Board(state);
+        var machines = state.Machines.Values
+            .Select(machine => new MachineVerdict(
+                machine.Id, FindObstacle(job, machine, state, board), board.UnitsOn(machine.Id).Length, job.Requirements.Resources == default ? null : board.UseOf(machine)))
+            .ToImmutableArray();
+        int fitting = machines.Count(machine => machine.Obstacle is null);
+        string summary = job switch
+        {
+            { TargetState: TargetState.Inactive } => "target state inactive: it is on no machine until it is loaded or started",
+            { IsGlobal: true } => $"global: runs on the {fitting} of {machines.Length} machines that fit",
+            { TargetMachine: { } on } when !state.Machines.ContainsKey(on) && IsStuck(job, on, board) => WhyStuck(on),
+            { TargetMachine: { } on } when !state.Machines.ContainsKey(on) => $"its Machine({on}) does not answer; it stays assigned until the engine takes it away",
+            { TargetMachine: { } on } when WhyLeave(job, on, state, board) is { } reason => $"leaves Machine({on}): {reason}",
+            { TargetMachine: { } on } when IsStuck(job, on, board) => $"scheduled to Machine({on}), where Sticky=true keeps it",
+            { TargetMachine: { } on } when state.Drained.Contains(on) => $"scheduled to Machine({on})",
+            { TargetMachine: { } on } => $"scheduled to Machine({on}), where nothing speaks against it",
+            _ when FindCircular(job, board) is { } other => WhyNotBeside(other),
+            _ when WhyHeld(job, state, board) is { } reason => reason,
+            _ when machines.IsEmpty => "no machine is registered",
+            _ when fitting == 0 => "no machine fits",
+            _ => NotYet,
+        };
+        return (summary, machines);
+    }
+
+    private static IEnumerable<Decision.Unschedule> TakeMisplaced(ClusterState state, Board board)
+    {
+        // The jobs are sorted already. Only the few that need a second look go through a queue.
+        var again = new SortedSet<string>(StringComparer.Ordinal);
+        foreach (var job in InOrder())
+        {
+            string machineId = job.TargetMachine!;
+            if (WhyLeave(job, machineId, state, board) is not { } reason)
+            {
+                continue;
+            }
+
+            yield return new(job.Name, machineId, reason);
+            board.Take(job, machineId);
+
+            // Removing this job can only affect jobs that need it as a peer on the same machine.
+            again.UnionWith(board.JobsOn(machineId).Where(other => other.Requirements.Peers.Contains(job.Name)).Select(other => other.Name));
+        }
+
+        IEnumerable<Job> InOrder()
+        {
+            foreach (var next in state.Jobs.Values.Where(job => job is { IsGlobal: false, TargetMachine: not null }))
+            {
+                again.Remove(next.Name);
+                yield return next;
+                while (again.Min is { } name && string.CompareOrdinal(name, next.Name) <= 0)
+                {
+                    again.Remove(name);
+                    yield return state.Jobs[name];
+                }
+            }
+        }
+    }
+
+    private static string? WhyLeave(Job job, string machineId, ClusterState state, Board board)
+    {
+        if (job.TargetState == TargetState.Inactive)
+        {
+            return "target state inactive";
+        }
+
+        if (state.Move is { } move && move.Takes(job.Name, machineId))
+        {
+            return move.Failure ?? (move.IsDrain ? "its machine is drained" : "a rebalance moves it");
+        }
+
+        // A unit with Sticky=true never leaves. Its peers leave only for reasons of their own.
+        return WhyMisplaced(job, machineId, state, board) is { } reason
+            && !(state.Machines.ContainsKey(machineId) ? job.Requirements.IsSticky : IsStuck(job, machineId, board)) ? reason : null;
+    }
+
+    private static string? WhyMisplaced(Job job, string machineId, ClusterState state, Board board)
+    {
+        if (!state.Machines.TryGetValue(machineId, out var machine))
+        {
+            return state.Late.Contains(machineId) ? null : $"target Machine({machineId}) went away";
+        }
+
+        // Global units that conflict with a scheduled one are not in this list. The others may be peers of the job. If two scheduled units conflict, the later
+        // one leaves.
+        var neighbours = board.UnitsOn(machineId).Where(other => !(Placement.IsConflict(job, other) && IsEarlier(job, other)));
+
+        // A unit that is already there keeps its memory. A new version that needs more must leave, and not its neighbours.
+        bool isNew = job.Requirements.Resources.Reserved > 0 && state.StateOf(job, machineId) is null;
+        return Placement.FindMismatch(job, machine, neighbours) ?? (isNew ? Placement.FindShortage(job, machine, board.UnitsWithout(job, machine)) : null);
+    }
+
+    private static bool IsStuck(Job job, string machineId, Board board) => board.GroupOf(job, machineId).Any(other => other.Requirements.IsSticky);
+
+    internal static string WhyStuck(string machineId) => $"Sticky=true keeps it on Machine({machineId}), which does not answer; unload it to let it start elsewhere";
+
+    /// <summary>A drained machine takes only global units, and units that follow one of its other units.</summary>
+    private static string? FindObstacle(Job job, MachineState machine, ClusterState state, Board board) =>
+        Placement.FindObstacle(job, machine, board.UnitsOn(machine.Id))
+        ?? (state.Drained.Contains(machine.Id) && !job.IsGlobal && board.GroupOf(job, machine.Id).Length == 1 ? "the machine is drained"
+            : state.Move?.Takes(job.Name, machine.Id) == true ? "the unit is moving away from it"
+            : null);
+
+    private static bool IsEarlier(Job job, Job other) =>
+        job.Requirements.IsSticky != other.Requirements.IsSticky ? job.Requirements.IsSticky
+        : job.CreatedIndex != other.CreatedIndex ? job.CreatedIndex < other.CreatedIndex
+        : string.CompareOrdinal(job.Name, other.Name) < 0;
+
+    private static Decision.Schedule? FindPlace(Job job, ClusterState state, Board board)
+    {
+        if (FindCircular(job, board) is not null)
+        {
+            return null;
+        }
+
+        string[] holders = [.. state.HoldersOf(job.Name)];
+        if (holders.Length > 0)
+        {
+            return holders is [var only] && CanReturn(job, only, state, board) ? new(job.Name, only, "it is still there") : null;
+        }
+
+        if (state.IsSettling)
+        {
+            return null;
+        }
+
+        var move = state.Move is { } current && current.Units.Contains(job.Name) ? current : null;
+        if (move is not null && state.Machines.TryGetValue(move.To, out var planned) && (move.Failure is null ? Fits(planned) : CanReturn(job, move.To, state, board)))
+        {
+            return new(job.Name, move.To, $"it moves here from Machine({move.From})");
+        }
+
+        return board.Choose(job.Requirements.Resources, Fits) is { } best ? new(job.Name, best.Id, $"least loaded machine that fits, with {board.UnitsOn(best.Id).Length} units")
+            : move is not null && CanReturn(job, move.From, state, board) ? new(job.Name, move.From, "no other machine fits any more")
+            : null;
+
+        bool Fits(MachineState machine) => FindObstacle(job, machine, state, board) is null;
+    }
+
+    private static string WhyNotBeside(Job other) => $"it and Unit({other.Name}), which is scheduled, replace each other: only one of them can be";
+
+    private static Job? FindCircular(Job job, Board board) =>
+        job.Requirements.Replaces.IsEmpty ? null : board.AllJobs.FirstOrDefault(other => Placement.IsCircular(job, other));
+
+    private static bool CanReturn(Job job, string machineId, ClusterState state, Board board) =>
+        state.Move?.Takes(job.Name, machineId) != true
+        && board.Machines.TryGetValue(machineId, out var machine) && Placement.FindObstacle(job, machine, board.UnitsOn(machineId)) is null;
+
+    /// <summary>Returns why a job must wait for its previous machine, or null.</summary>
+    private static string? WhyHeld(Job job, ClusterState state, Board board) => state.HoldersOf(job.Name).ToArray() switch
+    {
+        [] => state.IsSettling ? "the registry lost its data, and a machine that runs the unit may not have registered yet" : null,
+        [var only] when CanReturn(job, only, state, board) => null,
+        var holders when Array.Find(holders, id => !state.Machines.ContainsKey(id)) is { } away => $"Machine({away}) does not answer, and the unit may still run there",
+        var holders => $"still stopping on Machine({holders[0]})",
+    };
+
+    private static string WhyNowhere(Job job, ClusterState state, Board board)
+    {
+        if (FindCircular(job, board) is { } other)
+        {
+            return WhyNotBeside(other);
+        }
+
+        if (WhyHeld(job, state, board) is { } reason)
+        {
+            return reason;
+        }
+
+        if (board.Machines.IsEmpty)
+        {
+            return "no machine is registered";
+        }
+
+        var told = board.Machines.Values.Take(LongestList).Select(machine => $"{machine.Id}: {FindObstacle(job, machine, state, board)}");
+        string all = string.Join("; ", told);
+        return board.Machines.Count > LongestList ? $"{all}; and {board.Machines.Count - LongestList} more" : all;
+    }
+}

@@ -1,0 +1,211 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Text;
+using Coreutil.Core.CommandLine;
+using Coreutil.Core.Go;
+
+namespace Coreutil.Applets.Fleetctl;
+
+/// <summary>
+/// The command line of fleetctl. It accepts everything that fleet 0.x (Go's flag package) and 1.0 (cobra) accept: one or two dashes, <c>=</c> or a blank, and
+/// flags anywhere before <c>--</c>. An unknown flag or command is an error on stderr with exit code 2. Upstream fleet 1.0 prints its usage and exits with 0.
+/// </summary>
+internal sealed class FleetctlStyle(string program, string version) : CommandLineStyle
+{
+    /// <summary>The names that other tools have for the same commands.</summary>
+    private static readonly Dictionary<string, string> _synonyms = new(StringComparer.Ordinal)
+    {
+        ["delete"] = "destroy",
+        ["ls"] = "list-units",
+        ["ps"] = "list-units",
+        ["rm"] = "destroy",
+    };
+
+    /// <summary>The commands of fleet 1.0. An added command does not take their short forms away: <c>lo</c> means load, although logs exists.</summary>
+    private static readonly string[] _upstreamCommands =
+    [
+        "cat", "destroy", "fd-forward", "help", "journal", "list-machines", "list-unit-files", "list-units", "load", "restart", "ssh", "start", "status", "stop",
+        "submit", "unload", "verify", "version",
+    ];
+
+    protected override CommandLineReading Read(Command root, AppletContext context, IReadOnlyList<string> arguments)
+    {
+        if (arguments is ["version" or "-v" or "-version" or "--version", ..])
+        {
+            context.Out.WriteLine($"{program} version {version}");
+            return new CommandLineReading.Answered(ExitCode.Success);
+        }
+
+        Command? command = null;
+        bool wantsHelp = false;
+        var parsed = GoFlags.Parse(BeforeForeignCommand(root, arguments), FindOption, isInterspersed: true);
+        if (parsed is GoFlagResult.Refused refused)
+        {
+            return Refuse(context, refused.Message.Replace("flag provided but not defined: -", "unknown flag: --", StringComparison.Ordinal));
+        }
+
+        if (parsed is not GoFlagResult.Parsed { } read)
+        {
+            wantsHelp = true;
+            read = new GoFlagResult.Parsed([], [.. arguments.Where(argument => !argument.StartsWith('-')).Take(1)]);
+        }
+
+        var words = read.Words;
+        if (words.Length == 0 || Find(root, words[0])?.Name == "help")
+        {
+            var topic = words.Length > 1 ? Find(root, words[1]) : null;
+            context.Out.Write(HelpFor(context, root, topic));
+            return new CommandLineReading.Answered(ExitCode.Success);
+        }
+
+        command = Find(root, words[0]);
+        if (command is null)
+        {
+            string? meant = _synonyms.GetValueOrDefault(words[0]) ?? Spelling.Nearest(words[0], root.Subcommands.Where(known => !known.Hidden).Select(known => known.Name));
+            return Refuse(context, $"unknown command \"{words[0]}\" for \"{program}\"{(meant is null ? "" : $", did you mean \"{meant}\"?")}");
+        }
+
+        if (wantsHelp)
+        {
+            context.Out.Write(HelpFor(context, root, command));
+            return new CommandLineReading.Answered(ExitCode.Success);
+        }
+
+        if (read.Flags.FirstOrDefault(flag => !root.Options.Contains(flag.Option) && !command.Options.Contains(flag.Option)) is { Option: not null } foreign)
+        {
+            return Refuse(context, $"unknown flag: {foreign.Option.Name}");
+        }
+
+        // Use the last value of a repeated flag.
+        GoFlagValue[] flags = [.. read.Flags.GroupBy(flag => flag.Option).Select(same => same.Last())];
+        var ofRoot = flags.Where(flag => root.Options.Contains(flag.Option)).SelectMany(Words);
+        var ofCommand = flags.Where(flag => command.Options.Contains(flag.Option)).SelectMany(Words);
+        return new CommandLineReading.Canonical([.. ofRoot, command.Name, .. ofCommand, "--", .. words.Skip(1)]);
+
+        // Flags may stand before the command. Find the command first, because several commands can have a flag with the same name.
+        Option? FindOption(string name)
+        {
+            command ??= arguments.Select(argument => Find(root, argument)).FirstOrDefault(found => found is not null);
+            return (command is null ? null : GoFlags.Find(command, name)) ?? GoFlags.Find(root, name);
+        }
+    }
+
+    protected override string Placeholder(Argument argument) => argument.Name;
+
+    /// <summary>Finds a command by its name, or by an unambiguous beginning of its name, like cobra.</summary>
+    private static Command? Find(Command root, string name)
+    {
+        if (root.Subcommands.FirstOrDefault(command => command.Name == name) is { } exact)
+        {
+            return exact;
+        }
+
+        Command[] beginnings = [.. root.Subcommands.Where(command => !command.Hidden && name.Length > 0 && command.Name.StartsWith(name, StringComparison.Ordinal))];
+        return beginnings.Length == 1 ? beginnings[0] : Array.FindAll(beginnings, command => _upstreamCommands.Contains(command.Name)) is [var upstream] ? upstream : null;
+    }
+
+    /// <summary>
+    /// In <c>ssh MACHINE uptime -p</c>, everything after the machine belongs to the remote command. Inserts <c>--</c> there, unless the user has written it.
+    /// </summary>
+    private static List<string> BeforeForeignCommand(Command root, IReadOnlyList<string> arguments)
+    {
+        List<string> all = [.. arguments];
+        int at = 0;
+        for (bool hasCommand = false; at < all.Count && all[at] != "--"; at++)
+        {
+            if (all[at].StartsWith('-'))
+            {
+                string name = all[at].TrimStart('-');
+                var command = Find(root, "ssh");
+                var option = GoFlags.Find(root, name) ?? (command is null ? null : GoFlags.Find(command, name));
+                at += option is not null && !GoFlags.IsBoolean(option) ? 1 : 0;
+            }
+            else if (!hasCommand)
+            {
+                if (Find(root, all[at])?.Name != "ssh")
+                {
+                    return all;
+                }
+
+                hasCommand = true;
+            }
+            else
+            {
+                bool isNamedByFlag = all.Take(at).Any(word => word.TrimStart('-').Split('=')[0] is "machine" or "unit" or "m" or "u" && word.StartsWith('-'));
+                all.Insert(isNamedByFlag ? at : at + 1, "--");
+                return all;
+            }
+        }
+
+        return all;
+    }
+
+    private CommandLineReading.Answered Refuse(AppletContext context, string message)
+    {
+        context.Error.WriteLine($"Error: {message}");
+        context.Error.WriteLine($"Run '{program} --help' for usage.");
+        return new CommandLineReading.Answered(ExitCode.Usage);
+    }
+
+    private static IEnumerable<string> Words(GoFlagValue flag) => flag.Value.Length > 0 ? [flag.Canonical] : [flag.Option.Name, ""];
+
+    private string HelpFor(AppletContext context, Command root, Command? command) =>
+        context.OutTerminal is { } terminal ? Help(root, command is null ? [] : [command.Name], terminal)
+        : command is null ? TopHelp(root)
+        : CommandHelp(root, command);
+
+    private string TopHelp(Command root)
+    {
+        var text = new StringBuilder();
+        text.Append(CultureInfo.InvariantCulture, $"NAME:\n\t{program} - {root.Description}\n\nUSAGE:\n\t{program}\n\nVERSION:\n\t{version}\n\nCOMMANDS:\n");
+        foreach (var command in root.Subcommands.Where(command => !command.Hidden).OrderBy(command => command.Name, StringComparer.Ordinal))
+        {
+            // Go's tabwriter uses cells of eight characters here, so names of up to seven letters need a second tab.
+            text.Append(CultureInfo.InvariantCulture, $"\t{command.Name}{new string('\t', command.Name.Length < 8 ? 2 : 1)}{command.Description}\n");
+        }
+
+        return text.Append("\nOPTIONS:\n").Append(Options(root)).Append('\n').ToString();
+    }
+
+    private string CommandHelp(Command root, Command command)
+    {
+        var text = new StringBuilder();
+        string arguments = string.Concat(command.Arguments.Select(argument => $" {argument.Name}"));
+        text.Append(CultureInfo.InvariantCulture, $"NAME:\n\t{command.Name} - {command.Description}\n\nUSAGE:\n\t{program} {command.Name}{arguments}\n");
+        string own = Options(command);
+        if (own.Length > 0)
+        {
+            text.Append("\nOPTIONS:\n").Append(own);
+        }
+
+        return text.Append("\nGLOBAL OPTIONS:\n").Append(Options(root)).Append('\n').ToString();
+    }
+
+    /// <summary>Formats the options like pflag: names and types are padded to the longest, and the default is in parentheses.</summary>
+    private static string Options(Command command)
+    {
+        var rows = command.Options.Where(IsShown).OrderBy(option => option.Name, StringComparer.Ordinal)
+            .Select(option => (Left: $"      {option.Name}{TypeOf(option)}", Right: option.Description + DefaultSuffix(option))).ToArray();
+        int width = rows.Select(row => row.Left.Length).DefaultIfEmpty().Max();
+        return string.Concat(rows.Select(row => $"{row.Left.PadRight(width)}   {row.Right}\n"));
+    }
+
+    /// <summary>The help omits deprecated flags, which exist only for old scripts.</summary>
+    private static bool IsShown(Option option) =>
+        !option.Hidden && option.Name is not ("--help" or "-?") && Listed.IsDescribed(option);
+
+    private static string TypeOf(Option option) => GoFlags.IsBoolean(option) ? ""
+        : option.ValueType == typeof(int) ? " int"
+        : option.ValueType == typeof(double) ? " float"
+        : option.ValueType == typeof(TimeSpan?) ? " duration"
+        : " string";
+
+    private static string DefaultSuffix(Option option) => !option.HasDefaultValue ? "" : option.GetDefaultValue() switch
+    {
+        string { Length: > 0 } text => $" (default {GoQuote.Quote(text)})",
+        int number and not 0 => string.Create(CultureInfo.InvariantCulture, $" (default {number})"),
+        double number and not 0 => string.Create(CultureInfo.InvariantCulture, $" (default {number})"),
+        true => " (default true)",
+        _ => "",
+    };
+}

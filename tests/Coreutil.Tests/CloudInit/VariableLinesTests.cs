@@ -1,0 +1,19 @@
+using System.Collections.Immutable;
+using Coreutil.CloudInit;
+
+namespace Coreutil.Tests.CloudInit;
+
+public sealed class VariableLinesTests
+{
+    [Theory]
+    [InlineData("", "A=1\nB=2\n")]
+    [InlineData("# A=\nB=0\nAA=5", "# A=\nB=2\nAA=5\nA=1\n")]
+    [InlineData("A=0\n\nB=0\n", "A=1\n\nB=2\n")]
+    public void Lines_of_other_variables_stay(string before, string after) =>
+        Assert.Equal(after, VariableLines.Set(before, ImmutableSortedDictionary<string, string>.Empty.Add("A", "1").Add("B", "2")));
+
+    [Theory]
+    [InlineData("A=1\nA=\"2\"\n", "2")]
+    [InlineData("AA=1\nA=\n", null)]
+    public void The_last_value_counts_and_an_empty_one_does_not(string text, string? value) => Assert.Equal(value, VariableLines.Get(text, "A"));
+}

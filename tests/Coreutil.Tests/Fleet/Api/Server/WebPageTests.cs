@@ -1,0 +1,58 @@
+using Coreutil.Fleet.Api.Server;
+using Microsoft.AspNetCore.Http;
+
+namespace Coreutil.Tests.Fleet.Api.Server;
+
+// docs/overview.md has the rights and the limits of the page.
+public sealed class WebPageTests
+{
+    [Theory]
+    [InlineData("localhost:8080", "http://localhost:8080", "x-units/a.service/stop", true)]
+    [InlineData("[::1]:8080", "http://[::1]:8080", "x-units/a.service/start", true)]
+    [InlineData("localhost:8080", "http://localhost:8081", "x-units/a.service/stop", false)]
+    [InlineData("localhost:8080", "null", "x-units/a.service/stop", false)]
+    [InlineData("evil.example", "http://evil.example", "x-units/a.service/stop", false)] // DNS rebinding
+    [InlineData("localhost:8080", "http://localhost:8080", "units/a.service", false)]
+    [InlineData("localhost:8080", "http://localhost:8080", "x-registry/adopt", false)]
+    public void Only_the_own_page_changes_anything_and_it_only_starts_and_stops(string host, string origin, string resource, bool isAllowed)
+    {
+        var http = new DefaultHttpContext { Request = { Method = "POST", Scheme = "http", Host = new(host), Path = $"/fleet/v1/{resource}", Headers = { Origin = origin } } };
+
+        Assert.Equal(isAllowed, BrowserRequests.Refuse(http.Request) is null);
+    }
+
+    [Theory]
+    [InlineData("cross-site", "document", true)]
+    [InlineData("cross-site", "empty", false)]
+    [InlineData("same-site", "iframe", false)]
+    public void A_foreign_page_can_only_link_to_the_API(string site, string destination, bool isAllowed)
+    {
+        var http = new DefaultHttpContext { Request = { Method = "GET", Headers = { ["Sec-Fetch-Site"] = site, ["Sec-Fetch-Dest"] = destination } } };
+
+        Assert.Equal(isAllowed, BrowserRequests.Refuse(http.Request) is null);
+    }
+
+    [Theory]
+    [InlineData("Mozilla/5.0", "text/html,*/*", true)]
+    [InlineData("Mozilla/5.0", "*/*", false)]
+    [InlineData("Java/1.8", "text/html,*/*", false)]
+    public async Task Only_a_browser_gets_the_page(string agent, string accept, bool isPage) => Assert.Equal(
+        isPage, await WebPage.TryAnswerAsync(new DefaultHttpContext { Request = { Method = "GET", Path = "/", Headers = { UserAgent = agent, Accept = accept } } }));
+
+    [Fact]
+    public async Task Streams_are_limited_and_closed_ones_make_room()
+    {
+        await using var machine = new FakeMachine();
+        var handler = new OverviewHandler(machine.Registry, _ => Task.FromResult(true), machine.Time);
+        for (int round = 0; round < 2; round++)
+        {
+            using var close = new CancellationTokenSource();
+            var clients = Enumerable.Range(0, OverviewHandler.MostStreams + 1).Select(_ => new DefaultHttpContext { Request = { Method = "GET" }, RequestAborted = close.Token }).ToArray();
+            var streams = Task.WhenAll(clients.Select(http => handler.AnswerAsync(http, isStream: true)));
+
+            Assert.Equal(Enumerable.Repeat(200, OverviewHandler.MostStreams).Append(429), clients.Select(http => http.Response.StatusCode));
+            await close.CancelAsync();
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(streams.Soon);
+        }
+    }
+}

@@ -1,0 +1,41 @@
+using Coreutil.Supervisor.Guard;
+using Coreutil.Tests.Supervisor.Processes;
+
+namespace Coreutil.Tests.Supervisor.Guard;
+
+public sealed class DescriptorStoreTests
+{
+    private readonly DescriptorStore _store = new();
+
+    [Fact]
+    public void A_descriptor_is_kept_until_it_is_replaced_or_removed()
+    {
+        using var first = new Pipe();
+        using var second = new Pipe();
+        using var other = new Pipe();
+        _store.Take("keep a key", [first.Held]);
+        _store.Take("keep other", [other.Held]);
+        Assert.False(first.IsClosed);
+
+        _store.Take("keep a key", [second.Held]);
+        Assert.Equal((true, false), (first.IsClosed, second.IsClosed));
+        Assert.Equal([KeyValuePair.Create("a key", second.Held), KeyValuePair.Create("other", other.Held)], _store.All.OrderBy(kept => kept.Key, StringComparer.Ordinal));
+
+        _store.Take("drop a key", []);
+        Assert.Equal((true, false), (second.IsClosed, other.IsClosed));
+        Assert.Equal(["other"], _store.All.Select(kept => kept.Key));
+
+        _store.Take("drop other", []);
+        Assert.Empty(_store.All);
+    }
+
+    [Fact]
+    public void A_descriptor_without_a_key_is_closed()
+    {
+        using var unwanted = new Pipe();
+
+        _store.Take("keep", [unwanted.Held]);
+
+        Assert.True(unwanted.IsClosed);
+    }
+}
