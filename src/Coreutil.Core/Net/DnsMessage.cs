@@ -1,6 +1,6 @@
-using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Text;
+using DnsClient;
 
 namespace Coreutil.Core.Net;
 
@@ -11,12 +11,19 @@ public sealed record SrvRecord(string Target, int Port, int Priority, int Weight
     public bool HasHost => Uri.CheckHostName(Target) != UriHostNameType.Unknown;
 }
 
-/// <summary>The part of RFC 1035 that a look-up of SRV records needs.</summary>
+/// <summary>
+/// The part of RFC 1035 that a look-up of SRV records needs. DnsClient reads the replies, but its <c>LookupClient</c> does not send the
+/// queries, because it does not connect its UDP socket: it accepts a reply from any address, and waits for its timeout at a closed port.
+/// </summary>
 internal static class DnsMessage
 {
     private const int HeaderSize = 12;
+    private const int TypeAndClassSize = 4;
+    private const int ClassAndTtlSize = 6;
     private const ushort Srv = 33;
     private const ushort Internet = 1;
+    private const ushort Response = 0x8000;
+    private const ushort ResponseCode = 0x000f;
     private const ushort RecursionDesired = 0x0100;
     private const ushort Truncated = 0x0200;
     private const int LongestLabel = 63;
@@ -51,81 +58,66 @@ internal static class DnsMessage
     /// <exception cref="IOException">The reply is damaged.</exception>
     public static DnsAnswer? Read(ReadOnlySpan<byte> reply, ushort id)
     {
-        if (reply.Length < HeaderSize || Number(reply, 0) != id || (reply[2] & 0x80) == 0)
+        if (reply.Length < HeaderSize)
+        {
+            return null;
+        }
+
+        // The reader follows the pointers of names up to the end of its array, so the array must end with the message.
+        byte[] message = reply.ToArray();
+        var header = new DnsDatagramReader(message);
+        ushort replyId = header.ReadUInt16NetworkOrder();
+        ushort flags = header.ReadUInt16NetworkOrder();
+        ushort questions = header.ReadUInt16NetworkOrder();
+        ushort answers = header.ReadUInt16NetworkOrder();
+        if (replyId != id || (flags & Response) == 0)
         {
             return null;
         }
 
         try
         {
-            int position = HeaderSize;
-            for (int questions = Number(reply, 4); questions > 0; questions--)
-            {
-                position = SkipName(reply, position) + 4;
-            }
-
-            var records = ImmutableArray.CreateBuilder<SrvRecord>();
-            for (int answers = Number(reply, 6); answers > 0; answers--)
-            {
-                position = SkipName(reply, position);
-                int type = Number(reply, position);
-                int length = Number(reply, position + 8);
-                position += 10;
-                if (type == Srv)
-                {
-                    records.Add(new(NameAt(reply, position + 6), Number(reply, position + 4), Number(reply, position), Number(reply, position + 2)));
-                }
-
-                position += length;
-            }
-
-            return new DnsAnswer(reply[3] & 0x0f, (Number(reply, 2) & Truncated) != 0, records.ToImmutable());
+            return new DnsAnswer(flags & ResponseCode, (flags & Truncated) != 0, ReadRecords(message, questions, answers));
         }
-        catch (ArgumentOutOfRangeException)
+        catch (Exception damage) when (damage is DnsResponseParseException or ArgumentException)
         {
-            throw new IOException("the server answered with a damaged message");
+            throw new IOException("the server answered with a damaged message", damage);
         }
     }
 
-    private static ushort Number(ReadOnlySpan<byte> message, int position) => BinaryPrimitives.ReadUInt16BigEndian(message.Slice(position, 2));
-
-    private static int SkipName(ReadOnlySpan<byte> message, int position)
+    private static ImmutableArray<SrvRecord> ReadRecords(byte[] message, int questions, int answers)
     {
-        while (message.Slice(position, 1)[0] is var length and not 0)
+        var reader = new DnsDatagramReader(message, HeaderSize);
+        for (int question = 0; question < questions; question++)
         {
-            if (length >= 0xc0)
-            {
-                return position + 2;
-            }
-
-            position += 1 + length;
+            reader.ReadLabels();
+            reader.Advance(TypeAndClassSize);
         }
 
-        return position + 1;
+        var records = ImmutableArray.CreateBuilder<SrvRecord>();
+        for (int answer = 0; answer < answers; answer++)
+        {
+            reader.ReadLabels();
+            ushort type = reader.ReadUInt16NetworkOrder();
+            reader.Advance(ClassAndTtlSize);
+            ushort length = reader.ReadUInt16NetworkOrder();
+            if (type == Srv)
+            {
+                records.Add(ReadSrv(new DnsDatagramReader(message, reader.Index)));
+            }
+
+            reader.Advance(length);
+        }
+
+        return records.ToImmutable();
     }
 
-    /// <summary>Reads a name and follows its pointers. More steps than a name can have labels mean that the pointers form a loop.</summary>
-    private static string NameAt(ReadOnlySpan<byte> message, int position)
+    private static SrvRecord ReadSrv(DnsDatagramReader reader)
     {
-        var name = new StringBuilder();
-        for (int steps = 0; message.Slice(position, 1)[0] is var length and not 0; steps++)
-        {
-            if (steps > 128)
-            {
-                throw new ArgumentOutOfRangeException(nameof(position));
-            }
-
-            if (length >= 0xc0)
-            {
-                position = Number(message, position) & 0x3fff;
-                continue;
-            }
-
-            name.Append(name.Length == 0 ? "" : ".").Append(Encoding.ASCII.GetString(message.Slice(position + 1, length)));
-            position += 1 + length;
-        }
-
-        return name.ToString();
+        ushort priority = reader.ReadUInt16NetworkOrder();
+        ushort weight = reader.ReadUInt16NetworkOrder();
+        ushort port = reader.ReadUInt16NetworkOrder();
+        return new SrvRecord(reader.ReadDnsName().Value.TrimEnd('.'), port, priority, weight);
     }
 
     private static void Add(List<byte> message, ushort field)

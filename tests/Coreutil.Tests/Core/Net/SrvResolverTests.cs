@@ -120,6 +120,35 @@ public sealed class SrvResolverTests
         Assert.Throws<IOException>(() => DnsMessage.Read(reply, 7));
     }
 
+    [Fact]
+    public void A_name_that_points_beyond_the_message_is_refused()
+    {
+        byte[] reply = NameServer.Reply(DnsMessage.Query(7, "a.b"), 0, NameServer.Record(1, 1, 2379, "c", isPointer: true));
+        reply[^1] = byte.MaxValue;
+
+        Assert.Throws<IOException>(() => DnsMessage.Read(reply, 7));
+    }
+
+    // The resolver asks the next server after an IOException. Any other exception would end the program.
+    [Fact]
+    public void No_wrong_byte_in_a_reply_causes_another_exception_than_an_IOException()
+    {
+        byte[] query = DnsMessage.Query(7, "_etcd-client._tcp.example.com");
+        byte[] reply = NameServer.Reply(query, 0, NameServer.Record(1, 1, 2379, "xn--bcher-kva", isPointer: true));
+        Assert.Equal("xn--bcher-kva.example.com", Assert.Single(DnsMessage.Read(reply, 7)!.Records).Target);
+
+        for (int position = 0; position < reply.Length; position++)
+        {
+            for (int value = 0; value <= byte.MaxValue; value++)
+            {
+                byte[] damaged = [.. reply];
+                damaged[position] = (byte)value;
+                var failure = Record.Exception(() => DnsMessage.Read(damaged, 7));
+                Assert.True(failure is null or IOException, $"{value} at {position}: {failure}");
+            }
+        }
+    }
+
     // Each name once took ten seconds.
     [Fact]
     public async Task The_resolver_does_not_wait_after_a_damaged_message()
