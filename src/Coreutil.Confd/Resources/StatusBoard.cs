@@ -1,9 +1,9 @@
 using System.Buffers;
-using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Coreutil.Confd.Logging;
 using Coreutil.Core.Files;
+using Coreutil.Core.Metrics;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Confd.Resources;
@@ -77,7 +77,7 @@ internal sealed class StatusBoard(string backend, string? file, ILogger log, Tim
     /// <summary>Returns the results in Prometheus' text format.</summary>
     public string Metrics()
     {
-        var text = new StringBuilder();
+        var text = new PrometheusText();
         lock (_gate)
         {
             AppendAll(text, "confd_resource", "dest", "updates", _resources.Values.Select(tally => (tally.Destination, tally)));
@@ -127,24 +127,23 @@ internal sealed class StatusBoard(string backend, string? file, ILogger log, Tim
     }
 
     private static void AppendAll(
-        StringBuilder text, string subject, string label, string updates, IEnumerable<(string Name, Tally Tally)> tallies)
+        PrometheusText text, string subject, string label, string updates, IEnumerable<(string Name, Tally Tally)> tallies)
     {
         var all = tallies.ToArray();
-        Append(text, $"{subject}_runs_total", "counter", label, all, tally => tally.Runs);
-        Append(text, $"{subject}_{updates}_total", "counter", label, all, tally => tally.Updates);
-        Append(text, $"{subject}_failures_total", "counter", label, all, tally => tally.Failures);
-        Append(text, $"{subject}_failing", "gauge", label, all, tally => tally.Error is null ? 0 : 1);
-        Append(text, $"{subject}_last_run_seconds", "gauge", label, all, tally => tally.LastRun.ToUnixTimeSeconds());
+        Append(text, $"{subject}_runs_total", MetricType.Counter, label, all, tally => tally.Runs);
+        Append(text, $"{subject}_{updates}_total", MetricType.Counter, label, all, tally => tally.Updates);
+        Append(text, $"{subject}_failures_total", MetricType.Counter, label, all, tally => tally.Failures);
+        Append(text, $"{subject}_failing", MetricType.Gauge, label, all, tally => tally.Error is null ? 0 : 1);
+        Append(text, $"{subject}_last_run_seconds", MetricType.Gauge, label, all, tally => tally.LastRun.ToUnixTimeSeconds());
     }
 
     private static void Append(
-        StringBuilder text, string name, string type, string label, (string Name, Tally Tally)[] tallies, Func<Tally, long> number)
+        PrometheusText text, string name, MetricType type, string label, (string Name, Tally Tally)[] tallies, Func<Tally, long> number)
     {
-        text.Append(CultureInfo.InvariantCulture, $"# TYPE {name} {type}\n");
+        text.Family(name, type);
         foreach (var (of, tally) in tallies)
         {
-            string escaped = of.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
-            text.Append(CultureInfo.InvariantCulture, $"{name}{{{label}=\"{escaped}\"}} {number(tally)}\n");
+            text.Sample(name, number(tally), (label, of));
         }
     }
 

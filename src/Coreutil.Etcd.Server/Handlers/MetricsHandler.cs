@@ -1,5 +1,4 @@
-using System.Globalization;
-using System.Text;
+using Coreutil.Core.Metrics;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Metrics;
@@ -14,16 +13,14 @@ namespace Coreutil.Etcd.Server.Handlers;
 internal sealed class MetricsHandler(
     LocalMember member, WatcherHub watchers, StoreStatistics statistics, MemberMetrics metrics, CorruptionCheck corruption, string logDirectory, string snapshotDirectory)
 {
-    private const string PrometheusText = "text/plain; version=0.0.4";
-
     public Task MetricsAsync(HttpContext context)
     {
-        using var output = new StringWriter(CultureInfo.InvariantCulture) { NewLine = "\n" };
+        var output = new PrometheusText();
         metrics.WriteTo(output);
         WriteStore(output);
         WriteServer(output);
         WriteProcess(output);
-        return Reply.WriteAsync(context, StatusCodes.Status200OK, PrometheusText, Encoding.UTF8.GetBytes(output.ToString()));
+        return Reply.WriteAsync(context, StatusCodes.Status200OK, PrometheusText.ContentType, output.ToUtf8());
     }
 
     public Task VariablesAsync(HttpContext context) => context.Request.Method != "GET" ? Reply.MethodNotAllowedAsync(context, "GET") : Reply.WriteAsync(
@@ -67,7 +64,7 @@ internal sealed class MetricsHandler(
             writer.WriteEndObject();
         }, endsLine: true));
 
-    private void WriteStore(StringWriter output)
+    private void WriteStore(PrometheusText output)
     {
         foreach (var (name, help, isRead, isFailure) in ((string, string, bool, bool)[])
         [
@@ -77,66 +74,78 @@ internal sealed class MetricsHandler(
             ("etcd_store_writes_failed_total", "Failed write actions (e.g. set/compareAndDelete), seen by this member.", false, true),
         ])
         {
-            MemberMetrics.WriteHead(output, name, "counter", help);
+            output.Family(name, MetricType.Counter, help);
             foreach (var (action, succeeded, failed) in statistics.Counts().Where(count => count.Action == "get" == isRead))
             {
-                MemberMetrics.WriteSample(output, name, $"action=\"{action}\"", isFailure ? failed : succeeded);
+                output.Sample(name, isFailure ? failed : succeeded, ("action", action));
             }
         }
 
-        MemberMetrics.WriteValue(output, "etcd_store_expires_total", "counter", "Total number of expired keys.", statistics.Expired);
-        MemberMetrics.WriteValue(output, "etcd_store_memory_bytes", "gauge", "Approximate memory of the store.", member.Loop.View.Bytes);
-        MemberMetrics.WriteValue(output, "etcd_store_quota_bytes", "gauge", "Memory of the store above which writes are refused.", member.Loop.Quota.Maximum);
+        output.Counter("etcd_store_expires_total", "Total number of expired keys.", statistics.Expired);
+        output.Gauge("etcd_store_memory_bytes", "Approximate memory of the store.", member.Loop.View.Bytes);
+        output.Gauge("etcd_store_quota_bytes", "Memory of the store above which writes are refused.", member.Loop.Quota.Maximum);
         var (events, bytes) = watchers.HistorySize;
-        MemberMetrics.WriteValue(output, "etcd_store_history_events", "gauge", "Number of past events that waitIndex can reach.", events);
-        MemberMetrics.WriteValue(output, "etcd_store_history_bytes", "gauge", "Approximate memory of these events.", bytes);
-        MemberMetrics.WriteValue(output, "etcd_store_watchers", "gauge", "Count of currently active watchers.", watchers.Count);
+        output.Gauge("etcd_store_history_events", "Number of past events that waitIndex can reach.", events);
+        output.Gauge("etcd_store_history_bytes", "Approximate memory of these events.", bytes);
+        output.Gauge("etcd_store_watchers", "Count of currently active watchers.", watchers.Count);
     }
 
-    private void WriteServer(StringWriter output)
+    private void WriteServer(PrometheusText output)
     {
-        MemberMetrics.WriteValue(output, "etcd_server_is_leader", "gauge", "Whether or not this member is the leader. 1 if it is, 0 otherwise.", member.Loop.Status.IsLeader ? 1 : 0);
-        MemberMetrics.WriteValue(output, "etcd_server_committed_index", "gauge", "The index of the last entry known to be committed.", member.Loop.CommittedIndex);
-        MemberMetrics.WriteValue(output, "etcd_server_applied_index", "gauge", "The index of the last entry applied here.", member.Loop.AppliedIndex);
-        MemberMetrics.WriteValue(output, "etcd_server_pending_proposal_total", "gauge", "The total number of pending proposals.", member.Loop.PendingCount);
-        MemberMetrics.WriteValue(output, "etcd_server_file_descriptors_used_total", "gauge", "The total number of file descriptors used.", ProcessStatus.DescriptorsUsed());
-        MemberMetrics.WriteValue(output, "etcd_server_data_differs", "gauge", "Whether the members hold different data. 1 if they do, 0 otherwise.", corruption.Alarm is null ? 0 : 1);
-        MemberMetrics.WriteValue(output, "etcd_server_data_compared_index", "gauge", "The index of the entry at which the members were last compared.", corruption.ComparedIndex);
+        output.Gauge(
+            "etcd_server_is_leader",
+            "Whether or not this member is the leader. 1 if it is, 0 otherwise.",
+            member.Loop.Status.IsLeader ? 1 : 0);
+        output.Gauge("etcd_server_committed_index", "The index of the last entry known to be committed.", member.Loop.CommittedIndex);
+        output.Gauge("etcd_server_applied_index", "The index of the last entry applied here.", member.Loop.AppliedIndex);
+        output.Gauge("etcd_server_pending_proposal_total", "The total number of pending proposals.", member.Loop.PendingCount);
+        output.Gauge(
+            "etcd_server_file_descriptors_used_total", "The total number of file descriptors used.", ProcessStatus.DescriptorsUsed());
+        output.Gauge(
+            "etcd_server_data_differs",
+            "Whether the members hold different data. 1 if they do, 0 otherwise.",
+            corruption.Alarm is null ? 0 : 1);
+        output.Gauge(
+            "etcd_server_data_compared_index", "The index of the entry at which the members were last compared.", corruption.ComparedIndex);
         if (member.Loop.Progress is { Count: > 0 } followers)
         {
             const string Lag = "etcd_server_follower_lag_entries";
-            MemberMetrics.WriteHead(output, Lag, "gauge", "Committed entries that a follower does not have on its disk, as its leader knows it.");
+            output.Family(Lag, MetricType.Gauge, "Committed entries that a follower does not have on its disk, as its leader knows it.");
             foreach (var follower in followers)
             {
-                MemberMetrics.WriteSample(output, Lag, $"follower=\"{follower.Id}\"", member.Loop.CommittedIndex - Math.Min(member.Loop.CommittedIndex, follower.Match));
+                ulong committed = member.Loop.CommittedIndex;
+                output.Sample(Lag, committed - Math.Min(committed, follower.Match), ("follower", follower.Id.ToString()));
             }
         }
 
         WriteFiles(output);
-        MemberMetrics.WriteValue(output, "etcd_wal_last_index_saved", "gauge", "The index of the last entry saved by wal.", member.Loop.AppliedIndex);
+        output.Gauge("etcd_wal_last_index_saved", "The index of the last entry saved by wal.", member.Loop.AppliedIndex);
     }
 
     /// <summary>The sizes of the files. The number and duration of snapshots are in etcd_snapshot_save_total_durations_seconds.</summary>
-    private void WriteFiles(StringWriter output)
+    private void WriteFiles(PrometheusText output)
     {
-        MemberMetrics.WriteValue(output, "etcd_wal_size_bytes", "gauge", "Size of the log on the disk.", new DirectoryInfo(logDirectory).EnumerateFiles().Sum(SizeOf));
+        output.Gauge("etcd_wal_size_bytes", "Size of the log on the disk.", new DirectoryInfo(logDirectory).EnumerateFiles().Sum(SizeOf));
         if (SnapshotFile.Files(snapshotDirectory).FirstOrDefault() is { } newest)
         {
-            MemberMetrics.WriteValue(output, "etcd_snapshot_last_index", "gauge", "The index of the last entry in the newest snapshot.", SnapshotFile.IndexOf(newest));
-            MemberMetrics.WriteValue(output, "etcd_snapshot_last_size_bytes", "gauge", "Size of the newest snapshot.", SizeOf(new FileInfo(newest)));
+            output.Gauge("etcd_snapshot_last_index", "The index of the last entry in the newest snapshot.", SnapshotFile.IndexOf(newest));
+            output.Gauge("etcd_snapshot_last_size_bytes", "Size of the newest snapshot.", SizeOf(new FileInfo(newest)));
         }
     }
 
     /// <summary>0 for a file that has just been removed.</summary>
     private static long SizeOf(FileInfo file) => file.Exists ? file.Length : 0;
 
-    private void WriteProcess(StringWriter output)
+    private void WriteProcess(PrometheusText output)
     {
-        MemberMetrics.WriteValue(output, "process_cpu_seconds_total", "counter", "Total user and system CPU time spent in seconds.", Environment.CpuUsage.TotalTime.TotalSeconds);
-        MemberMetrics.WriteValue(output, "process_resident_memory_bytes", "gauge", "Resident memory size in bytes.", Environment.WorkingSet);
-        MemberMetrics.WriteValue(output, "process_open_fds", "gauge", "Number of open file descriptors.", ProcessStatus.DescriptorsUsed());
-        MemberMetrics.WriteValue(output, "process_max_fds", "gauge", "Maximum number of open file descriptors.", ProcessStatus.DescriptorLimit());
-        MemberMetrics.WriteValue(
-            output, "process_start_time_seconds", "gauge", "Start time of the process since unix epoch in seconds.", member.StartTime.ToUnixTimeMilliseconds() / 1000.0);
+        output.Counter(
+            "process_cpu_seconds_total", "Total user and system CPU time spent in seconds.", Environment.CpuUsage.TotalTime.TotalSeconds);
+        output.Gauge("process_resident_memory_bytes", "Resident memory size in bytes.", Environment.WorkingSet);
+        output.Gauge("process_open_fds", "Number of open file descriptors.", ProcessStatus.DescriptorsUsed());
+        output.Gauge("process_max_fds", "Maximum number of open file descriptors.", ProcessStatus.DescriptorLimit());
+        output.Gauge(
+            "process_start_time_seconds",
+            "Start time of the process since unix epoch in seconds.",
+            member.StartTime.ToUnixTimeMilliseconds() / 1000.0);
     }
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Coreutil.Core.Metrics;
 
 namespace Coreutil.Etcd.Server.Metrics;
 
@@ -17,7 +18,7 @@ internal sealed class Histogram(string name, string help, double firstBucketSeco
         {
             _count++;
             _sum += seconds;
-            // A Prometheus bucket includes all smaller ones. WriteTo computes these sums.
+            // A Prometheus bucket includes all smaller ones. WriteSamples computes these sums.
             double limit = firstBucketSeconds;
             int bucket = 0;
             for (; bucket < _counts.Length && seconds > limit; bucket++)
@@ -32,31 +33,31 @@ internal sealed class Histogram(string name, string help, double firstBucketSeco
         }
     }
 
-    /// <param name="label">Empty, or a label with its value, such as <c>method="GET"</c>.</param>
-    public void WriteTo(TextWriter output, string label = "", bool withHead = true)
+    public void WriteTo(PrometheusText output)
     {
-        if (withHead)
-        {
-            output.WriteLine($"# HELP {name} {help}");
-            output.WriteLine($"# TYPE {name} histogram");
-        }
+        WriteFamily(output);
+        WriteSamples(output);
+    }
 
+    public void WriteFamily(PrometheusText output) => output.Family(name, MetricType.Histogram, help);
+
+    /// <summary>Histograms with the same name share one <see cref="WriteFamily"/>, and differ in their labels.</summary>
+    public void WriteSamples(PrometheusText output, params ReadOnlySpan<(string Name, string Value)> labels)
+    {
         lock (_lock)
         {
-            string comma = label.Length > 0 ? "," : "";
-            string braces = label.Length > 0 ? $"{{{label}}}" : "";
             double limit = firstBucketSeconds;
             long below = 0;
             foreach (long count in _counts)
             {
                 below += count;
-                output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{name}_bucket{{{label}{comma}le=\"{limit}\"}} {below}"));
+                output.Sample($"{name}_bucket", below, [.. labels, ("le", limit.ToString(CultureInfo.InvariantCulture))]);
                 limit *= 2;
             }
 
-            output.WriteLine($"{name}_bucket{{{label}{comma}le=\"+Inf\"}} {_count}");
-            output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{name}_sum{braces} {_sum}"));
-            output.WriteLine($"{name}_count{braces} {_count}");
+            output.Sample($"{name}_bucket", _count, [.. labels, ("le", "+Inf")]);
+            output.Sample($"{name}_sum", _sum, labels);
+            output.Sample($"{name}_count", _count, labels);
         }
     }
 }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using Coreutil.Core.Metrics;
 
 namespace Coreutil.Etcd.Server.Metrics;
 
@@ -57,50 +58,52 @@ internal sealed class MemberMetrics
 
     public void CountSlowWatch() => Interlocked.Increment(ref _slowWatches);
 
-    public void WriteTo(TextWriter output)
+    public void WriteTo(PrometheusText output)
     {
-        WriteHead(output, "etcd_http_received_total", "counter", "Counter of requests received into the system (successfully parsed and authd).");
+        output.Family(
+            "etcd_http_received_total",
+            MetricType.Counter,
+            "Counter of requests received into the system (successfully parsed and authd).");
         foreach (var (i, method) in _methods.Index())
         {
-            WriteSample(output, "etcd_http_received_total", $"method=\"{method}\"", Interlocked.Read(ref _received[i]));
+            output.Sample("etcd_http_received_total", Interlocked.Read(ref _received[i]), ("method", method));
         }
 
-        WriteHead(output, "etcd_http_failed_total", "counter", "Counter of handle failures of requests (non-watches), by method (GET/PUT etc.) and code (400, 500 etc.).");
+        output.Family(
+            "etcd_http_failed_total",
+            MetricType.Counter,
+            "Counter of handle failures of requests (non-watches), by method (GET/PUT etc.) and code (400, 500 etc.).");
         foreach (var ((status, method), count) in _failed.OrderBy(failed => failed.Key))
         {
-            WriteSample(output, "etcd_http_failed_total", string.Create(CultureInfo.InvariantCulture, $"code=\"{status}\",method=\"{method}\""), count);
+            output.Sample("etcd_http_failed_total", count, ("code", status.ToString(CultureInfo.InvariantCulture)), ("method", method));
         }
 
+        _successful[0].WriteFamily(output);
         foreach (var (i, method) in _methods.Index())
         {
-            _successful[i].WriteTo(output, $"method=\"{method}\"", withHead: i == 0);
+            _successful[i].WriteSamples(output, ("method", method));
         }
 
-        WriteValue(output, "etcd_server_has_leader", "gauge", "Whether or not a leader exists. 1 is existence, 0 is not.", Volatile.Read(ref _hasLeader));
-        WriteValue(output, "etcd_server_leader_changes_seen_total", "counter", "The number of leader changes seen.", Interlocked.Read(ref _leaderChanges));
+        output.Gauge("etcd_server_has_leader", "Whether or not a leader exists. 1 is existence, 0 is not.", Volatile.Read(ref _hasLeader));
+        output.Counter("etcd_server_leader_changes_seen_total", "The number of leader changes seen.", Interlocked.Read(ref _leaderChanges));
         Proposals.WriteTo(output);
         Applies.WriteTo(output);
         PeerLatency.WriteTo(output);
-        WriteValue(output, "etcd_rafthttp_message_sent_failed_total", "counter", "The total number of messages to other members that could not be sent.", Interlocked.Read(ref _unsentMessages));
-        WriteValue(output, "etcd_server_proposal_failed_total", "counter", "The total number of failed proposals.", Interlocked.Read(ref _failedProposals));
-        WriteValue(output, "etcd_store_watch_requests_total", "counter", "Total number of incoming watch requests (new or reestablished).", Interlocked.Read(ref _watches));
-        WriteValue(output, "etcd_store_slow_watchers_ended_total", "counter", "Total number of watches ended because their reader fell behind.", Interlocked.Read(ref _slowWatches));
+        output.Counter(
+            "etcd_rafthttp_message_sent_failed_total",
+            "The total number of messages to other members that could not be sent.",
+            Interlocked.Read(ref _unsentMessages));
+        output.Counter(
+            "etcd_server_proposal_failed_total", "The total number of failed proposals.", Interlocked.Read(ref _failedProposals));
+        output.Counter(
+            "etcd_store_watch_requests_total",
+            "Total number of incoming watch requests (new or reestablished).",
+            Interlocked.Read(ref _watches));
+        output.Counter(
+            "etcd_store_slow_watchers_ended_total",
+            "Total number of watches ended because their reader fell behind.",
+            Interlocked.Read(ref _slowWatches));
         WalSync.WriteTo(output);
         SnapshotSave.WriteTo(output);
-    }
-
-    public static void WriteHead(TextWriter output, string name, string type, string help)
-    {
-        output.WriteLine($"# HELP {name} {help}");
-        output.WriteLine($"# TYPE {name} {type}");
-    }
-
-    public static void WriteSample(TextWriter output, string name, string label, double value) =>
-        output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{name}{{{label}}} {value}"));
-
-    public static void WriteValue(TextWriter output, string name, string type, string help, double value)
-    {
-        WriteHead(output, name, type, help);
-        output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{name} {value}"));
     }
 }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using Coreutil.Core.Metrics;
 using Coreutil.Etcd.Server.Metrics;
 
 namespace Coreutil.Etcd.Server.Proxy;
@@ -25,24 +26,24 @@ internal sealed class ProxyMetrics
     /// <summary>Counts unknown methods together. A client may send any word as a method, and each one would stay in memory for ever.</summary>
     private static string Known(string method) => method is "GET" or "HEAD" or "PUT" or "POST" or "DELETE" or "OPTIONS" ? method : "other";
 
-    public void WriteTo(TextWriter output)
+    public void WriteTo(PrometheusText output)
     {
-        MemberMetrics.WriteHead(output, "etcd_proxy_requests_total", "counter", "Counter requests incoming by method.");
+        output.Family("etcd_proxy_requests_total", MetricType.Counter, "Counter requests incoming by method.");
         foreach (var (method, count) in _requests.OrderBy(entry => entry.Key, StringComparer.Ordinal))
         {
-            MemberMetrics.WriteSample(output, "etcd_proxy_requests_total", $"method=\"{method}\"", count);
+            output.Sample("etcd_proxy_requests_total", count, ("method", method));
         }
 
-        MemberMetrics.WriteHead(output, "etcd_proxy_handled_total", "counter", "Counter of requests fully handled (by authoratitave servers)");
+        output.Family("etcd_proxy_handled_total", MetricType.Counter, "Counter of requests fully handled (by authoratitave servers)");
         foreach (var ((status, method), count) in _handled.OrderBy(entry => entry.Key))
         {
-            MemberMetrics.WriteSample(output, "etcd_proxy_handled_total", string.Create(CultureInfo.InvariantCulture, $"code=\"{status}\",method=\"{method}\""), count);
+            output.Sample("etcd_proxy_handled_total", count, ("code", status.ToString(CultureInfo.InvariantCulture)), ("method", method));
         }
 
-        MemberMetrics.WriteHead(output, "etcd_proxy_dropped_total", "counter", "Counter of requests dropped on the proxy.");
+        output.Family("etcd_proxy_dropped_total", MetricType.Counter, "Counter of requests dropped on the proxy.");
         foreach (var ((method, cause), count) in _dropped.OrderBy(entry => entry.Key))
         {
-            MemberMetrics.WriteSample(output, "etcd_proxy_dropped_total", $"method=\"{method}\",proxying_error=\"{cause}\"", count);
+            output.Sample("etcd_proxy_dropped_total", count, ("method", method), ("proxying_error", cause));
         }
 
         _durations.WriteTo(output);

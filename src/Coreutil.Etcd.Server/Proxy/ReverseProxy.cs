@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Net;
-using System.Text;
+using Coreutil.Core.Metrics;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Settings;
@@ -232,9 +232,9 @@ internal sealed partial class ReverseProxy(
 
     private Task MetricsAsync(HttpContext context)
     {
-        using var output = new StringWriter(CultureInfo.InvariantCulture) { NewLine = "\n" };
+        var output = new PrometheusText();
         metrics.WriteTo(output);
-        return Reply.WriteAsync(context, StatusCodes.Status200OK, "text/plain; version=0.0.4", Encoding.UTF8.GetBytes(output.ToString()));
+        return Reply.WriteAsync(context, StatusCodes.Status200OK, PrometheusText.ContentType, output.ToUtf8());
     }
 
     [LoggerMessage(EventId = 60, Level = LogLevel.Warning, Message = "proxy: failed to direct request to {Endpoint}: {Cause}")]

@@ -1,3 +1,4 @@
+using Coreutil.Core.Metrics;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Membership;
@@ -272,7 +273,7 @@ public sealed class ConsensusLoopTests
 
             Assert.Contains("no space left on the disk", refused.Outcome.Refusal!.Cause, StringComparison.Ordinal);
             Assert.Equal(Second, Assert.Single(member.Peers.SentSince(before).OfType<Message.TimeoutNow>()).To);
-            var metrics = new StringWriter();
+            var metrics = new PrometheusText();
             member.Metrics.WriteTo(metrics);
             Assert.Contains($"etcd_server_proposal_failed_total {round + 1}\n", metrics.ToString(), StringComparison.Ordinal);
 

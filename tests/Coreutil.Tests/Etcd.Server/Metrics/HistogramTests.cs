@@ -1,3 +1,4 @@
+using Coreutil.Core.Metrics;
 using Coreutil.Etcd.Server.Metrics;
 
 namespace Coreutil.Tests.Etcd.Server.Metrics;
@@ -6,9 +7,9 @@ public sealed class HistogramTests
 {
     // Prometheus's text format: the count of each bucket includes all smaller buckets.
     [Theory]
-    [InlineData("", "", "")]
-    [InlineData("method=\"GET\"", "method=\"GET\",", "{method=\"GET\"}")]
-    public void Durations_are_counted_in_buckets_of_doubled_size(string label, string first, string only)
+    [InlineData(null, "", "")]
+    [InlineData("GET", "method=\"GET\",", "{method=\"GET\"}")]
+    public void Durations_are_counted_in_buckets_of_doubled_size(string? method, string first, string only)
     {
         var histogram = new Histogram("took", "How long.", firstBucketSeconds: 0.25, buckets: 3);
         foreach (double seconds in (double[])[0.25, 0.5, 1, 8])
@@ -16,8 +17,9 @@ public sealed class HistogramTests
             histogram.Observe(TimeSpan.FromSeconds(seconds));
         }
 
-        var output = new StringWriter();
-        histogram.WriteTo(output, label);
+        var output = new PrometheusText();
+        histogram.WriteFamily(output);
+        histogram.WriteSamples(output, method is null ? [] : [("method", method)]);
 
         Assert.Equal(
             $$"""

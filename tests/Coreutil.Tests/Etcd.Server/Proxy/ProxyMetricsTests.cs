@@ -1,3 +1,4 @@
+using Coreutil.Core.Metrics;
 using Coreutil.Etcd.Server.Proxy;
 
 namespace Coreutil.Tests.Etcd.Server.Proxy;
@@ -19,7 +20,7 @@ public sealed class ProxyMetricsTests
         metrics.CountHandled("PUT", 100, TimeSpan.FromSeconds(4));
         metrics.CountDropped("GET", "no endpoint");
         metrics.CountDropped("GET", "no endpoint");
-        using var output = new StringWriter();
+        var output = new PrometheusText();
         metrics.WriteTo(output);
 
         Assert.Equal(

@@ -1,4 +1,5 @@
 using System.Text;
+using Coreutil.Core.Metrics;
 using Coreutil.Core.Tls;
 using Coreutil.Etcd.Server.Peers;
 using Coreutil.Etcd.Server.Proxy;
@@ -153,7 +154,7 @@ public sealed class ReverseProxyTests : IAsyncLifetime
             await SendAsync(method, "/v2/keys/k");
         }
 
-        using var written = new StringWriter();
+        var written = new PrometheusText();
         _metrics.WriteTo(written);
         Assert.Contains("etcd_proxy_requests_total{method=\"other\"} 2", written.ToString(), StringComparison.Ordinal);
         Assert.DoesNotContain("ONE", written.ToString(), StringComparison.Ordinal);

@@ -1,0 +1,9 @@
+namespace Coreutil.Core.Metrics;
+
+public enum MetricType
+{
+    Counter,
+    Gauge,
+    Histogram,
+    Summary,
+}
