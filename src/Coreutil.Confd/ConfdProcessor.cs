@@ -99,21 +99,13 @@ public sealed class ConfdProcessor : IDisposable
         return hasPending && _diff is not null ? ChangesPending : 0;
     }
 
-    /// <summary>Runs until cancelled, together with the metrics server. If one of them ends, the other ends too.</summary>
+    /// <summary>Runs until cancelled, and serves the metrics meanwhile.</summary>
     private async Task ServeAsync(Batch batch, IBackend backend, StatusBoard status, CancellationToken cancel)
     {
-        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        using var metrics = _settings.MetricsAddress is { } address ? MetricsServer.Listen(address, status, _log, _time) : null;
-        Task[] tasks =
-        [
-            _settings.IsWatching ? WatchAsync(batch, backend, stopping.Token) : RepeatAsync(batch, stopping.Token),
-            .. metrics is null ? Array.Empty<Task>() : [metrics.RunAsync(stopping.Token)],
-        ];
-        var first = await Task.WhenAny(tasks);
-        await stopping.CancelAsync();
-        await Task.WhenAll(tasks.Select(task => task.ContinueWith(
-            static _ => { }, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default)));
-        await first;
+        await using var metrics = _settings.MetricsAddress is { } address
+            ? await MetricsServer.StartAsync(address, status, _log, _time, cancel)
+            : null;
+        await (_settings.IsWatching ? WatchAsync(batch, backend, cancel) : RepeatAsync(batch, cancel));
     }
 
     /// <summary>Reads conf.d and the templates again in each pass. The pause starts after a pass. A reload request ends it early.</summary>

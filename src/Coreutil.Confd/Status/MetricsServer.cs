@@ -1,130 +1,132 @@
-using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Coreutil.Confd.Logging;
 using Coreutil.Confd.Resources;
 using Coreutil.Confd.Settings;
+using Coreutil.Core.Metrics;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Confd.Status;
 
 /// <summary>Serves GET /metrics and /status. Each connection handles one request, which is enough for monitoring.</summary>
-internal sealed class MetricsServer : IDisposable
+internal sealed class MetricsServer : IAsyncDisposable
 {
-    private const int MostClients = 16;
-    private const int LongestRequest = 16 << 10;
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(5);
+    private const int MaxClients = 16;
+    private const int MaxRequestBytes = 16 << 10;
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(5);
 
-    private readonly TcpListener _listener;
-    private readonly StatusBoard _status;
-    private readonly ILogger _log;
-    private readonly TimeProvider _time;
+    private readonly WebApplication _server;
 
-    private MetricsServer(TcpListener listener, StatusBoard status, ILogger log, TimeProvider time)
+    private MetricsServer(WebApplication server) => _server = server;
+
+    /// <exception cref="ConfdException">The address is malformed or cannot be used.</exception>
+    public static async Task<MetricsServer> StartAsync(
+        string address, StatusBoard status, ILogger log, TimeProvider time, CancellationToken cancel)
     {
-        _listener = listener;
-        _status = status;
-        _log = log;
-        _time = time;
+        var endpoint = Parse(address);
+        var builder = WebApplication.CreateEmptyBuilder(new());
+        builder.Services.AddSingleton<IHostLifetime>(new LifetimeWithoutSignals());
+        builder.WebHost.UseKestrelCore().UseSockets(sockets => sockets.CreateBoundListenSocket = Bind).ConfigureKestrel(kestrel =>
+        {
+            kestrel.AddServerHeader = false;
+            kestrel.Limits.MaxConcurrentConnections = MaxClients;
+            kestrel.Limits.MaxRequestLineSize = MaxRequestBytes;
+            kestrel.Limits.MaxRequestHeadersTotalSize = MaxRequestBytes;
+            kestrel.Listen(endpoint, listen =>
+            {
+                listen.Protocols = HttpProtocols.Http1;
+                listen.Use(next => connection => ServeWithinTimeoutAsync(connection, next, log, time));
+            });
+        });
+        var server = builder.Build();
+        server.Run(http => AnswerAsync(http, status));
+        try
+        {
+            await server.StartAsync(cancel);
+            return new MetricsServer(server);
+        }
+        catch (Exception failure) when (failure is IOException or SocketException)
+        {
+            await server.DisposeAsync();
+            throw new ConfdException($"metrics-address {address}: {failure.GetBaseException().Message}", failure);
+        }
     }
 
-    /// <summary>Starts to listen. A busy port is therefore an error at startup.</summary>
-    public static MetricsServer Listen(string address, StatusBoard status, ILogger log, TimeProvider time)
+    /// <summary>Stops at once, even if clients are connected.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await _server.StopAsync(new CancellationToken(canceled: true));
+        await _server.DisposeAsync();
+    }
+
+    private static IPEndPoint Parse(string address)
     {
         string text = address.StartsWith(':') ? "0.0.0.0" + address : address;
-        if (!IPEndPoint.TryParse(text.Replace("localhost:", "127.0.0.1:", StringComparison.Ordinal), out var endpoint) || endpoint.Port == 0)
+        text = text.Replace("localhost:", "127.0.0.1:", StringComparison.Ordinal);
+        if (!IPEndPoint.TryParse(text, out var endpoint) || endpoint.Port == 0)
         {
             throw new ConfdException($"metrics-address {address} is not of the form address:port");
         }
 
-        var listener = new TcpListener(endpoint);
+        return endpoint;
+    }
+
+    /// <summary>Binds only the given address. Kestrel's own socket for [::] would also accept IPv4.</summary>
+    private static Socket Bind(EndPoint endpoint)
+    {
+        var socket = new Socket(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            listener.Start();
-            return new MetricsServer(listener, status, log, time);
+            socket.Bind(endpoint);
+            return socket;
         }
-        catch (SocketException busy)
+        catch (SocketException)
         {
-            listener.Dispose();
-            throw new ConfdException($"metrics-address {address}: {busy.Message}", busy);
-        }
-    }
-
-    /// <summary>Runs until it is cancelled.</summary>
-    public async Task RunAsync(CancellationToken cancel)
-    {
-        var clients = new List<Task>();
-        try
-        {
-            while (true)
-            {
-                clients.Add(ServeAsync(await _listener.AcceptTcpClientAsync(cancel), cancel));
-                clients.RemoveAll(client => client.IsCompleted);
-                if (clients.Count >= MostClients)
-                {
-                    await Task.WhenAny(clients);
-                }
-            }
-        }
-        finally
-        {
-            await Task.WhenAll(clients);
+            socket.Dispose();
+            throw;
         }
     }
 
-    public void Dispose() => _listener.Dispose();
-
-    /// <summary>Answers one client. A silent client does not delay the others.</summary>
-    private async Task ServeAsync(TcpClient client, CancellationToken cancel)
+    /// <summary>Limits the whole connection, so that neither a silent nor a slow client keeps one of the few places.</summary>
+    private static async Task ServeWithinTimeoutAsync(ConnectionContext connection, ConnectionDelegate next, ILogger log, TimeProvider time)
     {
-        using var late = new CancellationTokenSource(_patience, _time);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
-        try
+        using var late = new CancellationTokenSource(_timeout, time);
+        await using var abort = late.Token.Register(() =>
         {
-            using (client)
-            {
-                await AnswerAsync(client.GetStream(), limit.Token);
-            }
-        }
-        catch (Exception gone) when (gone is IOException or SocketException or OperationCanceledException)
-        {
-            if (!cancel.IsCancellationRequested)
-            {
-                _log.MetricsClientGone(gone.Message);
-            }
-        }
+            log.MetricsClientGone("the client is too slow");
+            connection.Abort();
+        });
+        await next(connection);
     }
 
-    /// <summary>Reads a request up to the end of its headers. The headers themselves are ignored.</summary>
-    private static async Task<string> ReadRequestAsync(NetworkStream stream, CancellationToken cancel)
+    private static async Task AnswerAsync(HttpContext http, StatusBoard status)
     {
-        byte[] request = new byte[LongestRequest];
-        int length = 0;
-        while (length < request.Length && await stream.ReadAsync(request.AsMemory(length), cancel) is > 0 and var count)
+        var (code, type, body) = (http.Request.Method, http.Request.Path.Value) switch
         {
-            length += count;
-            if (request.AsSpan(0, length).IndexOf("\r\n\r\n"u8) >= 0 || request.AsSpan(0, length).IndexOf("\n\n"u8) >= 0)
-            {
-                return Encoding.ASCII.GetString(request, 0, length);
-            }
-        }
-
-        throw new IOException(length < request.Length ? "the client disconnected before the end of its request" : $"a request has at most {LongestRequest} bytes");
-    }
-
-    private async Task AnswerAsync(NetworkStream stream, CancellationToken cancel)
-    {
-        string request = await ReadRequestAsync(stream, cancel);
-        var (status, type, body) = request.Split('\n')[0].TrimEnd('\r').Split(' ') switch
-        {
-            ["GET", "/metrics", ..] => ("200 OK", "text/plain; version=0.0.4", Encoding.UTF8.GetBytes(_status.Metrics())),
-            ["GET", "/status", ..] => ("200 OK", "application/json", _status.Json()),
-            _ => ("404 Not Found", "text/plain", "GET /metrics or /status\n"u8.ToArray()),
+            ("GET", "/metrics") => (StatusCodes.Status200OK, PrometheusText.ContentType, Encoding.UTF8.GetBytes(status.Metrics())),
+            ("GET", "/status") => (StatusCodes.Status200OK, "application/json", status.Json()),
+            _ => (StatusCodes.Status404NotFound, "text/plain", "GET /metrics or /status\n"u8.ToArray()),
         };
-        string head = string.Create(
-            CultureInfo.InvariantCulture, $"HTTP/1.1 {status}\r\nContent-Type: {type}\r\nContent-Length: {body.Length}\r\nConnection: close\r\n\r\n");
-        await stream.WriteAsync(Encoding.ASCII.GetBytes(head), cancel);
-        await stream.WriteAsync(body, cancel);
+        http.Response.StatusCode = code;
+        http.Response.ContentType = type;
+        http.Response.ContentLength = body.Length;
+        http.Response.Headers.Connection = "close";
+        await http.Response.Body.WriteAsync(body, http.RequestAborted);
+    }
+
+    /// <summary>The default lifetime catches SIGQUIT, so that signal would not end confd.</summary>
+    private sealed class LifetimeWithoutSignals : IHostLifetime
+    {
+        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
 }
