@@ -7,9 +7,14 @@ public sealed class SourceRulesTests
     [InlineData("Console.", "src/Coreutil/ProcessContext.cs")]
     [InlineData("DateTime.Now", "")]
     [InlineData("DateTime.UtcNow", "")]
+    [InlineData("DateTime.Today", "")]
+    [InlineData("DateTimeOffset.Now", "")]
     [InlineData("DateTimeOffset.UtcNow", "")]
+    [InlineData("TimeProvider.System.GetUtcNow", "")]
+    [InlineData("TimeProvider.System.GetLocalNow", "")]
     [InlineData("Thread.Sleep(", "")]
     [InlineData("Environment.Exit(", "src/Coreutil/ProcessContext.cs")]
+    [InlineData("using static System.", "")] // It would hide the calls above from this search.
     [InlineData("#region", "")]
     public void A_restricted_call_occurs_only_in_its_allowed_file(string word, string allowedFile)
     {
