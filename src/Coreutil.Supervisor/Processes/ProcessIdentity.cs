@@ -18,6 +18,10 @@ public readonly record struct ProcessIdentity(int Pid, ulong StartTime)
         ? (int.Parse(fields[1], CultureInfo.InvariantCulture), int.Parse(fields[3], CultureInfo.InvariantCulture))
         : null;
 
+    /// <summary>Returns null if the process has no memory (field 23), because it is ending or is a thread of the kernel.</summary>
+    internal static ProcessImage? ReadImage(int pid) =>
+        ReadFields(pid) is { Length: > 48 } fields && fields[20] != "0" ? new(fields[23], fields[47], fields[48]) : null;
+
     /// <summary>
     /// Returns the fields from the third on. The second one is the command in parentheses and may contain anything, so the last parenthesis is searched.
     /// </summary>

@@ -12,8 +12,10 @@ public sealed record ProcessEntry(int Parent, int Session, string? Invocation);
 /// <summary>The processes of the host. They are read at most once in each step of the supervisor.</summary>
 public sealed class ProcessTable
 {
-    private const string Variable = "INVOCATION_ID=";
+    /// <summary>A busy host has a new process in every listing.</summary>
+    private const int MaxListings = 10;
 
+    private readonly InvocationReader _invocations = new();
     private FrozenDictionary<int, ProcessEntry>? _read;
 
     /// <summary>This process and its guard. One of them becomes the parent of each orphan of the units.</summary>
@@ -24,21 +26,41 @@ public sealed class ProcessTable
 
     public FrozenDictionary<int, ProcessEntry> Read() => _read ??= ReadAll();
 
-    private static FrozenDictionary<int, ProcessEntry> ReadAll()
+    /// <summary>
+    /// A listed process may fork and end before it is read, as each daemon does at its start. Its child is then in no list, and its unit
+    /// would seem to have ended. So the listing is repeated until it shows no new process.
+    /// </summary>
+    private FrozenDictionary<int, ProcessEntry> ReadAll()
     {
         int[] supervisors = Supervisors;
         var processes = new Dictionary<int, ProcessEntry>();
-        foreach (string directory in Directory.EnumerateDirectories("/proc"))
+        var listed = new HashSet<int>();
+        bool hasNew = true;
+        for (int listing = 0; hasNew && listing < MaxListings; listing++)
         {
-            if (int.TryParse(Path.GetFileName(directory.AsSpan()), NumberStyles.None, CultureInfo.InvariantCulture, out int pid) && ProcessIdentity.ReadFamily(pid) is var (parent, session))
+            hasNew = false;
+            foreach (int pid in ListProcesses().Where(listed.Add))
             {
-                processes[pid] = new(parent, session, supervisors.Contains(parent) ? InvocationOf(pid) : null);
+                hasNew = true;
+                if (ProcessIdentity.ReadFamily(pid) is var (parent, session))
+                {
+                    processes[pid] = new(parent, session, supervisors.Contains(parent) ? _invocations.Read(pid) : null);
+                }
             }
         }
 
+        _invocations.ForgetAllBut(listed);
         return processes.ToFrozenDictionary();
     }
 
-    private static string? InvocationOf(int pid) => SmallFile.TryReadText($"/proc/{pid}/environ")?.Split('\0')
-        .Where(variable => variable.StartsWith(Variable, StringComparison.Ordinal)).Select(variable => variable[Variable.Length..]).FirstOrDefault();
+    private static IEnumerable<int> ListProcesses()
+    {
+        foreach (string directory in Directory.EnumerateDirectories("/proc"))
+        {
+            if (int.TryParse(Path.GetFileName(directory.AsSpan()), NumberStyles.None, CultureInfo.InvariantCulture, out int pid))
+            {
+                yield return pid;
+            }
+        }
+    }
 }

@@ -19,6 +19,7 @@ public sealed class ContainerTests : IDisposable
         await using var unitd = await StartAsync();
         Assert.Equal(0, (await UnitctlAsync("start", "daemon")).ExitCode);
         await unitd.UntilAsync(async () => (await NamesAsync("daemon")).Contains("sleep 1001"), _patience, "no child is known");
+        await unitd.UntilAsync(async () => (await NamesAsync("daemon")).Contains("sleep 1002"), _patience, "the daemon is still a shell");
 
         string main = (await UnitctlAsync("show", "-p", "MainPID", "--value", "daemon")).Output.Trim();
         Assert.Equal("sleep\01002\0", await File.ReadAllTextAsync($"/proc/{main}/cmdline", TestContext.Current.CancellationToken));
