@@ -51,6 +51,21 @@ public sealed class FleetSimulationTests(ITestOutputHelper output)
         }
     }
 
+    // In this seed the user replaces a unit between its load and its start.
+    [Fact]
+    public void The_stop_of_a_copy_that_the_user_replaced_during_its_start_is_no_disturbance() =>
+        Assert.Null(FleetWorld.Run(FleetPlan.Of(2075))?.Message);
+
+    [Fact]
+    public void The_restart_of_a_healthy_unit_is_a_disturbance()
+    {
+        var plans = Enumerable.Range(1, SeedsAtMost).Select(seed => FleetPlan.Of(seed, Mistake.MisreadAUnitFile) with { HasFence = false });
+
+        var failure = plans.Select(plan => FleetWorld.Run(plan)).FirstOrDefault(found => found is not null);
+
+        Assert.StartsWith("disturbed: ", failure?.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_seed_replays_exactly()
     {

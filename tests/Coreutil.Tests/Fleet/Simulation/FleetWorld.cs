@@ -19,6 +19,9 @@ internal sealed class FleetWorld
     private const string Demand = "MachineMetadata=role=web";
     private static readonly TimeSpan _ttl = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(15);
+
+    // An agent that has read its orders needs a few requests and calls of its manager to start a unit. Each one takes at most two seconds.
+    private static readonly TimeSpan _maxStartTime = TimeSpan.FromSeconds(10);
     private readonly FleetPlan _plan;
     private readonly SeededRandom _random;
     private readonly List<string>? _trace;
@@ -35,6 +38,9 @@ internal sealed class FleetWorld
 
     // Copies that the user has asked to stop, even if the unit is wanted again since then.
     private readonly HashSet<(string Machine, string Unit)> _unwanted = [];
+
+    // Starts that were on their way when the user asked for the stop. The copy that such a start brings is unwanted too.
+    private readonly Dictionary<(string Machine, string Unit), (string Text, TimeSpan Deadline)> _lateStarts = [];
     private SimulationFailure? _failure;
     private TimeSpan _lastStep;
     private TimeSpan _storeSince;
@@ -189,6 +195,10 @@ internal sealed class FleetWorld
         if (role != "web")
         {
             _unwanted.UnionWith(machine.Host.Running.Where(unit => unit.Text.Contains(Demand, StringComparison.Ordinal)).Select(unit => (machine.Id, unit.Name)));
+            foreach (string unit in _wanted.Keys.Where(unit => _wanted[unit].Text.Contains(Demand, StringComparison.Ordinal)))
+            {
+                MarkLateStart(machine, unit);
+            }
         }
     }
 
@@ -200,7 +210,22 @@ internal sealed class FleetWorld
         _wanted.Remove(unit);
     }
 
-    private void MarkUnwanted(string unit) => _unwanted.UnionWith(_machines.Where(machine => machine.Host.IsRunning(unit)).Select(machine => (machine.Id, unit)));
+    private void MarkUnwanted(string unit)
+    {
+        _unwanted.UnionWith(_machines.Where(machine => machine.Host.IsRunning(unit)).Select(machine => (machine.Id, unit)));
+        _machines.ForEach(machine => MarkLateStart(machine, unit));
+    }
+
+    /// <summary>Notes that the machine has the order to start the unit, and may carry it out before it sees the user's next wish.</summary>
+    private void MarkLateStart(SimulatedMachine machine, string unit)
+    {
+        var (text, target) = _wanted[unit];
+        bool hasOrder = target == TargetState.Launched && _store[_paths.Target(unit)] == machine.Id;
+        if (hasOrder && !machine.Host.IsRunning(unit))
+        {
+            _lateStarts[(machine.Id, unit)] = (text, _time.Now + _maxStartTime);
+        }
+    }
 
     /// <summary>Causes a failure that is repaired after a while.</summary>
     private void Break()
@@ -392,8 +417,13 @@ internal sealed class FleetWorld
             machine.Absence = isThere ? TimeSpan.Zero : IsStoreUp ? machine.Absence + passed : machine.Absence;
             machine.IsForgotten &= !isThere;
             bool isExcused = (machine.IsForgotten || !_plan.HasFence) && !isThere && IsStoreUp && _time.Now - _storeSince >= _ttl && machine.Absence >= Holds.Read(_store[_paths.MachineHold(machine.Id)] ?? "0");
-            foreach (var (unit, _) in machine.Host.Running)
+            foreach (var (unit, text) in machine.Host.Running)
             {
+                if (_lateStarts.Remove((machine.Id, unit), out var late) && late.Text == text && _time.Now <= late.Deadline)
+                {
+                    _unwanted.Add((machine.Id, unit));
+                }
+
                 if (isExcused)
                 {
                     _excused.Add((machine.Id, unit));

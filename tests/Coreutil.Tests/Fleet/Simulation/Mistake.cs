@@ -27,4 +27,7 @@ internal enum Mistake
 
     /// <summary>A start is reported as successful, but the unit was not started.</summary>
     LoseAStart,
+
+    /// <summary>A new fleetd reads another text than the loaded one, and so replaces a healthy unit.</summary>
+    MisreadAUnitFile,
 }

@@ -127,7 +127,7 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
         Task.FromResult(names.ToImmutableDictionary(name => name, name => _units.TryGetValue(name, out var unit) ? StateOf(unit) : UnitState.NotFound));
 
     public Task<ImmutableDictionary<string, string>> ReadLoadedUnitsAsync(CancellationToken cancel) =>
-        Task.FromResult(_units.Where(unit => !unit.Value.IsForgotten).ToImmutableDictionary(unit => unit.Key, unit => unit.Value.Text));
+        Task.FromResult(_units.Where(unit => !unit.Value.IsForgotten).ToImmutableDictionary(unit => unit.Key, unit => FileOf(unit.Value)));
 
     public Task<UnitStatusText> ReadStatusAsync(string name, CancellationToken cancel) => throw new NotSupportedException("the simulation reads no status");
 
@@ -153,6 +153,8 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
 
         Change();
     }
+
+    private string FileOf(Unit unit) => mistake == Mistake.MisreadAUnitFile ? $"{unit.Text}\n[Unit]\nDescription=other\n" : unit.Text;
 
     private async Task WorkAsync(CancellationToken cancel) => await Task.Delay(TimeSpan.FromMilliseconds(random.Next(1, random.Chance(2) ? 2000 : 20)), time, cancel);
 
