@@ -25,6 +25,9 @@ public sealed class ValidationTests : IDisposable
     }
 
     [Fact]
+    public void The_key_for_the_API_of_etcd_is_known() => Assert.Equal(0, Run("etcd_api = \"v3\""));
+
+    [Fact]
     public void All_faults_are_reported_together()
     {
         _workshop.Resource("a", "{{nope}}");
