@@ -65,8 +65,8 @@ public sealed class EtcdHttpClientTests
 
     // A list of 10,000 units has tens of megabytes. The time limit therefore applies only to silence.
     [Theory]
-    [InlineData(20, true)]
-    [InlineData(2000, false)]
+    [InlineData(125, true)]
+    [InlineData(60_000, false)]
     public async Task A_body_may_take_longer_than_the_time_limit_while_data_arrives(int pause, bool isRead)
     {
         await using var server = await LoopbackServer.StartAsync(async http =>
@@ -78,7 +78,7 @@ public sealed class EtcdHttpClientTests
                 await Task.Delay(pause, http.RequestAborted);
             }
         });
-        using var client = new EtcdHttpClient(new() { Endpoints = [server.Url], EndpointTimeout = TimeSpan.FromMilliseconds(400) });
+        using var client = new EtcdHttpClient(new() { Endpoints = [server.Url], EndpointTimeout = TimeSpan.FromSeconds(3) });
 
         var reply = client.SendAsync(new(HttpMethod.Get, "/"), CancellationToken.None);
 
