@@ -214,8 +214,10 @@ run_all_tests() {
   link_managed tests/Coreutil.Tests/bin/$configuration/net10.0/linux-x64
   wait $peers
   phase "root of test hosts (background)" make_host_root & local host_root=$!
+  # The native compiler takes only the processor time that the unit tests leave. They use their own copy of the assemblies.
+  { renice -n 19 -p $BASHPID >/dev/null; phase "publish (background)" publish; } & local publisher=$!
   COREUTIL_SIMULATE_SEEDS=${COREUTIL_SIMULATE_SEEDS:-8000} phase "unit tests" run_tests Coreutil.Tests
-  phase publish publish
+  wait $publisher
   wait $host_root
   phase "functional tests" run_functional_tests
   print_durations

@@ -6,7 +6,7 @@ slowest_classes_shown=15
 
 passed=0 failed=0 skipped=0
 
-# One line for each test of the last run, and of all runs: RESULT SECONDS CLASS METHOD.
+# One line for each test or fixture of the last run, and of all runs: RESULT SECONDS CLASS METHOD.
 last_results=''
 all_results=''
 
@@ -41,10 +41,11 @@ run_tests() {
   local name=$1 directory code=0 line total failures errors skips
   shift
   directory=$(mktemp -d)
-  touch "$directory/results.xml"
-  "$(test_program "$name")" "$@" -result-xml "$directory/results.xml" 2>&1 | tee "$directory/log" || code=$?
+  touch "$directory/results.xml" "$directory/fixtures"
+  COREUTIL_FIXTURE_TIMES=$directory/fixtures "$(test_program "$name")" "$@" -result-xml "$directory/results.xml" 2>&1 |
+    tee "$directory/log" || code=$?
   line=$(grep -aE 'Total: [0-9]+' "$directory/log" | tail -n 1) || true
-  last_results=$(read_results "$directory/results.xml")
+  last_results=$(read_results "$directory/results.xml"; cat "$directory/fixtures")
   rm -r "$directory"
   [ -n "$line" ] || fail "$name ended without a summary"
 
@@ -107,7 +108,7 @@ phase() {
 }
 
 print_durations() {
-  echo "Slowest test classes (the sum of their tests, which run beside others):"
+  echo "Slowest test classes (the sum of their fixture and tests, which run beside others):"
   LC_ALL=C awk 'NF { seconds[$3] += $2 } END { for (class in seconds) printf "%7d s  %s\n", seconds[class], class }' <<<"$all_results" |
     sort -rn | sed -n "1,${slowest_classes_shown}p"
   echo "Phases:"

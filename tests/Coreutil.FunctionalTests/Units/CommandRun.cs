@@ -37,6 +37,7 @@ public sealed class CommandRun : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
+        using var time = new FixtureTime(typeof(CommandComparisonTests));
         if (!NspawnHost.IsPossible)
         {
             return;

@@ -57,15 +57,18 @@ public sealed class DifferentialRun : IAsyncLifetime
     /// <summary>The number of runs until both managers agreed.</summary>
     internal int RunsOf(string scenario) => _observations[("unitd", scenario)].Count;
 
+    internal Observation FirstOf(string manager, string scenario) => _observations[(manager, scenario)][0];
+
     public async ValueTask InitializeAsync()
     {
+        using var time = new FixtureTime(typeof(DifferentialTests));
         if (NspawnHost.IsPossible)
         {
             ImmutableArray<Scenario> possible = [.. Scenarios.Where(scenario => scenario.IsPossible)];
             await RunAllAsync(possible, _parallel);
 
             // On a busy machine events may happen in another order. This is no real difference, so the scenario is repeated alone. A wrong rule then fails
-            // again.
+            // again. tests/repeatable-tests.txt allows this.
             for (int repeat = 0; repeat < MostRepeats; repeat++)
             {
                 ImmutableArray<Scenario> doubtful = [.. possible.Where(IsDoubtful)];
@@ -134,6 +137,10 @@ public sealed class DifferentialRun : IAsyncLifetime
 
         File.Copy(host.Inside("/t/unitd/log"), Path.Combine(kept, "unitd.log"), overwrite: true);
         File.Copy(host.Inside("/t/systemd/journal"), Path.Combine(kept, "systemd.journal"), overwrite: true);
+
+        // A crash is no coincidence, so no repetition may excuse it.
+        string log = File.ReadAllText(host.Inside("/t/unitd/log"));
+        Assert.False(log.Contains("the units keep running, and it is started again", StringComparison.Ordinal), log);
     }
 
     private static Observation Observe(NspawnHost host, string manager, Scenario scenario, Dictionary<string, List<string>> states, Func<string, IEnumerable<string>> journalOf)

@@ -32,7 +32,9 @@ public sealed class DifferentialTests(DifferentialRun run) : IClassFixture<Diffe
         Assert.True(systemd == unitd, $"---- systemd\n{systemd}---- unitd\n{unitd}");
         if (run.RunsOf(name) is > 1 and var runs)
         {
-            TestContext.Current.AddWarning(string.Create(CultureInfo.InvariantCulture, $"the same only after {runs} runs: look at it when that happens each time"));
+            string first = $"---- systemd\n{run.FirstOf("systemd", name)}---- unitd\n{run.FirstOf("unitd", name)}";
+            string warning = string.Create(CultureInfo.InvariantCulture, $"the same only after {runs} runs; the first:\n{first}");
+            TestContext.Current.AddWarning(warning);
         }
     }
 

@@ -57,6 +57,7 @@ public sealed class VerifyRun : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
+        using var time = new FixtureTime(typeof(VerifyTests));
         if (!NspawnHost.IsPossible)
         {
             return;
