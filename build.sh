@@ -28,6 +28,7 @@ usage: ./build.sh VERB
   package           make a .tar.gz, a .deb, a container image and an SBOM in out/release
   run [--once] [--etcd URL]
                     run a node, three paas-monitors and nginx; --once checks each step and ends; --etcd uses an existing etcd
+  record            list this commit's flags, routes and JSON fields in tests/releases, so that no later commit can drop one
   clean             remove everything that was built
 
 Long tests:
@@ -244,6 +245,18 @@ run_matching_tests() {
   summary
 }
 
+# Keeps the lists of this commit's flags, routes and fields (tests/releases/README.md).
+record() {
+  local release
+  release=tests/releases/$(git rev-parse --short=7 HEAD)
+  [ ! -e "$release/declarations.txt" ] || fail "$release is already recorded"
+  rm -rf "$out/interface"
+  run_matching_tests '\.Releases\.(Declaration|Answer)Tests\.'
+  mkdir -p "$release"
+  cp "$out"/interface/{declarations,answers}.txt "$release"
+  say "wrote $release"
+}
+
 install_tree() {
   local dest=${1:-}
   [ -n "$dest" ] || fail "install needs a directory to install below; / is this machine"
@@ -391,6 +404,7 @@ case $verb in
   install) install_tree "$@" ;;
   package) package ;;
   run) run_story "$@" ;;
+  record) record ;;
   clean) clean ;;
   faults) faults "$@" ;;
   simulate) simulate "$@" ;;

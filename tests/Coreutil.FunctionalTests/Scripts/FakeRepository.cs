@@ -51,6 +51,13 @@ internal sealed class FakeRepository : IDisposable
         File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
     }
 
+    /// <summary>Returns the texts of all files in a directory that build.sh may have made.</summary>
+    public string ReadAll(string directory)
+    {
+        string path = _directory[$"tree/{directory}"];
+        return Directory.Exists(path) ? string.Concat(Directory.GetFiles(path).Select(File.ReadAllText)) : "";
+    }
+
     public Task<Outcome> BuildAsync(params string[] arguments)
     {
         var environment = new Dictionary<string, string>

@@ -59,6 +59,21 @@ public sealed class TestVerbTests : IDisposable
             phase => Assert.Matches($@"\n +\d+ s  {phase}", output));
     }
 
+    [Theory]
+    [InlineData("Pass", 0, "today\ntoday\n")]
+    [InlineData("Fail", 1, "")]
+    public async Task A_release_is_recorded_only_if_it_has_lost_nothing(string result, int exitCode, string recorded)
+    {
+        const string writeLists = "mkdir -p out/interface; echo today | tee out/interface/declarations.txt >out/interface/answers.txt";
+        _repository.Write("bin/dotnet", $"#!/bin/sh\n{writeLists}\n");
+        _repository.Write("bin/git", "#!/bin/sh\necho 1234567\n");
+        _repository.Plan(Functional, $"Releases.AnswerTests.Nothing_is_lost {result}");
+
+        var outcome = await _repository.BuildAsync("record");
+
+        Assert.Equal((exitCode, recorded), (outcome.ExitCode, _repository.ReadAll("tests/releases/1234567")));
+    }
+
     [Fact]
     public async Task The_whole_suite_fails_if_the_binary_cannot_be_published()
     {

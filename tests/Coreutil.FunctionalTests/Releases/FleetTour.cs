@@ -1,0 +1,143 @@
+using System.Net.Sockets;
+
+namespace Coreutil.FunctionalTests.Releases;
+
+/// <summary>Visits the API of a fleet with one machine, and the JSON output of fleetctl and unitctl.</summary>
+internal static class FleetTour
+{
+    private const string Fleetctl = "--endpoint unix://{dir}/fleet.sock --request-timeout 60";
+    private const string Unitctl = "--state-dir {dir}/fleet/unitd";
+    private const string Command = """{"section":"Service","name":"ExecStart","value":"/bin/sh -c 'echo said; exec sleep 1000'"}""";
+    private const string Demand = """{"section":"X-Fleet","name":"MachineMetadata","value":"role=none"}""";
+
+    public static async Task RunAsync(Tour tour)
+    {
+        await StartAsync(tour);
+        using var handler = new SocketsHttpHandler { ConnectCallback = (_, cancel) => ConnectAsync($"{tour["dir"]}/fleet.sock", cancel) };
+        using var http = new HttpClient(handler);
+        tour.Http = http;
+        tour["fleet"] = "http://localhost";
+        await tour.UntilAsync("{fleet}/fleet/v1/machines", "m1");
+        await VisitUnitsAsync(tour);
+        await tour.AskAsync("fleet", "POST /fleet/v1/x-units/a.service/restart");
+        await tour.AskAsync("fleet", "DELETE /fleet/v1/units/b.service");
+        await VisitOperationsAsync(tour);
+    }
+
+    private static async Task StartAsync(Tour tour)
+    {
+        tour.Reserve("store", "store-peer");
+        await EtcdTour.StartMemberAsync(tour, "store", "--initial-cluster store={store-peer}");
+        await tour.StartAsync($"unitd {Unitctl} --unit-path {{dir}}/none");
+        await tour.UntilAsync(async () => await tour.RunAsync("unitctl list-units", Unitctl) is not null, "unitd does not answer");
+        tour.Write("fleet.conf", """
+            etcd_servers={store}
+            etcd_request_timeout=30
+            listen=unix://{dir}/fleet.sock
+            state_dir={dir}/fleet
+            unit_manager=embedded
+            docker_endpoint=unix://{dir}/none
+            machine_id=m1
+            public_ip=127.0.0.1
+            metadata=role=web
+            agent_ttl=300s
+            token_limit=1
+            """);
+        await tour.StartAsync("fleetd --config {dir}/fleet.conf");
+    }
+
+    private static async ValueTask<Stream> ConnectAsync(string path, CancellationToken cancel)
+    {
+        var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        try
+        {
+            await socket.ConnectAsync(new UnixDomainSocketEndPoint(path), cancel);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    private static async Task VisitUnitsAsync(Tour tour)
+    {
+        await tour.AskAsync("fleet", $$"""PUT /fleet/v1/units/a.service {"desiredState":"launched","options":[{{Command}}]}""");
+        await tour.AskAsync("fleet", $$"""PUT /fleet/v1/units/b.service {"desiredState":"launched","options":[{{Command}},{{Demand}}]}""");
+        await tour.UntilAsync("{fleet}/fleet/v1/state", "running");
+        await tour.UntilAsync("{fleet}/fleet/v1/units", "\"currentState\":\"launched\"");
+        await tour.UntilAsync("{fleet}/fleet/v1/x-units/a.service/journal", "]: said");
+        await tour.UntilAsync("{fleet}/fleet/v1/x-units/b.service/why", "obstacle");
+        await tour.AskAllAsync("fleet", """
+            PATCH /fleet/v1/machines [{"op":"add","path":"/m1/metadata/role","value":{"value":"db"}}]
+            GET /fleet/v1/machines
+            GET /fleet/v1/units
+            GET /fleet/v1/units/a.service
+            GET /fleet/v1/state
+            GET /fleet/v1/state/a.service
+            GET /v1-alpha/machines
+            GET /v1-alpha/units
+            GET /v1-alpha/state
+            GET /fleet/v1/x-units/a.service/status
+            GET /fleet/v1/x-units/a.service/journal
+            GET /fleet/v1/x-units/a.service/why
+            GET /fleet/v1/x-units/b.service/why
+            GET /fleet/v1/x-absences
+            GET /metrics
+            GET /x-page.css
+            GET /x-page.js
+            """);
+        await tour.AskAsync("fleet", "GET /fleet/v1/units/none.service", 404);
+        await tour.AskAsync("fleet", "DELETE /fleet/v1/x-machines/m1", 409);
+        using var page = new HttpRequestMessage(HttpMethod.Get, tour["fleet"])
+        {
+            Headers = { { "Accept", "text/html" }, { "Sec-Fetch-Site", "none" }, { "User-Agent", "Mozilla/5.0" } },
+        };
+        await tour.SendAsync("fleet GET /", page, error: null, tour.Http);
+        await tour.RunAllAsync(Fleetctl, """
+            fleetctl list-machines -o json
+            fleetctl list-units -o json
+            fleetctl list-unit-files -o json
+            """);
+        await tour.RunAsync("unitctl journal -o json a.service", Unitctl);
+    }
+
+    /// <summary>The inner fields of these answers depend on the moment. The list of declarations has them.</summary>
+    private static async Task VisitOperationsAsync(Tour tour)
+    {
+        tour.MaxDepth = 1;
+        await tour.RunAsync("fleetctl status -o json", Fleetctl);
+        await tour.AskAllAsync("fleet", """
+            GET /fleet/v1/discovery
+            GET /fleet/v1/x-overview
+            GET /fleet/v1/x-overview/stream
+            """);
+        if (await tour.AskAsync("fleet", "GET /fleet/v1/x-moves") is null)
+        {
+            return;
+        }
+
+        tour.MaxDepth = 0;
+        const string files = """[{"name":"a.service","text":"[Service]\nExecStart=/bin/sleep 1001\n"}]""";
+        const string pace = """{"batch":1,"maxUnavailable":1,"wait":"00:10:00","timeout":"00:20:00"}""";
+        const string requests = $$"""
+            POST /fleet/v1/x-moves
+            PUT /fleet/v1/x-drained/m1
+            DELETE /fleet/v1/x-drained/m1
+            POST /fleet/v1/x-deployments {"files":{{files}},"pace":{{pace}}}
+            GET /fleet/v1/x-deployments
+            GET /fleet/v1/x-deployments/1
+            POST /fleet/v1/x-deployments/1/abort
+            POST /fleet/v1/x-units/a.service/stop
+            POST /fleet/v1/x-units/a.service/start
+            POST /fleet/v1/x-registry/adopt
+            """;
+
+        // fleetd refuses an operation until its copy of the registry shows the previous one.
+        foreach (string request in requests.Split('\n'))
+        {
+            await tour.UntilAsync(async () => await tour.AskAsync("fleet", request) is not null, $"fleetd refuses {request}");
+        }
+    }
+}

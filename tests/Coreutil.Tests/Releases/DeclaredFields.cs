@@ -1,0 +1,50 @@
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using Coreutil.Cluster.Join;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Overview;
+using Coreutil.Fleet.Registry;
+using Coreutil.Tests.Shared;
+
+namespace Coreutil.Tests.Releases;
+
+/// <summary>Lists all fields of the bodies in which a running program shows some only in a rare state.</summary>
+internal static class DeclaredFields
+{
+    public static IEnumerable<string> List() =>
+    [
+        .. ListWritten<PublishedState>("state", FleetJson.WriteState),
+        .. ListWritten<PlacementReport>("why", FleetJson.WriteReport),
+        .. ListWritten<AbsenceReport>("absences", FleetJson.WriteAbsences),
+        .. List("deploy-request", "", OperationsApiJson.Default.DeployRequest),
+        .. List("deployment", "", OperationsApiJson.Default.Deployment),
+        .. List("deploy-status", "", OperationsApiJson.Default.DeployStatus),
+        .. List("move-report", "", OperationsApiJson.Default.MoveReport),
+        .. List("machine-use", "", OperationsApiJson.Default.MachineUse),
+        .. List("overview", "", OverviewJson.Default.ClusterOverview),
+        .. List("overview-change", "", OverviewJson.Default.OverviewChange),
+        .. List("join-request", "", JoinJson.Default.JoinRequest),
+        .. List("join-reply", "", JoinJson.Default.JoinReply),
+    ];
+
+    private static IEnumerable<string> ListWritten<T>(string body, Action<Utf8JsonWriter, T> write) =>
+        JsonPaths.Of(FleetJson.One(FilledValue.Of<T>(), write)).Select(path => $"field {body} {path}");
+
+    private static List<string> List(string body, string path, JsonTypeInfo type)
+    {
+        if (type.ElementType is { } element)
+        {
+            return List(body, $"{path}[]", type.Options.GetTypeInfo(element));
+        }
+
+        var entries = new List<string>();
+        foreach (var property in type.Properties.Where(property => property.Get is not null))
+        {
+            var propertyType = Nullable.GetUnderlyingType(property.PropertyType) ?? property.PropertyType;
+            entries.Add($"field {body} {path}.{property.Name}");
+            entries.AddRange(List(body, $"{path}.{property.Name}", type.Options.GetTypeInfo(propertyType)));
+        }
+
+        return entries;
+    }
+}
