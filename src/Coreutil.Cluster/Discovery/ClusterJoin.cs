@@ -9,10 +9,10 @@ namespace Coreutil.Cluster.Discovery;
 
 /// <summary>How to start without a data directory: as a member with an initial cluster, or as a proxy to these peers.</summary>
 /// <param name="WaitsForPlace">The proxy is a standby like in etcd 0.4. It becomes a member when the cluster has a free place.</param>
-public sealed record JoinPlan(EtcdConfig Config, ImmutableArray<string>? ProxyTo, bool WaitsForPlace = false);
+internal sealed record JoinPlan(EtcdConfig Config, ImmutableArray<string>? ProxyTo, bool WaitsForPlace = false);
 
 /// <summary>Finds the cluster to join with the configured method: a discovery service, DNS, or the peers of etcd 0.4.</summary>
-public static partial class ClusterJoin
+internal static partial class ClusterJoin
 {
     /// <exception cref="EtcdStartException">No cluster was found. The message is that of upstream etcd.</exception>
     public static async Task<JoinPlan> ResolveAsync(EtcdConfig config, Joining joining, TimeProvider time, ILogger logger, CancellationToken cancel)

@@ -11,7 +11,7 @@ namespace Coreutil.Cluster.Discovery;
 /// Implements <c>-peers</c> of etcd 0.4. A new machine adds itself to the running cluster. If the cluster already has <c>activeSize</c> members, the machine
 /// becomes a standby, which is a proxy here.
 /// </summary>
-public static partial class OldPeers
+internal static partial class OldPeers
 {
     /// <summary>Returns when the cluster has fewer members than its <c>activeSize</c>. It checks this every <c>syncInterval</c>.</summary>
     public static async Task WaitForPlaceAsync(EtcdConfig config, ImmutableArray<string> peers, TimeProvider time, CancellationToken cancel)

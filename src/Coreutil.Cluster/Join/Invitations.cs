@@ -27,7 +27,7 @@ public sealed class Invitations(TimeProvider time)
     }
 
     /// <summary>Returns why a machine may not join, or null.</summary>
-    public string? Refuse(JoinRequest request)
+    internal string? Refuse(JoinRequest request)
     {
         lock (_lock)
         {

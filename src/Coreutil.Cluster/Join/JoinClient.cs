@@ -3,7 +3,6 @@ using System.Net.Http.Json;
 using System.Net.Sockets;
 using Coreutil.Core.Net;
 using Coreutil.Etcd.Client;
-using Coreutil.Etcd.Server.Settings;
 
 namespace Coreutil.Cluster.Join;
 
@@ -25,11 +24,11 @@ public sealed record JoinTarget(string Host, int Port, JoinToken Token)
 }
 
 /// <summary>Asks a member to add this machine. The token is sent only to a member of the cluster that created it.</summary>
-public static class JoinClient
+internal static class JoinClient
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(15);
 
-    /// <exception cref="EtcdStartException">This machine did not join. The message tells what to do.</exception>
+    /// <exception cref="JoinException">This machine did not join. The message tells what to do.</exception>
     public static async Task<JoinReply> JoinAsync(ClusterMember member, JoinTarget target, string claim, CancellationToken cancel)
     {
         // A member adds only machines that it can reach. Keep the port for members open during the request.
@@ -40,7 +39,7 @@ public static class JoinClient
         }
         catch (SocketException busy)
         {
-            throw new EtcdStartException($"cannot listen on port {member.PeerPort} for members: {busy.Message}; stop the program there, or give a node another --port", busy);
+            throw new JoinException($"cannot listen on port {member.PeerPort} for members: {busy.Message}; stop the program there, or give a node another --port", busy);
         }
 
         return await AskAsync(target, new(target.Token.Secret, claim, member.Name, member.PeerUrl), cancel);
@@ -61,18 +60,18 @@ public static class JoinClient
             using var reply = await http.PostAsJsonAsync(url, request, JoinJson.Default.JoinRequest, cancel);
             return reply.IsSuccessStatusCode && await reply.Content.ReadFromJsonAsync(JoinJson.Default.JoinReply, cancel) is { } joined
                 ? joined
-                : throw new EtcdStartException($"{target} refuses: {(await reply.Content.ReadAsStringAsync(cancel)).Trim()}");
+                : throw new JoinException($"{target} refuses: {(await reply.Content.ReadAsStringAsync(cancel)).Trim()}");
         }
         catch (HttpRequestException failure) when (shown is not null && shown != target.Token.Fingerprint)
         {
-            throw new EtcdStartException(
+            throw new JoinException(
                 $"{target} does not belong to the cluster that created this token, so the token was not sent: compare both with the printed invitation; if they are right, another machine answers instead of the member",
                 failure);
         }
         catch (Exception failure) when (failure is HttpRequestException || (failure is TaskCanceledException && !cancel.IsCancellationRequested))
         {
             string cause = failure is HttpRequestException ? GoNetError.Describe(failure, url) : "no answer";
-            throw new EtcdStartException(
+            throw new JoinException(
                 $"cannot join at {target}: {cause}; the port is open only while an invitation is valid: invite this machine there again, and see that no firewall closes the port", failure);
         }
     }

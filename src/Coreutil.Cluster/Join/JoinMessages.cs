@@ -7,7 +7,7 @@ namespace Coreutil.Cluster.Join;
 /// <param name="Claim">A random number that only this machine knows. It permits the machine to use the token again.</param>
 /// <param name="Name">The name of the new member.</param>
 /// <param name="PeerUrl">The URL where the other members will reach the new one.</param>
-public sealed record JoinRequest(string Secret, string Claim, string Name, string PeerUrl);
+internal sealed record JoinRequest(string Secret, string Claim, string Name, string PeerUrl);
 
 /// <summary>The positive answer. The machine is now a member.</summary>
 /// <param name="Authority">The certificate of the cluster's authority with its key. With it, each member can invite others.</param>

@@ -5,7 +5,6 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
-using Coreutil.Etcd.Server.Settings;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -15,7 +14,7 @@ using Microsoft.Extensions.Logging;
 namespace Coreutil.Cluster.Join;
 
 /// <summary>Lets invited machines join the cluster. The port is open only while an invitation is valid.</summary>
-public sealed partial class JoinPort(ClusterMember member, ClusterDirectory cluster, ILogger log, TimeProvider time) : IAsyncDisposable
+internal sealed partial class JoinPort(ClusterMember member, ClusterDirectory cluster, ILogger log, TimeProvider time) : IAsyncDisposable
 {
     private const int MostConnections = 512;
     private const int MostConnectionsOfCaller = 16;
@@ -121,7 +120,7 @@ public sealed partial class JoinPort(ClusterMember member, ClusterDirectory clus
         catch (IOException busy)
         {
             await port.DisposeAsync();
-            throw new EtcdStartException($"cannot listen on port {member.JoinPort} for machines that join: {busy.GetBaseException().Message}; end the other invitation or program there, or give a node another --port", busy);
+            throw new JoinException($"cannot listen on port {member.JoinPort} for machines that join: {busy.GetBaseException().Message}; end the other invitation or program there, or give a node another --port", busy);
         }
     }
 
@@ -154,7 +153,7 @@ public sealed partial class JoinPort(ClusterMember member, ClusterDirectory clus
         {
             return (StatusCodes.Status400BadRequest, malformed.Message);
         }
-        catch (Exception failure) when (failure is EtcdStartException or EtcdApiException or EtcdUnavailableException)
+        catch (Exception failure) when (failure is JoinException or EtcdApiException or EtcdUnavailableException)
         {
             LogRefused(log, caller, failure.Message);
             return (StatusCodes.Status503ServiceUnavailable, failure.Message);
@@ -173,7 +172,7 @@ public sealed partial class JoinPort(ClusterMember member, ClusterDirectory clus
             var known = await Members.ListAsync(cancel);
             if (AreNamesMachineIds && known.FirstOrDefault(other => other.Name == asked.Name && !other.PeerUrls.Contains(asked.PeerUrl)) is { } twin)
             {
-                throw new EtcdStartException(
+                throw new JoinException(
                     $"member {twin.IdText} at {twin.PeerUrls[0]} has the same machine ID: give the new machine another /etc/machine-id and reboot it, or remove that member");
             }
 
@@ -184,7 +183,7 @@ public sealed partial class JoinPort(ClusterMember member, ClusterDirectory clus
             }
             else if (HasStarted(self))
             {
-                throw new EtcdStartException(
+                throw new JoinException(
                     $"member {self.IdText} at {asked.PeerUrl} has run already; if its data is lost, run 'etcdctl --endpoint {member.RootSocket} member remove {self.IdText}' on a member, and join again");
             }
 
@@ -202,7 +201,7 @@ public sealed partial class JoinPort(ClusterMember member, ClusterDirectory clus
     {
         if (!Uri.TryCreate(peerUrl, UriKind.Absolute, out var url) || url.Scheme != Uri.UriSchemeHttps)
         {
-            throw new EtcdStartException($"{peerUrl} is not an https URL");
+            throw new JoinException($"{peerUrl} is not an https URL");
         }
 
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -214,7 +213,7 @@ public sealed partial class JoinPort(ClusterMember member, ClusterDirectory clus
         }
         catch (Exception failure) when (failure is SocketException || (failure is OperationCanceledException && !cancel.IsCancellationRequested))
         {
-            throw new EtcdStartException(
+            throw new JoinException(
                 $"{member.Address} cannot connect to {url.Authority} ({(failure is SocketException ? failure.Message : "no answer")}): open this port on the new machine, or name another address of it with --address",
                 failure);
         }

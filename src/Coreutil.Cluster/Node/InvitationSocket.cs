@@ -18,6 +18,22 @@ public sealed partial class InvitationSocket(
     private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly JoinPort _port = new(request.Member, cluster, log, time);
 
+    /// <summary>Asks the node that listens on the socket for an invitation.</summary>
+    /// <returns>The command for the new machine.</returns>
+    /// <exception cref="JoinException">The node has refused, or has ended.</exception>
+    public static async Task<string> AskAsync(string socket, CancellationToken cancel)
+    {
+        await using var stream = await UnixSocket.ConnectAsync(socket, cancel);
+        using var reader = new StreamReader(stream);
+        string answer = await reader.ReadToEndAsync(cancel);
+        if (answer.Length == 0)
+        {
+            throw new JoinException("the node has ended");
+        }
+
+        return answer[0] == '0' ? answer[1..] : throw new JoinException(answer[1..]);
+    }
+
     /// <summary>Opens the unix socket for root.</summary>
     public async Task ListenAsync(CancellationToken cancel)
     {
@@ -61,7 +77,8 @@ public sealed partial class InvitationSocket(
         {
             answer = $"0{await InviteAsync(cancel)}";
         }
-        catch (Exception failure) when (failure is EtcdStartException or EtcdUnavailableException or EtcdApiException or IOException or UnauthorizedAccessException)
+        catch (Exception failure) when (failure is JoinException or EtcdStartException or EtcdUnavailableException or EtcdApiException
+            or IOException or UnauthorizedAccessException)
         {
             answer = $"1{failure.Reason()}";
         }

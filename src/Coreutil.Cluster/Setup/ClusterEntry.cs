@@ -8,7 +8,7 @@ using Coreutil.Fleet.Settings;
 namespace Coreutil.Cluster.Setup;
 
 /// <summary>Decides whether this machine begins, joins or continues a cluster, and gives it the certificates. It refuses each way that could split a cluster.</summary>
-public static class ClusterEntry
+internal static class ClusterEntry
 {
     private static readonly string[] _fleetRecords = ["registry", "launched"];
 

@@ -7,7 +7,7 @@ using Coreutil.Core.Tls;
 namespace Coreutil.Cluster.Setup;
 
 /// <summary>The services of this machine: their places, and the settings that make them members of a cluster.</summary>
-public static class InstalledServices
+internal static class InstalledServices
 {
     public const string PackagedProgram = "/usr/bin/coreutil";
     public const string ClusterDirectory = "/var/lib/coreutil";

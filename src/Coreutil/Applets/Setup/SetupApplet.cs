@@ -2,10 +2,10 @@ using System.CommandLine;
 using System.Globalization;
 using Coreutil.Applets.Membership;
 using Coreutil.CloudInit;
+using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Setup;
 using Coreutil.Core.CommandLine;
 using Coreutil.Etcd.Client;
-using Coreutil.Etcd.Server.Settings;
 using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Applets.Setup;
@@ -62,8 +62,8 @@ internal static class SetupApplet
             await context.Error.WriteLineAsync("setup: interrupted before all steps were done: run this command again");
             return ExitCode.Interrupted;
         }
-        catch (Exception failure) when (failure is SetupException or CloudInitException or EtcdStartException or EtcdUnavailableException or EtcdApiException or IOException
-            or UnauthorizedAccessException or FleetStartException)
+        catch (Exception failure) when (failure is SetupException or JoinException or CloudInitException
+            or EtcdUnavailableException or EtcdApiException or FleetStartException or IOException or UnauthorizedAccessException)
         {
             await context.Error.WriteLineAsync($"setup: {failure.Message}");
             return ExitCode.Failure;

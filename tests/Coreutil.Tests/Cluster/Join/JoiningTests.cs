@@ -5,7 +5,6 @@ using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Node;
 using Coreutil.Core.CommandLine;
 using Coreutil.Etcd.Client;
-using Coreutil.Etcd.Server.Settings;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Tests.Applets.Fleetd;
 using Coreutil.Tests.Shared;
@@ -153,7 +152,7 @@ public sealed class JoiningTests : IAsyncDisposable
     }
 
     private static async Task<string> RefusalAsync(ClusterMember member, JoinTarget target, string claim) =>
-        (await Assert.ThrowsAsync<EtcdStartException>(() => JoinClient.JoinAsync(member, target, claim, Cancel))).Message;
+        (await Assert.ThrowsAsync<JoinException>(() => JoinClient.JoinAsync(member, target, claim, Cancel))).Message;
 
     /// <summary>Returns the same request for the same name.</summary>
     private NodeRequest Request(string name) => new()

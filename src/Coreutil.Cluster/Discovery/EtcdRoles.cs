@@ -1,0 +1,96 @@
+using System.Collections.Immutable;
+using Coreutil.Etcd.Server;
+using Coreutil.Etcd.Server.Proxy;
+using Coreutil.Etcd.Server.Settings;
+using Microsoft.Extensions.Logging;
+
+namespace Coreutil.Cluster.Discovery;
+
+/// <summary>Runs etcd as a member or as a proxy, and changes the role when the process loses or gets a place in the cluster.</summary>
+/// <param name="onReady">Called each time when a role has started.</param>
+public sealed partial class EtcdRoles(Action onReady, ILogger logger, TimeProvider time)
+{
+    /// <exception cref="EtcdStartException">No cluster was found, or a role cannot start.</exception>
+    public async Task RunAsync(EtcdConfig config, Joining joining, CancellationToken cancel)
+    {
+        JoinPlan? plan = await FindFirstRoleAsync(config, joining, cancel);
+        while (plan is not null)
+        {
+            plan = plan.ProxyTo is { } peers ? await RunProxyAsync(plan, peers, cancel) : await RunMemberAsync(plan.Config, cancel);
+        }
+    }
+
+    /// <summary>The data directory determines the role. The flags determine it only if there is no data directory.</summary>
+    private async Task<JoinPlan> FindFirstRoleAsync(EtcdConfig config, Joining joining, CancellationToken cancel)
+    {
+        bool wasMember = EtcdServer.HasRunIn(config);
+        bool wasProxy = EtcdProxy.HasRunIn(config);
+        if (wasMember && wasProxy)
+        {
+            throw new EtcdStartException(
+                $"invalid datadir {config.EffectiveDataDirectory}: both member and proxy directories exist. "
+                + "Remove the directory of the role that this process should no longer have");
+        }
+
+        if (!wasMember && !wasProxy)
+        {
+            return await ClusterJoin.ResolveAsync(config, joining, time, logger, cancel);
+        }
+
+        if (joining.DiscoveryUrl.Length > 0 || joining.SrvDomain.Length > 0)
+        {
+            LogDiscoveryIgnored(logger, wasProxy ? "the proxy" : "a cluster", config.EffectiveDataDirectory);
+        }
+
+        return new JoinPlan(config, wasProxy ? [] : null);
+    }
+
+    /// <summary>Runs a proxy. Returns the next role: a member, when the cluster has a free place for this standby.</summary>
+    private async Task<JoinPlan?> RunProxyAsync(JoinPlan plan, ImmutableArray<string> peers, CancellationToken cancel)
+    {
+        await using (await EtcdProxy.StartAsync(plan.Config, peers, logger, time, cancel))
+        {
+            onReady();
+            await (plan.WaitsForPlace
+                ? OldPeers.WaitForPlaceAsync(plan.Config, peers, time, cancel)
+                : Task.Delay(Timeout.InfiniteTimeSpan, time, cancel));
+        }
+
+        Directory.Delete(Path.Combine(plan.Config.EffectiveDataDirectory, "proxy"), recursive: true);
+        return await OldPeers.JoinAsync(plan.Config, peers, time, logger, cancel);
+    }
+
+    /// <summary>
+    /// Runs a member. Returns the next role: a standby like in etcd 0.4, if the cluster removed this member because of its settings.
+    /// </summary>
+    private async Task<JoinPlan?> RunMemberAsync(EtcdConfig config, CancellationToken cancel)
+    {
+        ImmutableArray<string>? standbyFor;
+        await using (var server = await EtcdServer.StartAsync(config, logger, time, cancel))
+        {
+            onReady();
+            await server.Completion.WaitAsync(cancel);
+            standbyFor = server.StandbyFor;
+        }
+
+        if (standbyFor is not { } peers)
+        {
+            return null;
+        }
+
+        LogStandingBy(logger, config.EffectiveDataDirectory);
+        EtcdServer.PutAside(config);
+        return new JoinPlan(config, peers, WaitsForPlace: true);
+    }
+
+    [LoggerMessage(
+        EventId = 5, Level = LogLevel.Warning,
+        Message = "etcdmain: discovery token ignored since {Who} has already been initialized in {Directory}")]
+    private static partial void LogDiscoveryIgnored(ILogger logger, string who, string directory);
+
+    [LoggerMessage(
+        EventId = 6, Level = LogLevel.Warning,
+        Message = "etcdmain: this member lost its place in the cluster and stands by as a proxy until a place is free; "
+            + "its data was moved to {Directory}")]
+    private static partial void LogStandingBy(ILogger logger, string directory);
+}

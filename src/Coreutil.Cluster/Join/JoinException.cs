@@ -1,0 +1,4 @@
+namespace Coreutil.Cluster.Join;
+
+/// <summary>A machine cannot join, or a member cannot invite or admit it. The message tells what to do.</summary>
+public sealed class JoinException(string message, Exception? inner = null) : Exception(message, inner);

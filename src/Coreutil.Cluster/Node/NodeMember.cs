@@ -1,0 +1,125 @@
+using Coreutil.Cluster.Join;
+using Coreutil.Core.Files;
+using Coreutil.Core.Tls;
+using Coreutil.Etcd.Server;
+using Coreutil.Etcd.Server.Settings;
+using Coreutil.Fleet;
+using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Settings;
+
+namespace Coreutil.Cluster.Node;
+
+/// <summary>Makes a node a member of a cluster, and derives the settings of its etcd and its fleetd from that.</summary>
+public sealed class NodeMember(NodeRequest request)
+{
+    public ClusterDirectory Files { get; } = new(request.DataDirectory);
+
+    /// <summary>The ports for other members open with the first invitation or with the join.</summary>
+    private bool IsAlone => Files.Address is null;
+
+    /// <summary>Creates the data directory, joins the requested cluster, and issues the certificate of this member.</summary>
+    /// <exception cref="JoinException">The node did not join.</exception>
+    public async Task PrepareAsync(CancellationToken cancel)
+    {
+        Directory.CreateDirectory(request.DataDirectory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        if (request.Join is { } target)
+        {
+            await JoinAsync(target, cancel);
+        }
+
+        Files.Prepare(request.Member.Address);
+    }
+
+    /// <summary>
+    /// Returns the configuration of the store. Everyone who can write fleet's keys can run commands as root. Therefore these keys are
+    /// written over a socket that only root can open. The port for members accepts only members.
+    /// </summary>
+    public EtcdConfig ReadEtcdConfig()
+    {
+        var config = new EtcdConfig
+        {
+            Name = request.Member.Name,
+            DataDirectory = Path.Combine(request.DataDirectory, "etcd"),
+            ListenClientUrls = [request.Member.RootSocket, .. request.ClientListeners],
+            AdvertiseClientUrls = request.AdvertisedClientUrls,
+            ListenPeerUrls = IsAlone ? [] : [request.Member.PeerListener],
+            PeerTls = Files.Tls,
+            ProtectedKeys = [new FleetConfig().EtcdKeyPrefix],
+        };
+        return Files.JoinedCluster is { } joined
+            ? config with { JoinsExistingCluster = true, InitialCluster = joined, InitialAdvertisePeerUrls = [new(request.Member.PeerUrl)] }
+            : config;
+    }
+
+    public FleetConfig ReadFleetConfig() => IsAlone ? LocalFleetConfig() : WithPortForMembers(LocalFleetConfig(), Files.Tls);
+
+    /// <summary>Opens the ports for other members. The address is published last, because every later start then requires them.</summary>
+    public async Task OpenForMembersAsync(EtcdServer store, FleetDaemon fleet, CancellationToken cancel)
+    {
+        if (!await fleet.ReloadAsync(WithPortForMembers(LocalFleetConfig(), Files.Tls), cancel))
+        {
+            throw new JoinException(
+                $"cannot listen on port {request.Member.ApiPort} for other members: see the log of the node; --port chooses other ports");
+        }
+
+        await store.ListenForPeersAsync([request.Member.PeerListener], cancel);
+        Files.Publish(request.Member.Address);
+    }
+
+    /// <summary>Joins unless this node already has a store. The command that joined can therefore also restart the node.</summary>
+    private async Task JoinAsync(JoinTarget target, CancellationToken cancel)
+    {
+        if (!EtcdServer.HasRunIn(ReadEtcdConfig()))
+        {
+            var reply = await JoinClient.JoinAsync(request.Member, target, Files.Claim(), cancel);
+            Files.Join(reply, request.Member.Address, target.Token);
+        }
+        else if (!Files.HasJoinedWith(target.Token))
+        {
+            throw new JoinException(
+                $"{request.DataDirectory} has the data of another cluster or of an earlier member: "
+                + "start the node without --join to go on with that one, or choose another --data-dir");
+        }
+    }
+
+    private FleetConfig LocalFleetConfig() => new()
+    {
+        EtcdServers = [request.Member.RootSocket],
+        PublicIp = request.Member.Address.ToString(),
+        Metadata = FleetConfigReader.ParseMetadata(request.Metadata),
+        Listen = [new Uri($"unix://{Path.Combine(request.DataDirectory, "fleet.sock")}")],
+        UnitManager = UnitManagerKind.Embedded,
+        StateDirectory = request.DataDirectory,
+        MachineId = ReadMachineId(),
+        LeaveRunning = request.LeavesRunning,
+    };
+
+    private FleetConfig WithPortForMembers(FleetConfig config, TlsSettings tls) => config with
+    {
+        Listen = [.. config.Listen, request.Member.ApiListener],
+        AdvertiseApi = request.Member.ApiUrl,
+        TlsCertFile = tls.CertificateFile,
+        TlsKeyFile = tls.KeyFile,
+        TlsClientCaFile = tls.TrustedCaFile,
+    };
+
+    /// <summary>Returns the ID of this machine in the cluster, which is selected at the first start.</summary>
+    private string ReadMachineId()
+    {
+        string path = Path.Combine(request.DataDirectory, "machine-id");
+        if (!File.Exists(path))
+        {
+            AtomicFile.WriteAllText(path, SelectMachineId() + "\n");
+        }
+
+        return File.ReadAllText(path).Trim();
+    }
+
+    /// <summary>A node with the default port has the host's ID. Others get a random one, because the host may run several nodes.</summary>
+    private string SelectMachineId()
+    {
+        bool usesHostId = request.Member.Port == ClusterMember.DefaultPort && File.Exists(LocalMachine.MachineIdFile);
+        string hostId = usesHostId ? File.ReadAllText(LocalMachine.MachineIdFile).Trim() : "";
+        return hostId.Length > 0 ? hostId : $"{Guid.NewGuid():N}";
+    }
+}

@@ -1,0 +1,127 @@
+using System.Collections.Immutable;
+using System.Net;
+using Coreutil.CloudInit;
+using Coreutil.Cluster.Join;
+using Coreutil.Core.Files;
+using Coreutil.Core.Net;
+using Coreutil.Core.Terminals;
+
+namespace Coreutil.Cluster.Setup;
+
+/// <param name="Address">The address where other members reach this machine.</param>
+/// <param name="RunsConfd">False: confd is only installed, because it would replace files.</param>
+public sealed record SetupResult(IPAddress Address, bool RunsConfd);
+
+/// <summary>Sets up this machine. A second run continues where the first one failed, and applies new options and a new program.</summary>
+/// <param name="executable">The path of the running binary.</param>
+/// <param name="report">Receives a line for each step and each warning.</param>
+/// <param name="progress">Shows the running step on a terminal.</param>
+public sealed class SetupSteps(string executable, Action<string> report, ProgressLine? progress, TimeProvider time)
+{
+    private static readonly ImmutableSortedDictionary<string, string> _noVariables = ImmutableSortedDictionary<string, string>.Empty;
+
+    private readonly ClusterDirectory _cluster = new(InstalledServices.ClusterDirectory);
+
+    /// <exception cref="SetupException">A step has failed.</exception>
+    /// <exception cref="JoinException">The machine did not join.</exception>
+    public async Task<SetupResult> RunAsync(MemberChoices choices, CancellationToken cancel)
+    {
+        using var turn = Requirements.Lock();
+        bool isPackaged = Requirements.HasPackagedUnits();
+        if (isPackaged && executable != InstalledServices.PackagedProgram)
+        {
+            throw new SetupException(
+                $"the services run {InstalledServices.PackagedProgram}, not {executable}: "
+                + "install the new package, then run 'coreutil setup'");
+        }
+
+        var member = InstalledServices.MemberAt(choices.FindAddress(_cluster), Requirements.MachineId());
+        if (IPAddress.IsLoopback(member.Address) || !LocalAddress.All().Contains(member.Address))
+        {
+            report($"warning: other machines may not reach this one at {member.Address}; --address chooses another address");
+        }
+
+        var addresses = AddressVariables(member.Address, _cluster.Address);
+        await ClusterEntry.PrepareAsync(_cluster, member, choices.Join, cancel);
+        if (!isPackaged)
+        {
+            await UnpackagedProgram.InstallAsync(executable, cancel);
+        }
+
+        if (choices.Metadata is { } metadata)
+        {
+            SetMetadata(metadata);
+        }
+
+        bool startsConfd = PrepareConfd();
+        string? program = isPackaged ? null : UnpackagedProgram.Location;
+        await ApplyAsync(InstalledServices.For(member, _cluster, program, startsConfd), addresses, cancel);
+        if (_cluster.JoinedCluster is null)
+        {
+            // The cluster exists now. If this machine loses its data, its etcd must not begin a second cluster with the same ID.
+            _cluster.Begin(member);
+            await ApplyAsync([InstalledServices.Store(member, _cluster)], _noVariables, cancel);
+        }
+
+        report("waiting until the cluster lists this machine");
+        var services = new StartedServices(member, _cluster, time);
+        await services.BecomeVoterAsync(cancel);
+        await services.WaitUntilListedAsync(cancel);
+        if (startsConfd)
+        {
+            await services.CheckConfdAsync(cancel);
+        }
+
+        return new(member.Address, startsConfd);
+    }
+
+    private async Task ApplyAsync(
+        ImmutableArray<ConfigUnit> units, ImmutableSortedDictionary<string, string> addresses, CancellationToken cancel)
+    {
+        // An ordinary restart of etcd would also restart each unit with Requires=etcd.service.
+        ImmutableArray<string> manager = ["systemctl", "--quiet", "--job-mode=ignore-requirements"];
+        var setup = new MachineSetup(new RootedPath("/"), HostPrograms.RunAsync, manager, report, progress);
+        if (!await setup.ApplyAsync(new() { Units = units }, addresses, cancel))
+        {
+            throw new SetupException(
+                "not all steps succeeded: see the lines above and 'journalctl -u etcd -u fleet -u confd', then run this command again");
+        }
+    }
+
+    private static void SetMetadata(string metadata)
+    {
+        string before = VariableLines.Read(InstalledServices.FleetVariables);
+        string after = VariableLines.Set(before, _noVariables.Add("FLEET_METADATA", metadata));
+        Directory.CreateDirectory(Path.GetDirectoryName(InstalledServices.FleetVariables)!);
+        AtomicFile.WriteAllText(InstalledServices.FleetVariables, after);
+    }
+
+    /// <summary>
+    /// Creates confd's directories. Returns false if confd must not start, because resources of an earlier confd could replace their
+    /// files while keys are missing.
+    /// </summary>
+    private static bool PrepareConfd()
+    {
+        Directory.CreateDirectory("/etc/confd/templates");
+        bool hasResources = Directory.CreateDirectory("/etc/confd/conf.d").EnumerateFileSystemInfos().Any();
+        bool isEnabled = File.Exists("/etc/systemd/system/multi-user.target.wants/confd.service");
+        return !hasResources || isEnabled;
+    }
+
+    /// <summary>
+    /// Returns the addresses for /etc/environment, where units of the CoreOS era read them. The administrator's addresses stay, unless
+    /// they are stale.
+    /// </summary>
+    private static ImmutableSortedDictionary<string, string> AddressVariables(IPAddress address, IPAddress? previous)
+    {
+        string known = VariableLines.Read("/etc/environment");
+        return new MachineAddresses(Find, [address, .. LocalAddress.All()]).Insert("$private_ipv4 $public_ipv4").Variables;
+
+        string? Find(string name)
+        {
+            string? text = VariableLines.Get(known, name);
+            bool isStale = text is not null && text == previous?.ToString();
+            return isStale ? address.ToString() : text;
+        }
+    }
+}

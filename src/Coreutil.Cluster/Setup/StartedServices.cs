@@ -1,0 +1,85 @@
+using System.Text.Json;
+using Coreutil.CloudInit;
+using Coreutil.Cluster.Join;
+using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Api.Client;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Coreutil.Cluster.Setup;
+
+/// <summary>Waits until the services that systemd has started do their work.</summary>
+internal sealed class StartedServices(ClusterMember member, ClusterDirectory cluster, TimeProvider time)
+{
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>
+    /// Waits until this member counts for the quorum. Then it tells the cluster its address, because the store listened only on the
+    /// loopback interface before the first setup.
+    /// </summary>
+    public async Task BecomeVoterAsync(CancellationToken cancel)
+    {
+        using var http = new EtcdHttpClient(new EtcdClientOptions { Endpoints = [member.RootSocket], EndpointTimeout = _timeout });
+        using var self = JsonDocument.Parse((await http.SendAsync(new(HttpMethod.Get, "/v2/stats/self"), cancel)).Body);
+        string id = self.RootElement.GetProperty("id"u8).GetString() ?? "";
+        long begun = time.GetTimestamp();
+        while (!(await new MembersApi(http).ListVotersAsync(cancel)).Any(voter => voter.IdText == id))
+        {
+            if (time.GetElapsedTime(begun) > _timeout)
+            {
+                throw new SetupException(
+                    $"etcd has not caught up with the cluster after {_timeout.TotalSeconds} s: "
+                    + "see 'journalctl -u etcd', then run this command again");
+            }
+
+            await Task.Delay(_interval, time, cancel);
+        }
+
+        await using var port = new JoinPort(member, cluster, NullLogger.Instance, time);
+        await port.PublishAddressAsync(id, cancel);
+    }
+
+    /// <summary>Waits until fleet lists this machine. From then on, it can run units.</summary>
+    public async Task WaitUntilListedAsync(CancellationToken cancel)
+    {
+        using var fleet = new FleetApiClient(new($"unix://{InstalledServices.FleetSocket}"));
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        limit.CancelAfter(_timeout);
+        string cause = "the machine is not in its list";
+        for (; ; )
+        {
+            try
+            {
+                // The name of the member is the machine's ID.
+                if ((await fleet.ListMachinesAsync(limit.Token)).Any(machine => machine.Id == member.Name))
+                {
+                    return;
+                }
+
+                await Task.Delay(_interval, time, limit.Token);
+            }
+            catch (FleetApiException unavailable)
+            {
+                cause = unavailable.Message;
+                await Task.Delay(_interval, time, cancel);
+            }
+            catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
+            {
+                throw new SetupException(
+                    $"the services were started, but fleet is not ready after {_timeout.TotalSeconds} s ({cause}): "
+                    + "see 'journalctl -u etcd -u fleet'");
+            }
+        }
+    }
+
+    /// <summary>systemd reports the start of confd before confd has read its settings.</summary>
+    public async Task CheckConfdAsync(CancellationToken cancel)
+    {
+        await Task.Delay(TimeSpan.FromSeconds(1), time, cancel);
+        if (await HostPrograms.RunAsync("systemctl", ["--quiet", "is-active", "confd"], "", cancel) != 0)
+        {
+            throw new SetupException("etcd and fleet run, but confd has ended: see 'journalctl -u confd', then run this command again");
+        }
+    }
+}

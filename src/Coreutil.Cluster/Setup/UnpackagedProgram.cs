@@ -1,0 +1,47 @@
+using Coreutil.CloudInit;
+using Coreutil.Core.Files;
+using Coreutil.Core.Linux;
+
+namespace Coreutil.Cluster.Setup;
+
+/// <summary>Installs the running binary on a machine that has no package of coreutil.</summary>
+internal static class UnpackagedProgram
+{
+    public const string Location = $"{ProgramDirectory}/coreutil";
+
+    private const string ProgramDirectory = "/opt/bin";
+    private const string UnitDirectory = "/etc/systemd/system";
+    private const UnixFileMode Executable = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
+        | UnixFileMode.GroupRead | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
+
+    public static async Task InstallAsync(string executable, CancellationToken cancel)
+    {
+        // The user of etcd must reach the program, whatever umask root has.
+        HeldPath.OpenDirectory(ProgramDirectory, Executable).Dispose();
+        if (executable != Location)
+        {
+            AtomicFile.Write(Location, await File.ReadAllBytesAsync(executable, cancel), Executable);
+        }
+
+        if (await HostPrograms.RunAsync(Location, ["--install", ProgramDirectory], "", cancel) != 0)
+        {
+            throw new SetupException($"the links in {ProgramDirectory} cannot be made");
+        }
+
+        InstallOldUnitNames();
+    }
+
+    /// <summary>Units and cloud-config files of the CoreOS era name these two units. The administrator's own versions stay.</summary>
+    private static void InstallOldUnitNames()
+    {
+        if (Requirements.FindUnit(DaemonUnits.Etcd2) is null)
+        {
+            File.CreateSymbolicLink($"{UnitDirectory}/{DaemonUnits.Etcd2}", DaemonUnits.Etcd);
+        }
+
+        if (Requirements.FindUnit(DaemonUnits.FleetSocket) is null)
+        {
+            AtomicFile.WriteAllText($"{UnitDirectory}/{DaemonUnits.FleetSocket}", InstalledServices.PackagedUnit(DaemonUnits.FleetSocket));
+        }
+    }
+}
