@@ -10,7 +10,7 @@ namespace Coreutil.CloudInit;
 /// Reads a cloud-config file. The reader leaves out parts with errors and keeps the others, so that one wrong line does not lock the administrator
 /// out of the machine.
 /// </summary>
-public sealed class CloudConfigReader
+internal sealed class CloudConfigReader
 {
     private const string BinaryTag = "tag:yaml.org,2002:binary";
     private const string StateRoot = "/var/lib/";

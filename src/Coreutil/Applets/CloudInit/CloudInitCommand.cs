@@ -3,7 +3,6 @@ using Coreutil.Applets.Etcd;
 using Coreutil.Applets.Unitctl;
 using Coreutil.CloudInit;
 using Coreutil.Core.CommandLine;
-using Coreutil.Core.Net;
 using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Applets.CloudInit;
@@ -11,8 +10,6 @@ namespace Coreutil.Applets.CloudInit;
 /// <summary>Reads the user-data, reports its errors, and applies it.</summary>
 internal static class CloudInitCommand
 {
-    private static readonly Finding _unknownKind = new(1, 1, IsError: true, "must be \"#cloud-config\" or begin with \"#!\"");
-
     public static DaemonSettingNames SettingNames { get; } = new(
         Etcd: [.. EtcdFlags.All.Select(flag => flag.Variable["ETCD_".Length..].ToLowerInvariant())],
         Fleet: [.. FleetConfigReader.Options]);
@@ -37,45 +34,34 @@ internal static class CloudInitCommand
         }
     }
 
-    /// <summary>
-    /// Checks the text. As in upstream coreos-cloudinit, a warning is also a failure. Address variables are not replaced, because the file may be for another
-    /// machine.
-    /// </summary>
+    /// <summary>As in upstream coreos-cloudinit, a warning is also a failure.</summary>
     private static int Validate(AppletContext context, string text)
     {
-        ImmutableArray<Finding> findings = IsCloudConfig(text) ? CloudConfigReader.Read(text, SettingNames).Findings
-            : text.Length == 0 || IsScript(text) || IsIgnition(text) ? []
-            : [_unknownKind];
+        var findings = UserData.Validate(text, SettingNames);
         Tell(context, findings);
         return findings.IsEmpty ? ExitCode.Success : ExitCode.Failure;
     }
 
-    private static async Task<int> ApplyAsync(AppletContext context, CloudInitRequest request, MachineData data, RootedPath files, CancellationToken cancel)
+    private static async Task<int> ApplyAsync(
+        AppletContext context, CloudInitRequest request, MachineData data, RootedPath files, CancellationToken cancel)
     {
-        if (IsIgnition(data.Text))
+        if (UserData.IsIgnition(data.Text))
         {
             await context.Out.WriteLineAsync("This is a config for Ignition, which applies it at the first boot. Nothing was done.");
             return ExitCode.Success;
         }
 
-        string known = VariableLines.Read(files.Resolve("/etc/environment"));
-        var addresses = new MachineAddresses(
-            name => context.Variable(name) ?? VariableLines.Get(known, name), files.IsThisMachine ? LocalAddress.All() : []);
-        var (text, used, unknown) = addresses.Insert(data.Text);
-        var (config, faults) = IsCloudConfig(text) ? CloudConfigReader.Read(text, SettingNames) : (new(), text.Length == 0 || IsScript(text) ? [] : [_unknownKind]);
-        ImmutableArray<Finding> findings = [.. unknown, .. faults];
-        Tell(context, findings);
+        var userData = UserData.Read(data, SettingNames, files, context.Variable);
+        Tell(context, userData.Findings);
 
-        config = config with
-        {
-            Hostname = config.Hostname.Length > 0 ? config.Hostname : data.Hostname,
-            AuthorizedKeys = [.. config.AuthorizedKeys, .. data.AuthorizedKeys],
-        };
-        ImmutableArray<string> manager = Directory.Exists("/run/systemd/system") ? ["systemctl"] : [context.ExecutablePath, UnitctlApplet.Declaration.Name];
-        var setup = new MachineSetup(files, HostPrograms.RunAsync, manager, step => context.Error.WriteLine($"coreos-cloudinit: {step}"), context.Progress);
-        bool isDone = await setup.ApplyAsync(config, used, cancel) && (!IsScript(text) || await setup.RunScriptAsync(text, request.Workspace, cancel));
-        bool isSound = request.IgnoresFaults || !findings.Any(finding => finding.IsError);
+        bool hasSystemd = Directory.Exists("/run/systemd/system");
+        ImmutableArray<string> manager = hasSystemd ? ["systemctl"] : [context.ExecutablePath, UnitctlApplet.Declaration.Name];
+        var setup = new MachineSetup(files, HostPrograms.RunAsync, manager, Report, context.Progress);
+        bool isDone = await userData.ApplyAsync(setup, request.Workspace, cancel);
+        bool isSound = request.IgnoresFaults || !userData.Findings.Any(finding => finding.IsError);
         return isDone && isSound ? ExitCode.Success : ExitCode.Failure;
+
+        void Report(string step) => context.Error.WriteLine($"coreos-cloudinit: {step}");
     }
 
     private static void Tell(AppletContext context, ImmutableArray<Finding> findings)
@@ -85,12 +71,6 @@ internal static class CloudInitCommand
             context.Error.WriteLine(finding);
         }
     }
-
-    private static bool IsCloudConfig(string text) => text.Split('\n', 2)[0].TrimEnd() == "#cloud-config";
-
-    private static bool IsScript(string text) => text.StartsWith("#!", StringComparison.Ordinal);
-
-    private static bool IsIgnition(string text) => text.AsSpan().TrimStart().StartsWith("{") && text.Contains("\"ignition\"", StringComparison.Ordinal);
 }
 
 internal sealed record CloudInitRequest
