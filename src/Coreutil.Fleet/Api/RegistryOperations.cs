@@ -8,39 +8,29 @@ namespace Coreutil.Fleet.Api;
 
 /// <summary>Begins operations in the registry. fleetd's API uses it, and so does fleetctl with --driver=etcd.</summary>
 /// <param name="read">Returns the present registry.</param>
-internal sealed class RegistryOperations(IRegistry registry, Func<CancellationToken, Task<RegistrySnapshot>> read, TimeProvider time) : IOperationsApi
+internal sealed class RegistryOperations(IRegistry registry, Func<CancellationToken, Task<RegistrySnapshot>> read, TimeProvider time)
+    : IOperationsApi
 {
-    /// <summary>A plan is one value in etcd.</summary>
-    private const int MostSteps = 2500;
-
-    private const int MostListedMoves = 1000;
+    private const int MaxListedMoves = 1000;
 
     public async Task<Deployment> DeployAsync(DeployRequest request, CancellationToken cancel)
     {
-        var pace = request.Pace;
-        Refuse(pace.Batch < 1 || pace.MaxUnavailable < 1 ? "--batch and --max-unavailable must be at least 1" : null);
-        Refuse(pace is { Wait.TotalHours: >= 0 and <= 1, Timeout: { TotalSeconds: >= 1, TotalHours: <= 1 } } ? null : "--wait must be from 0s to 1h, and --timeout from 1s to 1h");
-        Refuse(WhyTooMany(request.Files.Length));
-        var files = new Dictionary<string, StoredUnit>(StringComparer.Ordinal);
-        var texts = new Dictionary<string, string?>(StringComparer.Ordinal);
-        foreach (var file in request.Files)
-        {
-            var unit = await ReadFileAsync(file ?? throw new FleetApiException("a file is null"), texts, cancel);
-            Refuse(files.TryAdd(file.Name, unit) || files[file.Name] == unit ? null : $"{file.Name} is given twice, with different contents");
-        }
-
+        ThrowIfRefused(OperationRules.WhyBadPace(request.Pace));
+        ThrowIfRefused(OperationRules.WhyTooMany(request.Files.Length));
+        var files = await ReadFilesAsync(request, cancel);
         var snapshot = await ReadNativeAsync(cancel);
-        var state = ClusterState.Of(snapshot);
-        var (steps, refusal) = DeploySteps.Plan(state, files, isRollback: request.Undoes is not null);
-        Refuse(files.Keys.FirstOrDefault(snapshot.BrokenJobs.ContainsKey) is { } broken ? $"{broken} cannot be read in the registry: destroy it" : null);
-        Refuse(refusal ?? WhyTooMany(steps.Length) ?? (request.IsDryRun ? null : WhyBusy(state)));
-        var deployment = new Deployment(snapshot.Deployments.Keys.LastOrDefault() + 1, new(time.GetUtcNow(), pace, steps, request.Undoes), DeployProgress.Start);
-        if (!request.IsDryRun && !steps.IsEmpty)
+        var (steps, refusal) = OperationRules.PlanDeployment(snapshot, files, isRollback: request.Undoes is not null, request.IsDryRun);
+        ThrowIfRefused(refusal);
+
+        int number = snapshot.Deployments.Keys.LastOrDefault() + 1;
+        var deployment = new Deployment(number, new(time.GetUtcNow(), request.Pace, steps, request.Undoes), DeployProgress.Start);
+        if (request.IsDryRun || steps.IsEmpty)
         {
-            Refuse(await RegistryCall.RunAsync(registry.BeginDeploymentAsync(deployment, files.Values.Distinct(), cancel)) ? null : "another deployment has just begun: see 'fleetctl history'");
+            return deployment;
         }
 
-        return deployment;
+        bool hasBegun = await RegistryCall.RunAsync(registry.BeginDeploymentAsync(deployment, files.Values.Distinct(), cancel));
+        return hasBegun ? deployment : throw new FleetApiException("another deployment has just begun: see 'fleetctl history'");
     }
 
     public async Task<Deployment[]> ListDeploymentsAsync(CancellationToken cancel) => [.. (await read(cancel)).Deployments.Values];
@@ -49,8 +39,7 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
     {
         var snapshot = await read(cancel);
         var deployment = Find(snapshot, number);
-        return new(deployment.Progress, deployment.Progress.IsOver ? null
-            : WhyNotNative(snapshot) ?? (new Rollout(deployment, ClusterState.Of(snapshot)).Next() as RolloutAction.Wait)?.Reason);
+        return new(deployment.Progress, OperationRules.WhyWaiting(snapshot, deployment));
     }
 
     public async Task<DeployStatus> AbortDeploymentAsync(int number, CancellationToken cancel)
@@ -62,8 +51,11 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
         }
 
         var next = deployment.Progress.Fail("a user aborted it");
-        Refuse(!deployment.Progress.IsOver && await RegistryCall.RunAsync(registry.AdvanceDeploymentAsync(deployment, next, cancel)) ? null
-            : $"deployment {number} has continued meanwhile: run the command again");
+        if (deployment.Progress.IsOver || !await RegistryCall.RunAsync(registry.AdvanceDeploymentAsync(deployment, next, cancel)))
+        {
+            throw new FleetApiException($"deployment {number} has continued meanwhile: run the command again");
+        }
+
         return new(next);
     }
 
@@ -72,7 +64,7 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
         var state = ClusterState.Of(await read(cancel));
         if (machineIds.Length == 0)
         {
-            return Report(state) with { Planned = [.. Moves.Rebalance(state).Take(Math.Min(most, MostListedMoves))] };
+            return Report(state) with { Planned = [.. Moves.Rebalance(state).Take(Math.Min(most, MaxListedMoves))] };
         }
 
         var (moves, stays) = Moves.Drain(state with { Drained = state.Drained.Union(machineIds) });
@@ -87,7 +79,7 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
     public async Task<MoveReport> SetDrainedAsync(string machineId, bool isDrained, CancellationToken cancel)
     {
         var snapshot = await (isDrained ? ReadNativeAsync(cancel) : read(cancel));
-        Refuse(snapshot.Machines.ContainsKey(machineId) || snapshot.Drained.Contains(machineId) ? null : $"Machine({machineId}) is not registered: see 'fleetctl list-machines'");
+        ThrowIfRefused(OperationRules.WhyUnknown(snapshot, machineId));
         await RegistryCall.RunAsync(() => registry.SetDrainedAsync(machineId, isDrained, cancel));
         return Report(ClusterState.Of(await read(cancel)));
     }
@@ -95,29 +87,55 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
     public async Task<MoveReport> RebalanceAsync(CancellationToken cancel)
     {
         var state = ClusterState.Of(await ReadNativeAsync(cancel));
-        Refuse(WhyBusy(state));
-        if (state.Move is null && Moves.Rebalance(state).FirstOrDefault() is { } move)
+        ThrowIfRefused(OperationRules.WhyBusy(state));
+        if (state.Move is not null || Moves.Rebalance(state).FirstOrDefault() is not { } move)
         {
-            Refuse(await RegistryCall.RunAsync(registry.ChangeMoveAsync(null, move, cancel)) ? null : "another move has just begun: run the command again");
-            return Report(state with { Move = move });
+            return Report(state);
         }
 
-        return Report(state);
+        if (!await RegistryCall.RunAsync(registry.ChangeMoveAsync(null, move, cancel)))
+        {
+            throw new FleetApiException("another move has just begun: run the command again");
+        }
+
+        return Report(state with { Move = move });
     }
 
-    private static MoveReport Report(ClusterState state) => new([.. state.Drained], [], [], state.Move, state.Move is { } move ? Moves.WhyOpen(move, state) : WhyBusy(state));
+    private static MoveReport Report(ClusterState state) =>
+        new([.. state.Drained], Planned: [], Stays: [], state.Move, OperationRules.WhyNoNextMove(state));
+
+    private async Task<Dictionary<string, StoredUnit>> ReadFilesAsync(DeployRequest request, CancellationToken cancel)
+    {
+        var files = new Dictionary<string, StoredUnit>(StringComparer.Ordinal);
+        var texts = new Dictionary<string, string?>(StringComparer.Ordinal);
+        foreach (var file in request.Files)
+        {
+            var unit = await ReadFileAsync(file ?? throw new FleetApiException("a file is null"), texts, cancel);
+            if (!files.TryAdd(file.Name, unit) && files[file.Name] != unit)
+            {
+                throw new FleetApiException($"{file.Name} is given twice, with different contents");
+            }
+        }
+
+        return files;
+    }
 
     /// <param name="texts">The files that were read already, by hash. The instances of a rollback share one.</param>
     private async Task<StoredUnit> ReadFileAsync(DeployFile file, Dictionary<string, string?> texts, CancellationToken cancel)
     {
-        Refuse(UnitName.Refusal(file.Name));
+        ThrowIfRefused(UnitName.Refusal(file.Name));
         string? text = file.Text;
         if (text is null && file.Hash is { Length: 40 } hash && hash.All(char.IsAsciiHexDigit) && !texts.TryGetValue(hash, out text))
         {
             texts[hash] = text = await RegistryCall.RunAsync(registry.ReadUnitAsync(hash, cancel));
         }
 
-        var options = UnitText.Read(text ?? throw new FleetApiException($"{file.Name}: this version is not in the registry any more: deploy its file"));
+        if (text is null)
+        {
+            throw new FleetApiException($"{file.Name}: this version is not in the registry any more: deploy its file");
+        }
+
+        var options = UnitText.Read(text);
         var (unit, refusal) = options.IsEmpty ? (null, "the file has no settings") : UnitText.FromOptions(file.Name, options);
         return unit ?? throw new FleetApiException($"{file.Name}: {refusal}");
     }
@@ -125,21 +143,15 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
     private async Task<RegistrySnapshot> ReadNativeAsync(CancellationToken cancel)
     {
         var snapshot = await read(cancel);
-        Refuse(WhyNotNative(snapshot));
+        ThrowIfRefused(OperationRules.WhyNotNative(snapshot));
         return snapshot;
     }
 
     private static Deployment Find(RegistrySnapshot snapshot, int number) =>
-        snapshot.Deployments.GetValueOrDefault(number) ?? throw new FleetApiException($"deployment {number} is not in the registry: see 'fleetctl history'");
+        snapshot.Deployments.GetValueOrDefault(number)
+        ?? throw new FleetApiException($"deployment {number} is not in the registry: see 'fleetctl history'");
 
-    private static string? WhyNotNative(RegistrySnapshot snapshot) => snapshot.Layout.HasOperations() ? null : "this needs coreutil's fleetd on all machines";
-
-    private static string? WhyBusy(ClusterState state) =>
-        state.Deployment is { } running ? $"deployment {running.Number} is under way: wait for it, or abort it with 'fleetctl rollback'" : null;
-
-    private static string? WhyTooMany(int steps) => steps > MostSteps ? $"a deployment changes at most {MostSteps} units, and this one has {steps}" : null;
-
-    private static void Refuse(string? reason)
+    private static void ThrowIfRefused(string? reason)
     {
         if (reason is not null)
         {

@@ -1,0 +1,78 @@
+using System.Collections.Immutable;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
+
+namespace Coreutil.Fleet.Deployments;
+
+/// <summary>Decides whether a deployment, a drain or a rebalance may begin. Each <c>Why…</c> returns the reason, or null.</summary>
+internal static class OperationRules
+{
+    /// <summary>A plan is one value in etcd.</summary>
+    private const int MaxSteps = 2500;
+
+    /// <summary>Returns the steps of a deployment, or the reason why it cannot begin.</summary>
+    /// <param name="isDryRun">True: another deployment may be under way.</param>
+    public static (ImmutableArray<DeployStep> Steps, string? Refusal) PlanDeployment(
+        RegistrySnapshot snapshot, IReadOnlyDictionary<string, StoredUnit> files, bool isRollback, bool isDryRun)
+    {
+        if (files.Keys.FirstOrDefault(snapshot.BrokenJobs.ContainsKey) is { } broken)
+        {
+            return ([], $"{broken} cannot be read in the registry: destroy it");
+        }
+
+        var state = ClusterState.Of(snapshot);
+        var (steps, impossible) = DeploySteps.Plan(state, files, isRollback);
+        string? busy = isDryRun ? null : WhyBusy(state);
+        return (steps, impossible ?? WhyTooMany(steps.Length) ?? busy);
+    }
+
+    public static string? WhyBadPace(DeployPace pace)
+    {
+        if (pace.Batch < 1 || pace.MaxUnavailable < 1)
+        {
+            return "--batch and --max-unavailable must be at least 1";
+        }
+
+        bool isWaitValid = pace.Wait.TotalHours is >= 0 and <= 1;
+        bool isTimeoutValid = pace.Timeout is { TotalSeconds: >= 1, TotalHours: <= 1 };
+        return isWaitValid && isTimeoutValid ? null : "--wait must be from 0s to 1h, and --timeout from 1s to 1h";
+    }
+
+    public static string? WhyTooMany(int steps) =>
+        steps > MaxSteps ? $"a deployment changes at most {MaxSteps} units, and this one has {steps}" : null;
+
+    public static string? WhyNotNative(RegistrySnapshot snapshot) =>
+        snapshot.Layout.HasOperations() ? null : "this needs coreutil's fleetd on all machines";
+
+    public static string? WhyBusy(ClusterState state) => state.Deployment is { } running
+        ? $"deployment {running.Number} is under way: wait for it, or abort it with 'fleetctl rollback'"
+        : null;
+
+    /// <summary>A drained machine counts as known while it is away, so that its drain can be ended.</summary>
+    public static string? WhyUnknown(RegistrySnapshot snapshot, string machineId)
+    {
+        bool isKnown = snapshot.Machines.ContainsKey(machineId) || snapshot.Drained.Contains(machineId);
+        return isKnown ? null : $"Machine({machineId}) is not registered: see 'fleetctl list-machines'";
+    }
+
+    /// <summary>The reason why a deployment does not continue at present.</summary>
+    public static string? WhyWaiting(RegistrySnapshot snapshot, Deployment deployment)
+    {
+        if (deployment.Progress.IsOver)
+        {
+            return null;
+        }
+
+        if (WhyNotNative(snapshot) is { } notNative)
+        {
+            return notNative;
+        }
+
+        var next = new Rollout(deployment, ClusterState.Of(snapshot)).Next();
+        return next is RolloutAction.Wait wait ? wait.Reason : null;
+    }
+
+    /// <summary>The reason why no other move begins at present.</summary>
+    public static string? WhyNoNextMove(ClusterState state) => state.Move is { } move ? Moves.WhyOpen(move, state) : WhyBusy(state);
+}
