@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
+using Coreutil.Core.Linux;
 
 namespace Coreutil;
 
@@ -10,7 +11,7 @@ namespace Coreutil;
 /// Implements <c>coreutil --install DIR</c>. It creates links with the names of the upstream programs, and does not replace files that are not links to this
 /// program.
 /// </summary>
-internal static partial class LinkInstaller
+internal static class LinkInstaller
 {
     public static async Task<int> RunAsync(ImmutableArray<Applet> applets, AppletContext context, string[] arguments)
     {
@@ -86,7 +87,7 @@ internal static partial class LinkInstaller
         string staged = $"{path}.{Environment.ProcessId}.new";
         if (isHard)
         {
-            if (Link(executable, staged) != 0)
+            if (LibC.Link(executable, staged) != 0)
             {
                 throw new IOException($"cannot link {path} to {executable}: {Marshal.GetLastPInvokeErrorMessage()}");
             }
@@ -100,7 +101,4 @@ internal static partial class LinkInstaller
         // A rename between two hard links of the same file does nothing, so delete the remaining one.
         File.Delete(staged);
     }
-
-    [LibraryImport("libc", EntryPoint = "link", StringMarshalling = StringMarshalling.Utf8, SetLastError = true)]
-    private static partial int Link(string existing, string created);
 }

@@ -1,18 +1,15 @@
-using System.Runtime.InteropServices;
+using Coreutil.Core.Linux;
 
 namespace Coreutil;
 
 /// <summary>Initialisation that must run before managed code looks up a host, user or group.</summary>
-internal static partial class NativeStart
+internal static class NativeStart
 {
     public static void PinNameServices()
     {
-        Pin("hosts", "files dns");
-        Pin("passwd", "files");
-        Pin("group", "files");
-        Pin("initgroups", "files");
+        _ = LibC.ConfigureNameService("hosts", "files dns");
+        _ = LibC.ConfigureNameService("passwd", "files");
+        _ = LibC.ConfigureNameService("group", "files");
+        _ = LibC.ConfigureNameService("initgroups", "files");
     }
-
-    [LibraryImport("libc", EntryPoint = "__nss_configure_lookup", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Pin(string database, string services);
 }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.Go;
+using Coreutil.Core.Linux;
 using Microsoft.Win32.SafeHandles;
 
 namespace Coreutil.Confd.Resources;
@@ -10,20 +11,13 @@ namespace Coreutil.Confd.Resources;
 internal sealed record CommandResult(string Output, string? Failure);
 
 /// <summary>
-/// Runs <c>/bin/sh -c</c> in its own process group, with stdin from /dev/null and both outputs captured. When confd stops or the time limit is reached, the
-/// whole group gets SIGTERM and then SIGKILL, so no command is left behind. System.Diagnostics.Process cannot set the process group, so this class uses
-/// posix_spawn.
+/// Runs <c>/bin/sh -c</c> in its own process group, with stdin from /dev/null and both outputs captured. When confd stops or the time
+/// limit is reached, the whole group gets SIGTERM and then SIGKILL, so no command is left behind. System.Diagnostics.Process cannot set
+/// the process group, so this class uses posix_spawn.
 /// </summary>
-internal static partial class ShellCommand
+internal static class ShellCommand
 {
-    private const short SetProcessGroup = 0x02;
-    private const short SetSignalDefaults = 0x04;
-    private const int OpaqueSize = 512;
-    private const int CloseOnExec = 0x80000;
-    private const int BrokenPipe = 13;
-    private const int Terminate = 15;
-    private const int Kill = 9;
-    private const int NoHang = 1;
+    private const string Shell = "/bin/sh";
     private static readonly TimeSpan _grace = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan _poll = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan _longestPoll = TimeSpan.FromMilliseconds(50);
@@ -41,10 +35,10 @@ internal static partial class ShellCommand
             return new CommandResult(output.Text, Describe(await ending));
         }
 
-        SendSignal(-pid, Terminate);
+        _ = LibC.Kill(-pid, LibC.SignalTerminate);
         if (!await EndsBeforeAsync(ending, _grace, time, CancellationToken.None))
         {
-            SendSignal(-pid, Kill);
+            _ = LibC.Kill(-pid, LibC.SignalKill);
 
             // Only processes that left the group can still hold the output open. Do not wait for them any longer.
             await EndsBeforeAsync(ending, _grace, time, CancellationToken.None);
@@ -60,7 +54,7 @@ internal static partial class ShellCommand
         await output.ReadToEndAsync();
         var pause = _poll;
         int status;
-        while (WaitFor(pid, out status, NoHang) == 0)
+        while (LibC.WaitPid(pid, out status, LibC.WaitNoHang) == 0)
         {
             await Task.Delay(pause, time, CancellationToken.None);
             pause = pause < _longestPoll ? pause * 2 : pause;
@@ -101,86 +95,37 @@ internal static partial class ShellCommand
     private static unsafe (int Pid, FileStream Output) Spawn(string command, ImmutableDictionary<string, string> environment)
     {
         int* ends = stackalloc int[2];
-        Check(Pipe(ends, CloseOnExec), "pipe");
+        if (LibC.Pipe(ends, LibC.OpenCloseOnExec) != 0)
+        {
+            throw new ConfdException($"pipe: {Marshal.GetLastPInvokeErrorMessage()}");
+        }
+
         var output = new FileStream(new SafeFileHandle(ends[0], ownsHandle: true), FileAccess.Read);
-        byte* actions = stackalloc byte[OpaqueSize];
-        byte* attributes = stackalloc byte[OpaqueSize];
-        byte* signals = stackalloc byte[OpaqueSize];
-        int fault = InitializeActions(actions)
-            | InitializeAttributes(attributes)
-            | AddOpen(actions, 0, "/dev/null", 0, 0)
-            | AddDuplicate(actions, ends[1], 1)
-            | AddDuplicate(actions, ends[1], 2)
-            // The runtime ignores SIGPIPE. Restore the default, because the command would inherit the ignored signal.
-            | ClearSignals(signals)
-            | AddSignal(signals, BrokenPipe)
-            | SetDefaults(attributes, signals)
-            | SetFlags(attributes, SetProcessGroup | SetSignalDefaults);
-        string?[] variables = [.. environment.Select(variable => $"{variable.Key}={variable.Value}"), null];
-        int pid = 0;
-        int error = fault != 0 ? fault : PosixSpawn(out pid, "/bin/sh", actions, attributes, ["/bin/sh", "-c", command, null], variables);
-        DestroyActions(actions);
-        DestroyAttributes(attributes);
-        Close(ends[1]);
+        int error = TryStartShell(command, environment, ends[1], out int pid);
+        _ = LibC.Close(ends[1]);
         if (error == 0)
         {
             return (pid, output);
         }
 
         output.Dispose();
-        throw new ConfdException($"fork/exec /bin/sh: {Marshal.GetPInvokeErrorMessage(error)}");
+        throw new ConfdException($"fork/exec {Shell}: {Marshal.GetPInvokeErrorMessage(error)}");
     }
 
-    private static void Check(int result, string what)
+    /// <summary>Returns zero, or the error number.</summary>
+    private static int TryStartShell(string command, ImmutableDictionary<string, string> environment, int output, out int pid)
     {
-        if (result != 0)
+        int input = LibC.Open("/dev/null", LibC.OpenRead | LibC.OpenCloseOnExec, 0);
+        if (input < 0)
         {
-            throw new ConfdException($"{what}: {Marshal.GetLastPInvokeErrorMessage()}");
+            pid = 0;
+            return Marshal.GetLastPInvokeError();
         }
+
+        string[] variables = [.. environment.Select(variable => $"{variable.Key}={variable.Value}")];
+        PassedDescriptor[] descriptors = [new(input, 0), new(output, 1), new(output, 2)];
+        int error = PosixSpawn.TryStart(Shell, [Shell, "-c", command], variables, descriptors, out pid, SpawnMode.ShellJob);
+        _ = LibC.Close(input);
+        return error;
     }
-
-    [LibraryImport("libc", EntryPoint = "pipe2", SetLastError = true)]
-    private static unsafe partial int Pipe(int* ends, int flags);
-
-    [LibraryImport("libc", EntryPoint = "close")]
-    private static partial void Close(int descriptor);
-
-    [LibraryImport("libc", EntryPoint = "kill")]
-    private static partial void SendSignal(int pid, int signal);
-
-    [LibraryImport("libc", EntryPoint = "waitpid")]
-    private static partial int WaitFor(int pid, out int status, int options);
-
-    [LibraryImport("libc", EntryPoint = "posix_spawn", StringMarshalling = StringMarshalling.Utf8)]
-    private static unsafe partial int PosixSpawn(out int pid, string path, byte* actions, byte* attributes, string?[] arguments, string?[] environment);
-
-    [LibraryImport("libc", EntryPoint = "posix_spawn_file_actions_init")]
-    private static unsafe partial int InitializeActions(byte* actions);
-
-    [LibraryImport("libc", EntryPoint = "posix_spawn_file_actions_destroy")]
-    private static unsafe partial void DestroyActions(byte* actions);
-
-    [LibraryImport("libc", EntryPoint = "posix_spawn_file_actions_addopen", StringMarshalling = StringMarshalling.Utf8)]
-    private static unsafe partial int AddOpen(byte* actions, int descriptor, string path, int flags, uint mode);
-
-    [LibraryImport("libc", EntryPoint = "posix_spawn_file_actions_adddup2")]
-    private static unsafe partial int AddDuplicate(byte* actions, int descriptor, int target);
-
-    [LibraryImport("libc", EntryPoint = "posix_spawnattr_init")]
-    private static unsafe partial int InitializeAttributes(byte* attributes);
-
-    [LibraryImport("libc", EntryPoint = "posix_spawnattr_destroy")]
-    private static unsafe partial void DestroyAttributes(byte* attributes);
-
-    [LibraryImport("libc", EntryPoint = "posix_spawnattr_setflags")]
-    private static unsafe partial int SetFlags(byte* attributes, short flags);
-
-    [LibraryImport("libc", EntryPoint = "posix_spawnattr_setsigdefault")]
-    private static unsafe partial int SetDefaults(byte* attributes, byte* signals);
-
-    [LibraryImport("libc", EntryPoint = "sigemptyset")]
-    private static unsafe partial int ClearSignals(byte* signals);
-
-    [LibraryImport("libc", EntryPoint = "sigaddset")]
-    private static unsafe partial int AddSignal(byte* signals, int signal);
 }

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.Files;
+using Coreutil.Core.Linux;
 
 namespace Coreutil.Confd.Resources;
 
@@ -9,7 +10,7 @@ namespace Coreutil.Confd.Resources;
 /// A rendered file that has not replaced the destination yet. It is in the same directory, so that the rename is atomic. It is completely written to disk
 /// before the rename. A file that replaces nothing does not wait for the disk.
 /// </summary>
-internal sealed partial class StagedFile : IDisposable
+internal sealed class StagedFile : IDisposable
 {
     private const int DeviceOrResourceBusy = 16;
     private readonly bool _isKept;
@@ -84,7 +85,7 @@ internal sealed partial class StagedFile : IDisposable
             Backup.Keep(_destination, backups);
         }
 
-        if (Rename(Path, _destination) == 0)
+        if (LibC.Rename(Path, _destination) == 0)
         {
             return false;
         }
@@ -149,7 +150,4 @@ internal sealed partial class StagedFile : IDisposable
             throw;
         }
     }
-
-    [LibraryImport("libc", EntryPoint = "rename", StringMarshalling = StringMarshalling.Utf8, SetLastError = true)]
-    private static partial int Rename(string from, string to);
 }

@@ -1,15 +1,15 @@
 using System.Buffers.Binary;
-using System.Runtime.InteropServices;
+using Coreutil.Core.Linux;
 
 namespace Coreutil.Core.Files;
 
 /// <summary>The owner and the type of a file, which .NET does not provide.</summary>
-public readonly partial record struct FileStatus(uint User, int Mode)
+public readonly record struct FileStatus(uint User, uint Group, int Mode)
 {
-    private const int CurrentDirectory = -100;
-    private const int TypeModeAndUser = 0xB;
+    private const int TypeModeAndOwner = 0x1B;
     private const int SizeOfStatus = 256;
     private const int UserOffset = 20;
+    private const int GroupOffset = 24;
     private const int ModeOffset = 28;
 
     public bool IsSocket => (Mode & 0xF000) == 0xC000;
@@ -21,14 +21,18 @@ public readonly partial record struct FileStatus(uint User, int Mode)
     public bool IsSticky => (Mode & 0x200) != 0;
 
     /// <summary>The status of a file, or of the target of a link. Null if it does not exist.</summary>
-    public static FileStatus? Of(string path)
+    public static unsafe FileStatus? Of(string path)
     {
-        Span<byte> status = stackalloc byte[SizeOfStatus];
-        return Read(CurrentDirectory, path, 0, TypeModeAndUser, status) == 0
-            ? new(BinaryPrimitives.ReadUInt32LittleEndian(status[UserOffset..]), BinaryPrimitives.ReadUInt16LittleEndian(status[ModeOffset..]))
-            : null;
-    }
+        byte* status = stackalloc byte[SizeOfStatus];
+        if (LibC.Status(LibC.WorkingDirectory, path, 0, TypeModeAndOwner, status) != 0)
+        {
+            return null;
+        }
 
-    [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8, SetLastError = true)]
-    private static partial int Read(int directory, string path, int flags, uint mask, Span<byte> status);
+        var fields = new ReadOnlySpan<byte>(status, SizeOfStatus);
+        return new(
+            BinaryPrimitives.ReadUInt32LittleEndian(fields[UserOffset..]),
+            BinaryPrimitives.ReadUInt32LittleEndian(fields[GroupOffset..]),
+            BinaryPrimitives.ReadUInt16LittleEndian(fields[ModeOffset..]));
+    }
 }

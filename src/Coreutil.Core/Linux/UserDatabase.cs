@@ -27,6 +27,19 @@ public sealed class UserDatabase(string passwdFile = "/etc/passwd", string group
     public ImmutableArray<uint> GroupsOf(string user) =>
         [.. Lines(groupFile, 4).Where(fields => fields[3].Split(',').Contains(user)).Select(fields => Number(fields[2]))];
 
+    /// <summary>Returns the ID for a number, or for a name in /etc/passwd or /etc/group. A number is never taken as a name.</summary>
+    /// <returns>Null if the name is not listed with a valid ID.</returns>
+    public static uint? TryFindId(string file, string nameOrId)
+    {
+        if (uint.TryParse(nameOrId, NumberStyles.None, CultureInfo.InvariantCulture, out uint id))
+        {
+            return id;
+        }
+
+        string? listed = Lines(file, 3).FirstOrDefault(fields => fields[0] == nameOrId)?[2];
+        return uint.TryParse(listed, NumberStyles.None, CultureInfo.InvariantCulture, out id) ? id : null;
+    }
+
     private static IEnumerable<string[]> Lines(string file, int fields) =>
         File.Exists(file) ? File.ReadLines(file).Select(line => line.Split(':')).Where(line => line.Length >= fields) : [];
 

@@ -1,6 +1,6 @@
 using System.Globalization;
-using System.Runtime.InteropServices;
 using System.Text.RegularExpressions;
+using Coreutil.Core.Linux;
 
 namespace Coreutil.Core.Terminals;
 
@@ -22,10 +22,10 @@ public sealed partial record Terminal(int Columns, bool HasColour)
     }
 
     /// <summary>Asks the kernel for the terminal of a descriptor. Null if the descriptor is no terminal.</summary>
-    public static Terminal? Find(int descriptor, Func<string, string?> variable)
+    public static unsafe Terminal? Find(int descriptor, Func<string, string?> variable)
     {
-        Span<ushort> size = stackalloc ushort[4];
-        return Control(descriptor, WindowSizeRequest, size) == 0 ? Create(size[1], variable) : null;
+        ushort* size = stackalloc ushort[4];
+        return LibC.DeviceControl(descriptor, WindowSizeRequest, size) == 0 ? Create(size[1], variable) : null;
     }
 
     /// <summary>Removes the limit of the width if the user has asked for whole lines.</summary>
@@ -64,7 +64,4 @@ public sealed partial record Terminal(int Columns, bool HasColour)
     // A unit's dot takes the state of the next line with "Active:".
     [GeneratedRegex(@"^[●×](?=.*?^ +Active: (?<state>\w+))|(?<=^( +Active:|member \w+ is|cluster is) )(?<state>\w+)", RegexOptions.Multiline | RegexOptions.Singleline)]
     private static partial Regex State();
-
-    [LibraryImport("libc", EntryPoint = "ioctl")]
-    private static partial int Control(int descriptor, nuint request, Span<ushort> size);
 }

@@ -72,13 +72,19 @@ public sealed class Spawner(string executable, string executorApplet, int warm =
         {
             string[] arguments = ["coreutil", executorApplet];
             PassedDescriptor[] passed = [new(source, Executor.SpecDescriptor), new(none, 0), new(none, 1)];
-            if (_image is { } image && PosixSpawn.TryStart(ExecutorImage.Path, arguments, [], [.. passed, new(image, ExecutorImage.Descriptor)], out int pid, hasOwnSession) == 0)
+            var mode = hasOwnSession ? SpawnMode.OwnSession : SpawnMode.SameSession;
+            int pid;
+            if (_image is { } image)
             {
-                return new(pid, ours);
+                PassedDescriptor[] withImage = [.. passed, new(image, ExecutorImage.Descriptor)];
+                if (PosixSpawn.TryStart(ExecutorImage.Path, arguments, [], withImage, out pid, mode) == 0)
+                {
+                    return new(pid, ours);
+                }
             }
 
             // A host may forbid programs in memory (vm.memfd_noexec). The whole binary contains the same executor.
-            int error = PosixSpawn.TryStart(executable, arguments, [], passed, out pid, hasOwnSession);
+            int error = PosixSpawn.TryStart(executable, arguments, [], passed, out pid, mode);
             return error == 0 ? new(pid, ours) : throw new IOException($"posix_spawn {executable}: {Marshal.GetPInvokeErrorMessage(error)}", new Win32Exception(error));
         }
         catch (IOException)

@@ -1,14 +1,14 @@
-using System.Globalization;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Coreutil.Core.Files;
+using Coreutil.Core.Linux;
 using Coreutil.Core.Net;
 using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Fleet.Api.Server;
 
 /// <summary>Prepares the file of a unix socket: removes a stale file before listening, and sets the permissions afterwards.</summary>
-internal static partial class SocketFile
+internal static class SocketFile
 {
     private const uint SameOwner = uint.MaxValue;
 
@@ -31,7 +31,8 @@ internal static partial class SocketFile
     /// <exception cref="FleetStartException">The group does not exist, or this process may not assign the file to it.</exception>
     public static void SetRights(Uri address, ListenOptionsText options)
     {
-        if (options.Group is { } group && ChangeOwner(address.AbsolutePath, SameOwner, GroupOf(group, address)) != 0)
+        if (options.Group is { } group
+            && LibC.ChangeOwner(LibC.WorkingDirectory, address.AbsolutePath, SameOwner, GroupOf(group, address), flags: 0) != 0)
         {
             throw new FleetStartException($"cannot give {address.AbsolutePath} to the group {group}: {Marshal.GetLastPInvokeErrorMessage()}");
         }
@@ -45,28 +46,14 @@ internal static partial class SocketFile
     /// <summary>Duplicates the descriptor of a socket. The duplicate stays open when a server closes its own.</summary>
     public static int Duplicate(int descriptor)
     {
-        const int CloseOnExec = 1030;
-        int copy = Control(descriptor, CloseOnExec, 0);
+        int copy = LibC.FileControl(descriptor, LibC.DuplicateCloseOnExec, 0);
         return copy >= 0 ? copy : throw new FleetStartException($"cannot use descriptor {descriptor} of the service manager: {Marshal.GetLastPInvokeErrorMessage()}");
     }
 
     private static uint GroupOf(string name, Uri address)
     {
         const string Database = "/etc/group";
-        if (uint.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out uint number))
-        {
-            return number;
-        }
-
-        string? line = File.Exists(Database) ? File.ReadLines(Database).FirstOrDefault(line => line.StartsWith(name + ":", StringComparison.Ordinal)) : null;
-        return uint.TryParse(line?.Split(':').ElementAtOrDefault(2), NumberStyles.None, CultureInfo.InvariantCulture, out number)
-            ? number
-            : throw new FleetStartException($"listen: {address.OriginalString} names the group {name}, which is not in {Database}");
+        return UserDatabase.TryFindId(Database, name)
+            ?? throw new FleetStartException($"listen: {address.OriginalString} names the group {name}, which is not in {Database}");
     }
-
-    [LibraryImport("libc", EntryPoint = "chown", StringMarshalling = StringMarshalling.Utf8, SetLastError = true)]
-    private static partial int ChangeOwner(string path, uint user, uint group);
-
-    [LibraryImport("libc", EntryPoint = "fcntl", SetLastError = true)]
-    private static partial int Control(int descriptor, int command, int argument);
 }

@@ -1,12 +1,12 @@
 using System.Buffers.Binary;
-using System.Runtime.InteropServices;
 using System.Text;
 using Coreutil.Core.CommandLine;
+using Coreutil.Core.Linux;
 
 namespace Coreutil.Applets.Etcdctl;
 
 /// <summary>Asks for a password. A terminal does not show it.</summary>
-internal static partial class PasswordPrompt
+internal static class PasswordPrompt
 {
     private const int StandardInput = 0;
     private const int Now = 0;
@@ -21,13 +21,13 @@ internal static partial class PasswordPrompt
     {
         context.Out.Write(prompt);
         byte[] shown = new byte[Size];
-        bool isTerminal = context.IsInputTerminal && GetAttributes(StandardInput, shown) == 0;
+        bool isTerminal = context.IsInputTerminal && LibC.GetTerminalAttributes(StandardInput, shown) == 0;
         if (isTerminal)
         {
             byte[] hidden = [.. shown];
             var flags = hidden.AsSpan(LocalFlags);
             BinaryPrimitives.WriteUInt32LittleEndian(flags, BinaryPrimitives.ReadUInt32LittleEndian(flags) & ~Echo);
-            _ = SetAttributes(StandardInput, Now, hidden);
+            _ = LibC.SetTerminalAttributes(StandardInput, Now, hidden);
         }
 
         try
@@ -42,7 +42,7 @@ internal static partial class PasswordPrompt
         {
             if (isTerminal)
             {
-                _ = SetAttributes(StandardInput, Now, shown);
+                _ = LibC.SetTerminalAttributes(StandardInput, Now, shown);
             }
 
             context.Out.WriteLine();
@@ -64,10 +64,4 @@ internal static partial class PasswordPrompt
 
         return Encoding.UTF8.GetString([.. line]);
     }
-
-    [LibraryImport("libc", EntryPoint = "tcgetattr", SetLastError = true)]
-    private static partial int GetAttributes(int descriptor, Span<byte> attributes);
-
-    [LibraryImport("libc", EntryPoint = "tcsetattr", SetLastError = true)]
-    private static partial int SetAttributes(int descriptor, int when, ReadOnlySpan<byte> attributes);
 }

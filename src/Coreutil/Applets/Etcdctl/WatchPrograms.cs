@@ -5,6 +5,7 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Go;
+using Coreutil.Core.Linux;
 using Coreutil.Etcd.Api;
 
 namespace Coreutil.Applets.Etcdctl;
@@ -13,9 +14,8 @@ namespace Coreutil.Applets.Etcdctl;
 /// Starts the programs of exec-watch, in the order of the events. They run at the same time, and their exit codes are ignored. When the watch ends, it also
 /// ends the running programs.
 /// </summary>
-internal sealed partial class WatchPrograms(ImmutableArray<string> program, AppletContext context) : IAsyncDisposable
+internal sealed class WatchPrograms(ImmutableArray<string> program, AppletContext context) : IAsyncDisposable
 {
-    private const int Terminate = 15;
     private static readonly TimeSpan _grace = TimeSpan.FromSeconds(5);
     private readonly List<Process> _running = [];
 
@@ -52,7 +52,7 @@ internal sealed partial class WatchPrograms(ImmutableArray<string> program, Appl
         foreach (var process in _running.Where(process => !process.HasExited))
         {
             // Ignore the result, because the process may have just ended.
-            _ = SendSignal(process.Id, Terminate);
+            _ = LibC.Kill(process.Id, LibC.SignalTerminate);
         }
 
         using var late = new CancellationTokenSource(_grace, context.Time);
@@ -122,7 +122,4 @@ internal sealed partial class WatchPrograms(ImmutableArray<string> program, Appl
             .FirstOrDefault(path => File.Exists(path) && (File.GetUnixFileMode(path) & Executable) != 0)
             ?? throw new EtcdctlFailure($"exec: {GoQuote.Quote(name)}: executable file not found in $PATH", EtcdctlExit.BadArguments);
     }
-
-    [LibraryImport("libc", EntryPoint = "kill", SetLastError = true)]
-    private static partial int SendSignal(int process, int signal);
 }
