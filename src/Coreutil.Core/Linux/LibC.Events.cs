@@ -3,19 +3,19 @@ using System.Runtime.InteropServices;
 namespace Coreutil.Core.Linux;
 
 // Waiting for descriptors and for changes of files.
-public static unsafe partial class LibC
+public static partial class LibC
 {
     public const int PollIn = 1;
     public const int PollPriority = 2;
 
-    [LibraryImport("libc", EntryPoint = "epoll_create1", SetLastError = true)]
-    public static partial int EventPollCreate(int flags);
+    [LibraryImport("libc", EntryPoint = "eventfd", SetLastError = true)]
+    public static partial int EventCreate(uint initial, int flags);
 
-    [LibraryImport("libc", EntryPoint = "epoll_ctl", SetLastError = true)]
-    public static partial int EventPollControl(int poll, int operation, int descriptor, PollEvent* wanted);
+    [LibraryImport("libc", EntryPoint = "eventfd_write", SetLastError = true)]
+    public static partial int EventWrite(SafeHandle descriptor, ulong count);
 
-    [LibraryImport("libc", EntryPoint = "epoll_wait", SetLastError = true)]
-    public static partial int EventPollWait(int poll, PollEvent* ready, int most, int timeoutMilliseconds);
+    [LibraryImport("libc", EntryPoint = "eventfd_read", SetLastError = true)]
+    public static partial int EventRead(SafeHandle descriptor, out ulong count);
 
     [LibraryImport("libc", EntryPoint = "inotify_init1", SetLastError = true)]
     public static partial int CreateInotify(int flags);
@@ -23,12 +23,15 @@ public static unsafe partial class LibC
     [LibraryImport("libc", EntryPoint = "inotify_add_watch", StringMarshalling = StringMarshalling.Utf8, SetLastError = true)]
     public static partial int AddInotifyWatch(int descriptor, string path, uint events);
 
-    /// <summary>struct epoll_event on x86-64, where it is packed.</summary>
-    [StructLayout(LayoutKind.Sequential, Pack = 1)]
-    public struct PollEvent
-    {
-        public uint Events;
-        public int Descriptor;
-        public int Unused;
-    }
+    [LibraryImport("libc", EntryPoint = "epoll_create1", SetLastError = true)]
+    internal static partial int EpollCreate(int flags);
+
+    [LibraryImport("libc", EntryPoint = "epoll_ctl", SetLastError = true)]
+    internal static partial int EpollControl(SafeHandle set, int operation, SafeHandle descriptor, in Epoll.Report wanted);
+
+    [LibraryImport("libc", EntryPoint = "epoll_ctl", SetLastError = true)]
+    internal static partial int EpollControl(SafeHandle set, int operation, int descriptor, in Epoll.Report wanted);
+
+    [LibraryImport("libc", EntryPoint = "epoll_wait", SetLastError = true)]
+    internal static partial int EpollWait(SafeHandle set, Span<Epoll.Report> reports, int capacity, int timeoutMilliseconds);
 }

@@ -15,6 +15,7 @@ public static unsafe partial class LibC
     public const int OpenWriteCreate = 0x41;
     public const int OpenAppendCreate = 0x441;
     public const int OpenPathOnly = 0x200000;
+    public const int OpenDirectoryOnly = 0x10000;
     public const int OpenTruncate = 0x200;
     public const int OpenCloseOnExec = 0x80000;
     public const int OpenNonBlocking = 0x800;
@@ -42,6 +43,12 @@ public static unsafe partial class LibC
 
     [LibraryImport("libc", EntryPoint = "write", SetLastError = true)]
     public static partial nint Write(int descriptor, byte* buffer, nuint count);
+
+    [LibraryImport("libc", EntryPoint = "fdatasync", SetLastError = true)]
+    public static partial int SyncData(SafeHandle file);
+
+    [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
+    public static partial int SyncAll(SafeHandle file);
 
     [LibraryImport("libc", EntryPoint = "pipe2", SetLastError = true)]
     public static partial int Pipe(int* ends, int flags);

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 namespace Coreutil.Core.Linux;
 
 /// <summary>The calls into libc, for all assemblies. The constants are those of Linux on x86-64.</summary>
-public static unsafe partial class LibC
+public static partial class LibC
 {
     public const int NoSuchProcess = 3;
     public const int Interrupted = 4;

@@ -16,6 +16,11 @@ public static class SystemError
     /// <summary>The exception for a system call that has just failed. It carries the errno.</summary>
     public static IOException Last() => new(Marshal.GetLastPInvokeErrorMessage(), Marshal.GetLastPInvokeError());
 
+    /// <summary>Returns the result of a system call.</summary>
+    /// <exception cref="IOException">The result is negative.</exception>
+    public static int Check(int result, string call) =>
+        result >= 0 ? result : throw new IOException($"{call} failed: {Marshal.GetLastPInvokeErrorMessage()}");
+
     public static string TextOf(Exception failure) => failure switch
     {
         FileNotFoundException or DirectoryNotFoundException => NoSuchFile,

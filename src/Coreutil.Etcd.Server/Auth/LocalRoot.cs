@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using Coreutil.Core.Linux;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 
@@ -9,14 +10,14 @@ namespace Coreutil.Etcd.Server.Auth;
 /// Marks a connection over a unix socket if the client's process belongs to root or to this daemon's own user. The kernel reports the user. Both users can
 /// read and replace the data directory anyway, so they need no password.
 /// </summary>
-internal sealed partial class LocalRoot
+internal sealed class LocalRoot
 {
     private const int SocketLevel = 1;
     private const int PeerCredentials = 17;
     private static readonly LocalRoot _mark = new();
 
     /// <summary>Whether a user has full control over this process and its files.</summary>
-    public static bool IsTrusted(uint user) => user == 0 || user == EffectiveUser();
+    public static bool IsTrusted(uint user) => user == 0 || user == LibC.GetUser();
 
     public static ConnectionDelegate Recognize(ConnectionDelegate next) => connection =>
     {
@@ -35,7 +36,4 @@ internal sealed partial class LocalRoot
         int length = socket.GetRawSocketOption(SocketLevel, PeerCredentials, MemoryMarshal.AsBytes(credentials));
         return length == credentials.Length * sizeof(uint) ? credentials[1] : throw new SocketException((int)SocketError.ProtocolOption);
     }
-
-    [LibraryImport("libc", EntryPoint = "geteuid")]
-    private static partial uint EffectiveUser();
 }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.IO.Pipelines;
+using Coreutil.Core.Linux;
 
 namespace Coreutil.Etcd.Server.Sockets;
 

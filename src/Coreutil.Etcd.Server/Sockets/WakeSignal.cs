@@ -1,4 +1,4 @@
-using System.Runtime.InteropServices;
+using Coreutil.Core.Linux;
 using Microsoft.Win32.SafeHandles;
 
 namespace Coreutil.Etcd.Server.Sockets;
@@ -7,17 +7,16 @@ namespace Coreutil.Etcd.Server.Sockets;
 /// Lets one thread sleep until other threads have work for it. The sleeper looks for work after each wait. The other threads add work first and signal then.
 /// If the sleeper has not yet seen the previous signal, a new one only sets a flag. The signal is an eventfd(2), so the woken thread needs no lock.
 /// </summary>
-internal sealed partial class WakeSignal
+internal sealed class WakeSignal
 {
-    private const int CloseOnExec = 0x80000;
-
     [ThreadStatic]
     private static Batch? _batch;
 
     private int _isSet;
 
     /// <summary>Readable while the signal is set. The finalizer closes it, because other threads may signal after the sleeper has ended.</summary>
-    public SafeFileHandle Descriptor { get; } = new(Epoll.Checked(Create(0, CloseOnExec), "eventfd"), ownsHandle: true);
+    public SafeFileHandle Descriptor { get; } =
+        new(SystemError.Check(LibC.EventCreate(0, LibC.OpenCloseOnExec), "eventfd"), ownsHandle: true);
 
     /// <summary>
     /// Holds back the signals of the calling thread until the result is disposed. A woken thread often takes the core at once, and would then find only the
@@ -29,29 +28,20 @@ internal sealed partial class WakeSignal
     {
         if (_batch?.TryAdd(this) != true && Interlocked.Exchange(ref _isSet, 1) == 0)
         {
-            Epoll.Checked(Write(Descriptor, 1), "eventfd_write");
+            SystemError.Check(LibC.EventWrite(Descriptor, 1), "eventfd_write");
         }
     }
 
     /// <summary>Returns at once when there was a signal since the last call.</summary>
     public void Wait()
     {
-        while (Read(Descriptor, out _) < 0)
+        while (LibC.EventRead(Descriptor, out _) < 0)
         {
             // Only a signal of the process interrupts the read.
         }
 
         Interlocked.Exchange(ref _isSet, 0);
     }
-
-    [LibraryImport("libc", EntryPoint = "eventfd", SetLastError = true)]
-    private static partial int Create(uint initial, int flags);
-
-    [LibraryImport("libc", EntryPoint = "eventfd_write", SetLastError = true)]
-    private static partial int Write(SafeHandle descriptor, ulong count);
-
-    [LibraryImport("libc", EntryPoint = "eventfd_read", SetLastError = true)]
-    private static partial int Read(SafeHandle descriptor, out ulong count);
 
     internal sealed class Batch : IDisposable
     {

@@ -1,11 +1,12 @@
 using System.ComponentModel;
 using System.Runtime.InteropServices;
+using Coreutil.Core.Linux;
 using Microsoft.Win32.SafeHandles;
 
 namespace Coreutil.Etcd.Server.Wal;
 
 /// <summary>A real directory. It calls fdatasync itself, because .NET's flush uses fsync. The first sync of a new file also syncs its name.</summary>
-internal sealed partial class WalDirectory(string path) : IWalDirectory, IDisposable
+internal sealed class WalDirectory(string path) : IWalDirectory, IDisposable
 {
     private readonly Dictionary<string, SafeFileHandle> _open = new(StringComparer.Ordinal);
 
@@ -32,7 +33,7 @@ internal sealed partial class WalDirectory(string path) : IWalDirectory, IDispos
 
     public void Sync(string name)
     {
-        if (_open.TryGetValue(name, out var file) && SyncData(file) != 0)
+        if (_open.TryGetValue(name, out var file) && LibC.SyncData(file) != 0)
         {
             throw new IOException($"fdatasync of {Path.Combine(path, name)} failed: {new Win32Exception(Marshal.GetLastPInvokeError()).Message}");
         }
@@ -68,26 +69,17 @@ internal sealed partial class WalDirectory(string path) : IWalDirectory, IDispos
     /// <summary>Makes created, renamed and deleted names durable.</summary>
     public static void SyncDirectory(string path)
     {
-        // .NET cannot open directories. The flags are O_RDONLY | O_DIRECTORY | O_CLOEXEC.
-        int descriptor = Open(path, 0x10000 | 0x80000);
+        // .NET cannot open directories.
+        int descriptor = LibC.Open(path, LibC.OpenRead | LibC.OpenDirectoryOnly | LibC.OpenCloseOnExec, 0);
         if (descriptor < 0)
         {
             throw new IOException($"cannot open {path}: {new Win32Exception(Marshal.GetLastPInvokeError()).Message}");
         }
 
         using var directory = new SafeFileHandle(descriptor, ownsHandle: true);
-        if (SyncAll(directory) != 0)
+        if (LibC.SyncAll(directory) != 0)
         {
             throw new IOException($"fsync of {path} failed: {new Win32Exception(Marshal.GetLastPInvokeError()).Message}");
         }
     }
-
-    [LibraryImport("libc", EntryPoint = "fdatasync", SetLastError = true)]
-    private static partial int SyncData(SafeFileHandle file);
-
-    [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
-    private static partial int SyncAll(SafeFileHandle file);
-
-    [LibraryImport("libc", EntryPoint = "open", StringMarshalling = StringMarshalling.Utf8, SetLastError = true)]
-    private static partial int Open(string path, int flags);
 }

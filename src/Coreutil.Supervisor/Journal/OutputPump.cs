@@ -12,7 +12,8 @@ namespace Coreutil.Supervisor.Journal;
 public sealed unsafe class OutputPump : IDisposable
 {
     private readonly object _gate = new();
-    private readonly EventPoll _poll = new();
+    private readonly Epoll _poll = new();
+    private readonly StopSignal _stop;
     private readonly Dictionary<int, Source> _sources = [];
     private readonly byte[] _buffer = new byte[64 * 1024];
     private readonly Thread _thread;
@@ -20,6 +21,7 @@ public sealed unsafe class OutputPump : IDisposable
 
     public OutputPump()
     {
+        _stop = new(_poll);
         _thread = new Thread(Pump) { IsBackground = true, Name = "output" };
         _thread.Start();
     }
@@ -94,19 +96,22 @@ public sealed unsafe class OutputPump : IDisposable
     public void Dispose()
     {
         _isStopping = true;
-        _poll.Wake();
+        _stop.Set();
         _thread.Join();
+        _stop.Dispose();
         _poll.Dispose();
         LibC.Close(Nowhere);
     }
 
     private void Pump()
     {
-        int[] ready = new int[64];
+        var ready = new Epoll.Report[64];
         while (!_isStopping)
         {
-            foreach (int descriptor in _poll.Wait(ready))
+            foreach (var report in _poll.Wait(ready, mayBlock: true))
             {
+                int descriptor = (int)report.Number;
+
                 // Closing a pipe takes the lock too. So a descriptor that is still listed belongs to the same pipe.
                 lock (_gate)
                 {

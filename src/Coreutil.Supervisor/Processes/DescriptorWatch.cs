@@ -6,11 +6,16 @@ namespace Coreutil.Supervisor.Processes;
 public sealed class DescriptorWatch : IDisposable
 {
     private readonly Lock _gate = new();
-    private readonly EventPoll _poll = new();
+    private readonly Epoll _poll = new();
+    private readonly StopSignal _stop;
     private readonly Dictionary<int, Action> _watched = [];
     private bool _isStopping;
 
-    public DescriptorWatch() => new Thread(Poll) { IsBackground = true, Name = "sockets" }.Start();
+    public DescriptorWatch()
+    {
+        _stop = new(_poll);
+        new Thread(Poll) { IsBackground = true, Name = "sockets" }.Start();
+    }
 
     /// <summary>Calls <paramref name="onReadable"/> once, on the watch's thread.</summary>
     public void Watch(int descriptor, Action onReadable) => Watch(descriptor, LibC.PollIn, onReadable);
@@ -32,7 +37,7 @@ public sealed class DescriptorWatch : IDisposable
     public void Dispose()
     {
         _isStopping = true;
-        _poll.Wake();
+        _stop.Set();
     }
 
     private void Watch(int descriptor, uint events, Action onReady)
@@ -46,11 +51,12 @@ public sealed class DescriptorWatch : IDisposable
 
     private void Poll()
     {
-        int[] ready = new int[64];
+        var ready = new Epoll.Report[64];
         while (!_isStopping)
         {
-            foreach (int descriptor in _poll.Wait(ready))
+            foreach (var report in _poll.Wait(ready, mayBlock: true))
             {
+                int descriptor = (int)report.Number;
                 Action? onReady;
                 lock (_gate)
                 {

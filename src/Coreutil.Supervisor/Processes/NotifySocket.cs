@@ -33,7 +33,8 @@ internal sealed class NotifySocket : IDisposable
     private static readonly KeyValuePair<string, string> _barrier = KeyValuePair.Create("BARRIER", "1");
 
     private readonly object _gate = new();
-    private readonly EventPoll _poll = new();
+    private readonly Epoll _poll = new();
+    private readonly StopSignal _stop;
     private readonly Socket _socket;
 
     /// <param name="name">The name of the socket. Each supervisor on this host has its own.</param>
@@ -43,6 +44,7 @@ internal sealed class NotifySocket : IDisposable
     /// <exception cref="UnitdException">The address is in use.</exception>
     public NotifySocket(string name, Socket? kept, Action waitForRoom, Action<Notification> onMessage)
     {
+        _stop = new(_poll);
         _socket = kept ?? Bind(name);
         Address = _socket.LocalEndPoint!.ToString()!;
         _poll.Watch(Descriptor, isOnce: false);
@@ -60,7 +62,7 @@ internal sealed class NotifySocket : IDisposable
     /// <summary>Also ends the socket's thread.</summary>
     public void Dispose()
     {
-        _poll.Wake();
+        _stop.Set();
         lock (_gate)
         {
             _socket.Dispose();
@@ -132,11 +134,11 @@ internal sealed class NotifySocket : IDisposable
     private void Receive(Action waitForRoom, Action<Notification> onMessage)
     {
         byte[] buffer = new byte[LongestMessage + 1];
-        int[] ready = new int[1];
+        var ready = new Epoll.Report[1];
         for (; ; )
         {
             waitForRoom();
-            if (_poll.Wait(ready).IsEmpty)
+            if (_poll.Wait(ready, mayBlock: true).IsEmpty)
             {
                 continue;
             }
@@ -145,6 +147,7 @@ internal sealed class NotifySocket : IDisposable
             {
                 if (_socket.SafeHandle.IsClosed)
                 {
+                    _stop.Dispose();
                     _poll.Dispose();
                     return;
                 }

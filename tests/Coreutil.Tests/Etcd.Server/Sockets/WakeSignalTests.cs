@@ -1,3 +1,4 @@
+using Coreutil.Core.Linux;
 using Coreutil.Etcd.Server.Sockets;
 
 namespace Coreutil.Tests.Etcd.Server.Sockets;
