@@ -8,7 +8,7 @@ using Coreutil.Etcd.Server.Peers;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Etcd.Server.Sockets;
 using Coreutil.Etcd.Server.Startup;
-using Coreutil.Etcd.Server.Store;
+using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 using Microsoft.Extensions.Logging;

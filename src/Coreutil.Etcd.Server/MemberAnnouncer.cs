@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Peers;
-using Coreutil.Etcd.Server.Store;
+using Coreutil.Etcd.Server.V2;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Etcd.Server;

@@ -1,10 +1,13 @@
+using Coreutil.Etcd.Server.Api;
+using Coreutil.Etcd.Server.Api.Admin;
+using Coreutil.Etcd.Server.Api.Peers;
+using Coreutil.Etcd.Server.Api.V2;
 using Coreutil.Etcd.Server.Auth;
-using Coreutil.Etcd.Server.Handlers;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Metrics;
 using Coreutil.Etcd.Server.Peers;
 using Coreutil.Etcd.Server.Settings;
-using Coreutil.Etcd.Server.Store;
+using Coreutil.Etcd.Server.V2;
 using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Etcd.Server;

@@ -2,7 +2,7 @@ using System.Net;
 using System.Text.Json;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
-using Coreutil.Etcd.Server.Store;
+using Coreutil.Etcd.Server.V2;
 
 namespace Coreutil.Etcd.Server.Auth;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Etcd.Api;
-using Coreutil.Etcd.Server.Store;
+using Coreutil.Etcd.Server.V2;
 
 namespace Coreutil.Etcd.Server.Auth;
 

@@ -1,5 +1,5 @@
 using Coreutil.Etcd.Server.Membership;
-using Coreutil.Etcd.Server.Sockets;
+using Coreutil.Etcd.Server.Threads;
 using Coreutil.Raft;
 
 namespace Coreutil.Etcd.Server.Consensus;

@@ -2,8 +2,8 @@ using System.Threading.Channels;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Metrics;
-using Coreutil.Etcd.Server.Sockets;
-using Coreutil.Etcd.Server.Store;
+using Coreutil.Etcd.Server.Threads;
+using Coreutil.Etcd.Server.V2;
 using Coreutil.Raft;
 using Microsoft.Extensions.Logging;
 

@@ -1,4 +1,4 @@
-using Coreutil.Etcd.Server.Store;
+using Coreutil.Etcd.Server.V2;
 using Coreutil.Raft;
 
 namespace Coreutil.Etcd.Server.Consensus;

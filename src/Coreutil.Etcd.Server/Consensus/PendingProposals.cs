@@ -1,5 +1,5 @@
 using Coreutil.Etcd.Server.Membership;
-using Coreutil.Etcd.Server.Store;
+using Coreutil.Etcd.Server.V2;
 
 namespace Coreutil.Etcd.Server.Consensus;
 

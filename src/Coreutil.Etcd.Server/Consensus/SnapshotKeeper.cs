@@ -1,5 +1,5 @@
 using Coreutil.Etcd.Server.Metrics;
-using Coreutil.Etcd.Server.Store;
+using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 using Microsoft.Extensions.Logging;

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Membership;
-using Coreutil.Etcd.Server.Store;
+using Coreutil.Etcd.Server.V2;
 
 namespace Coreutil.Etcd.Server.Consensus;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Coreutil.Etcd.Api;
-using Coreutil.Etcd.Server.Store;
+using Coreutil.Etcd.Server.V2;
 
 namespace Coreutil.Etcd.Server.Membership;
 

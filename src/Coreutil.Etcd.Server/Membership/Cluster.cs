@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Coreutil.Etcd.Api;
-using Coreutil.Etcd.Server.Store;
+using Coreutil.Etcd.Server.V2;
 using Coreutil.Raft;
 
 namespace Coreutil.Etcd.Server.Membership;

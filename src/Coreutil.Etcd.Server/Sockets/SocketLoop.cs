@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using Coreutil.Core.Linux;
+using Coreutil.Etcd.Server.Threads;
 
 namespace Coreutil.Etcd.Server.Sockets;
 

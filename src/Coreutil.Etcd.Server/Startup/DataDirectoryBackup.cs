@@ -1,7 +1,7 @@
 using Coreutil.Core.Files;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Settings;
-using Coreutil.Etcd.Server.Store;
+using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 

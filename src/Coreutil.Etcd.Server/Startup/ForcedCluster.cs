@@ -4,7 +4,7 @@ using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Settings;
-using Coreutil.Etcd.Server.Store;
+using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 using Microsoft.Extensions.Logging;

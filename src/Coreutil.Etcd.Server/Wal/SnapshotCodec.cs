@@ -1,5 +1,5 @@
 using Coreutil.Etcd.Api;
-using Coreutil.Etcd.Server.Store;
+using Coreutil.Etcd.Server.V2;
 using Coreutil.Raft;
 
 namespace Coreutil.Etcd.Server.Wal;

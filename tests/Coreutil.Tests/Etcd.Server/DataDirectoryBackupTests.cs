@@ -1,8 +1,8 @@
 using System.Text;
-using Coreutil.Etcd.Server.Startup;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Settings;
-using Coreutil.Etcd.Server.Store;
+using Coreutil.Etcd.Server.Startup;
+using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 

@@ -1,6 +1,6 @@
 using Coreutil.Etcd.Server.Auth;
 using Coreutil.Etcd.Server.Settings;
-using Coreutil.Etcd.Server.Store;
+using Coreutil.Etcd.Server.V2;
 using Coreutil.Tests.Etcd.Server.Consensus;
 using Coreutil.Tests.Etcd.Server.Http;
 using Microsoft.AspNetCore.Http;

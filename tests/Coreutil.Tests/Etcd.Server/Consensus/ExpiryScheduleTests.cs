@@ -1,5 +1,5 @@
 using Coreutil.Etcd.Server.Consensus;
-using Coreutil.Etcd.Server.Store;
+using Coreutil.Etcd.Server.V2;
 using static Coreutil.Tests.Etcd.Server.Consensus.LoopMember;
 
 namespace Coreutil.Tests.Etcd.Server.Consensus;

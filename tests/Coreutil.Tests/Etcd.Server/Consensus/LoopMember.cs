@@ -3,7 +3,7 @@ using Coreutil.Etcd.Server.Auth;
 using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Metrics;
-using Coreutil.Etcd.Server.Store;
+using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 using Coreutil.Tests.Etcd.Server.Wal;

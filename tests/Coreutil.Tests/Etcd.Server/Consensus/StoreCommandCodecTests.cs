@@ -1,6 +1,6 @@
 using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Membership;
-using Coreutil.Etcd.Server.Store;
+using Coreutil.Etcd.Server.V2;
 
 namespace Coreutil.Tests.Etcd.Server.Consensus;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Etcd.Server.Membership;
-using Coreutil.Etcd.Server.Store;
+using Coreutil.Etcd.Server.V2;
 using Coreutil.Raft;
 
 namespace Coreutil.Tests.Etcd.Server.Membership;

@@ -3,7 +3,7 @@ using System.Text;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Peers;
-using Coreutil.Etcd.Server.Store;
+using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 using Coreutil.Tests.Etcd.Server.Consensus;

@@ -1,0 +1,38 @@
+namespace Coreutil.Etcd.Server.V2;
+
+/// <summary>Refuses writes when the store is full. Each member checks the writes of its own clients. Entries in the log are always applied.</summary>
+internal sealed class StoreQuota(KeyStore store, long maximum)
+{
+    /// <summary>Small writes may use an eighth more. They include leases, heartbeats and locks, which must keep working when data fills the store.</summary>
+    private const int SmallWrite = 4096;
+
+    private const int ReserveDivisor = 8;
+
+    /// <summary>An existing key may always get a value this short. Authentication can thus be switched off in a full store.</summary>
+    private const int TinyValue = 16;
+
+    /// <summary>The number of bytes from <c>--quota-backend-bytes</c>.</summary>
+    public long Maximum => maximum;
+
+    /// <summary>Null while the store has room.</summary>
+    public string? Alarm => store.View.Bytes is var bytes && bytes > maximum
+        ? $"the store is full: it takes {bytes} bytes of memory, and --quota-backend-bytes allows {maximum}; delete keys"
+        : null;
+
+    /// <summary>
+    /// The reason why a command is refused, or null. A command that does not enlarge the store is always allowed. The members' own records are allowed too,
+    /// because no member starts without them.
+    /// </summary>
+    public string? Refuse(StoreCommand command)
+    {
+        if (Alarm is not { } alarm || command.IsRefresh || command.Space == StoreSpace.Cluster || command.Action is StoreAction.Delete or StoreAction.CompareAndDelete)
+        {
+            return null;
+        }
+
+        bool isInReserve = command.Key.Length + command.Value.Length <= SmallWrite && store.View.Bytes <= maximum + (maximum / ReserveDivisor);
+        bool isNoLarger = store.View.Root(command.Space).Find(KeyPath.Parse(command.Key).Components) is { IsDirectory: false } present
+            && Math.Max(present.Content.Length, TinyValue) >= command.Value.Length;
+        return isInReserve || isNoLarger ? null : alarm;
+    }
+}

@@ -1,0 +1,16 @@
+using System.Collections.Immutable;
+using Coreutil.Raft;
+
+namespace Coreutil.Etcd.Server.V2;
+
+/// <summary>The store at one position of the log, with the newest events before it.</summary>
+/// <param name="History">The events in the form of <see cref="EventCodec"/>.</param>
+internal sealed record StoreSnapshot(LogPosition Position, StoreView View, ImmutableArray<ReadOnlyMemory<byte>> History)
+{
+    /// <summary>The part of the history that a snapshot keeps. After a restart, the log entries behind the snapshot add their events.</summary>
+    public static EventWindow HistoryWindow { get; } = new(EventWindow.UpstreamEvents, 16 << 20, SpareBytes: 1 << 20);
+
+    public static StoreSnapshot Empty { get; } = new(default, StoreView.Empty, []);
+
+    public ulong HistoryStartsAfter => History.IsEmpty ? View.Index : EventCodec.Decode(History[0]).Index - 1;
+}
