@@ -1,6 +1,6 @@
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Membership;
-using Coreutil.Etcd.Server.Peers;
+using Coreutil.Etcd.Server.V2;
 using Coreutil.Raft;
 using Microsoft.Extensions.Logging;
 
@@ -18,18 +18,18 @@ internal sealed partial class ActiveSize(LocalMember member, ILogger log)
     {
         for (; ; )
         {
-            await Task.Delay(TimeSpan.FromSeconds(AdminConfig.Of(member.Loop.View).SyncInterval), member.Loop.Time, cancel);
-            if (!member.Loop.Status.IsLeader || !AdminConfig.IsSet(member.Loop.View))
+            await Task.Delay(TimeSpan.FromSeconds(AdminConfig.Of(member.Store.View).SyncInterval), member.Loop.Time, cancel);
+            if (!member.Loop.Status.IsLeader || !AdminConfig.IsSet(member.Store.View))
             {
                 _surplus.Forget();
                 continue;
             }
 
-            var view = member.Loop.View;
-            if (_surplus.Next(Cluster.Members(view), AdminConfig.Of(view), IsAvailable, member.Loop.Time.GetUtcNow()) is { } surplus)
+            var view = member.Store.View;
+            if (_surplus.Next(ClusterRecords.Members(view), AdminConfig.Of(view), IsAvailable, member.Loop.Time.GetUtcNow()) is { } surplus)
             {
                 LogRemoving(log, surplus.IdText, surplus.Name);
-                await member.Loop.ProposeAsync(MembershipChangeKind.Remove, surplus, cancel);
+                await member.Store.ProposeAsync(MembershipChangeKind.Remove, surplus, cancel);
             }
         }
     }

@@ -185,7 +185,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
             ForcedCluster.Make(_data, _config, _log);
         }
 
-        var snapshot = SnapshotFile.ReadNewest(_data.SnapshotPath) ?? StoreSnapshot.Empty;
+        var snapshot = SnapshotFile.ReadNewest(_data.SnapshotPath, SnapshotCodec.Read) ?? StoreSnapshot.Empty;
         _walDirectory = new WalDirectory(_data.WalPath);
         var (log, content) = WriteAheadLog.Open(_walDirectory, plan?.Identity.ToString() ?? "", snapshot.Position);
         var identity = MemberIdentity.Parse(log.Writer);
@@ -241,34 +241,39 @@ public sealed partial class EtcdServer : IAsyncDisposable
             identity.Member, _config.Name, [.. _config.InitialAdvertisePeerUrls.Select(Listeners.Text)], [.. _config.AdvertiseClientUrls.Select(Listeners.Text)]);
         LogIdentity(_log, _config.Name, _config.EffectiveDataDirectory, self.IdText, new NodeId(identity.Cluster).ToString());
         var id = new NodeId(identity.Member);
-        var members = Cluster.MemberSetOf(snapshot.View);
-        int electionTicks = Math.Max(1, (int)(_config.ElectionTimeout / _config.HeartbeatInterval));
-        var node = new RaftNode(
-            new RaftConfig(id) { ElectionTicks = electionTicks, EntriesKeptBehindSnapshot = Math.Min(MaximumEntriesKept, _config.SnapshotCount) }, new Random(), content.State, new SnapshotMetadata(snapshot.Position, members), content.Entries);
-        var store = new KeyStore(snapshot.View);
-        var clock = new ClusterClock(_time, store.TimeShift);
-        var watchers = new WatcherHub(
-            EventWindow.For(_config.EventWindow, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes),
-            snapshot.HistoryStartsAfter,
-            snapshot.History);
-        var statistics = new StoreStatistics();
+        var history = EventWindow.For(_config.EventWindow, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
+        var machine = new StoreStateMachine(snapshot, history, _time);
         var metrics = new MemberMetrics();
-        var policy = new SnapshotPolicy(_config.SnapshotCount, _config.MaximumSnapshots, _config.MaximumWals) { FollowsStoreSize = _config.SnapshotsFollowStoreSize };
-        _snapshots = new SnapshotKeeper(_data!.SnapshotPath, policy, snapshot.Position.Index, metrics, _time, _log);
-        var transport = new PeerTransport(id, identity.Cluster, _config.PeerTls, _config.ElectionTimeout, _snapshots.PathOf, metrics, _time, _log, _config.ProtectedKeys);
-        transport.Follow(Cluster.Members(snapshot.View));
-        var applier = new EntryApplier(store, watchers, statistics, clock);
-        var loop = new ConsensusLoop(
-            node, new LogStorage(log, content.State, _log, _stopping.Token), applier, _snapshots, transport, metrics,
-            new LoopTimes(_config.HeartbeatInterval, _config.ElectionTimeout), clock, _log)
+        var policy = new SnapshotPolicy(_config.SnapshotCount, _config.MaximumSnapshots, _config.MaximumWals)
         {
-            Quota = new StoreQuota(store, _config.QuotaBytes),
+            FollowsStoreSize = _config.SnapshotsFollowStoreSize,
         };
+        _snapshots = new SnapshotKeeper(_data!.SnapshotPath, policy, snapshot.Position.Index, metrics, _time, _log);
+        var transport = new PeerTransport(
+            id, identity.Cluster, _config.PeerTls, _config.ElectionTimeout, _snapshots.PathOf, metrics, _time, _log, _config.ProtectedKeys);
+        transport.Follow(machine.Members);
+        var storage = new LogStorage(log, content.State, _log, _stopping.Token);
+        var times = new LoopTimes(_config.HeartbeatInterval, _config.ElectionTimeout);
+        var node = NodeOf(id, snapshot, content);
+        var loop = new ConsensusLoop(node, storage, machine, _snapshots, transport, metrics, times, machine.Clock, _log);
         transport.Connect(loop.TryPost);
-        var member = new LocalMember(self, identity.Cluster, loop, transport);
-        var ports = new MemberPorts(_config, member, watchers, statistics, metrics, _data.WalPath, _data.SnapshotPath, _log, _draining.Token, _stopping.Token);
-        applier.OnMark = ports.Corruption.OnMark;
+        var member = new LocalMember(self, identity.Cluster, new ReplicatedStore(loop, machine.Store, _config.QuotaBytes), transport);
+        var ports = new MemberPorts(
+            _config, member, machine.Watchers, machine.Statistics, metrics, _data.WalPath, _data.SnapshotPath, _log,
+            _draining.Token, _stopping.Token);
+        machine.OnMark = ports.Corruption.OnMark;
         return (member, ports);
+    }
+
+    private RaftNode NodeOf(NodeId id, StoreSnapshot snapshot, WalContent content)
+    {
+        var config = new RaftConfig(id)
+        {
+            ElectionTicks = Math.Max(1, (int)(_config.ElectionTimeout / _config.HeartbeatInterval)),
+            EntriesKeptBehindSnapshot = Math.Min(MaximumEntriesKept, _config.SnapshotCount),
+        };
+        var covered = new SnapshotMetadata(snapshot.Position, ClusterRecords.MemberSetOf(snapshot.View));
+        return new RaftNode(config, new Random(), content.State, covered, content.Entries);
     }
 
     private async Task WatchForRemovalAsync(LocalMember member)
@@ -278,7 +283,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
             await Task.WhenAny(member.Loop.Removed, member.Transport.Removed).WaitAsync(_stopping.Token);
             // Keep running for a second, so that this member can pass the news on to the other members.
             await Task.Delay(TimeSpan.FromSeconds(1), _time, _stopping.Token);
-            if (AdminConfig.IsSet(member.Loop.View))
+            if (AdminConfig.IsSet(member.Store.View))
             {
                 StandbyFor = [.. member.All.Where(known => known.Id != member.Self.Id).SelectMany(known => known.PeerUrls)];
             }

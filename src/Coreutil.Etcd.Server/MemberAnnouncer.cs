@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Coreutil.Etcd.Server.Membership;
-using Coreutil.Etcd.Server.Peers;
 using Coreutil.Etcd.Server.V2;
 using Microsoft.Extensions.Logging;
 
@@ -24,17 +23,17 @@ internal sealed partial class MemberAnnouncer(LocalMember member, ILogger log)
 
     private async Task<bool> AnnounceAsync(CancellationToken cancel)
     {
-        var view = member.Loop.View;
-        if (Cluster.Members(view).All(known => known.Id != member.Self.Id))
+        var view = member.Store.View;
+        if (ClusterRecords.Members(view).All(known => known.Id != member.Self.Id))
         {
             // This member is joining and has not received the entry that added it yet, or it has been removed again.
             await Task.Delay(_pause, member.Loop.Time, cancel);
-            return Cluster.IsRemoved(view, member.Self.Id);
+            return ClusterRecords.IsRemoved(view, member.Self.Id);
         }
 
-        foreach (var command in Cluster.Announcements(view, member.Self, member.Loop.Status.IsLeader, member.Loop.Time.GetUtcNow()).ToImmutableArray<StoreCommand>())
+        foreach (var command in ClusterRecords.Announcements(view, member.Self, member.Loop.Status.IsLeader, member.Loop.Time.GetUtcNow()).ToImmutableArray<StoreCommand>())
         {
-            var result = await member.Loop.ProposeAsync(command, cancel);
+            var result = await member.Store.ProposeAsync(command, cancel);
             if (result.Outcome.Refusal is { } refusal)
             {
                 LogNotAnnounced(log, refusal.Cause);
@@ -45,7 +44,7 @@ internal sealed partial class MemberAnnouncer(LocalMember member, ILogger log)
 
         LogAnnounced(log, member.Self.Name, string.Join(' ', member.Self.ClientUrls), member.ClusterIdText);
         // Only the leader writes the version. Wait for it, because this member may become the leader before that.
-        while (Cluster.VersionOf(member.Loop.View) is null)
+        while (ClusterRecords.VersionOf(member.Store.View) is null)
         {
             await Task.Delay(_pause, member.Loop.Time, cancel);
             if (member.Loop.Status.IsLeader)

@@ -4,8 +4,8 @@ using Coreutil.Etcd.Server.Api.Peers;
 using Coreutil.Etcd.Server.Api.V2;
 using Coreutil.Etcd.Server.Auth;
 using Coreutil.Etcd.Server.Http;
+using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Metrics;
-using Coreutil.Etcd.Server.Peers;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Etcd.Server.V2;
 using Microsoft.AspNetCore.Http;
@@ -23,12 +23,12 @@ internal sealed class MemberPorts
         EtcdConfig config, LocalMember member, WatcherHub watchers, StoreStatistics statistics, MemberMetrics metrics, string logDirectory, string snapshotDirectory,
         MemberLog log, CancellationToken draining, CancellationToken stopping)
     {
-        var auth = new AuthStore(member.Loop);
+        var auth = new AuthStore(member.Store);
         _access = new(auth, new Passwords(), !config.ProtectedKeys.IsEmpty);
         Corruption = new(member, config.CorruptionCheckInterval, log);
         var guard = new BrowserGuard(config);
         var protectedKeys = new ProtectedKeys(config.ProtectedKeys, _access);
-        var watches = new WatchHandler(config.MaximumWatches, member.Loop, watchers, metrics, draining);
+        var watches = new WatchHandler(config.MaximumWatches, member.Store, watchers, metrics, draining);
         var keys = new KeysHandler(config, member, _access, protectedKeys, watches, statistics, metrics);
         var measured = new MetricsHandler(member, watchers, statistics, metrics, Corruption, logDirectory, snapshotDirectory);
         if (config.IsDiscoveryService)
@@ -41,10 +41,10 @@ internal sealed class MemberPorts
         var status = new StatusHandlers(member, watchers, statistics, Corruption, config.ElectionTimeout, log);
         var streams = new PeerStreamHandler(member, Corruption, config.ProtectedKeys, snapshotDirectory, log, stopping);
         Clients = new ClientHandler(
-            guard, new(member, auth, _access), new(member.Loop, _access), Discovery(ClientHandler.DiscoveryPrefix), keys, members, measured, status, draining).HandleAsync;
+            guard, new(member, auth, _access), new(member.Store, _access), Discovery(ClientHandler.DiscoveryPrefix), keys, members, measured, status, draining).HandleAsync;
         Peers = new PeerHandler(member, guard, _access, members, status, streams).HandleAsync;
 
-        DiscoveryHandler Discovery(string prefix) => new(member.Loop, _access, protectedKeys, keys, config.DiscoveryBaseUrl, prefix);
+        DiscoveryHandler Discovery(string prefix) => new(member.Store, _access, protectedKeys, keys, config.DiscoveryBaseUrl, prefix);
     }
 
     public RequestDelegate Clients { get; }

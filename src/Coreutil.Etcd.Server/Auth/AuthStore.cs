@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text.Json;
 using Coreutil.Etcd.Api;
-using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.V2;
 
 namespace Coreutil.Etcd.Server.Auth;
@@ -10,14 +9,14 @@ namespace Coreutil.Etcd.Server.Auth;
 /// Users, roles and the switch for authentication. The log replicates them in their own tree of the store. Each change is an event and uses one index. The
 /// first change uses four more, because upstream etcd then creates its directories.
 /// </summary>
-internal sealed class AuthStore(ConsensusLoop loop)
+internal sealed class AuthStore(ReplicatedStore store)
 {
     /// <summary>The path of this data in upstream etcd, which keeps the keys of clients under <c>/1</c>.</summary>
     private const string Top = "/2";
     private const string EnabledKey = Top + "/enabled";
 
     /// <summary>The current tree. Every change replaces the object.</summary>
-    public StoreNode Version => loop.View.Auth;
+    public StoreNode Version => store.View.Auth;
 
     public bool IsEnabled => Version.Find(["2", "enabled"])?.Value == "true";
 
@@ -169,8 +168,8 @@ internal sealed class AuthStore(ConsensusLoop loop)
 
     private async Task<EtcdError?> ProposeAsync(StoreAction action, string key, string value, bool isDirectory, CancellationToken cancel)
     {
-        var command = new StoreCommand(action, key, loop.Time.GetUtcNow()) { Space = StoreSpace.Auth, Value = value, IsDirectory = isDirectory };
-        var refusal = (await loop.ProposeAsync(command, cancel)).Outcome.Refusal;
+        var command = new StoreCommand(action, key, store.Loop.Time.GetUtcNow()) { Space = StoreSpace.Auth, Value = value, IsDirectory = isDirectory };
+        var refusal = (await store.ProposeAsync(command, cancel)).Outcome.Refusal;
         return refusal is { Code: EtcdErrorCode.RaftInternal } ? throw new TimeoutException(refusal.Cause) : refusal;
     }
 }

@@ -6,7 +6,7 @@ internal readonly record struct ClusterTime(DateTimeOffset Date, TimeSpan Shift)
 /// <summary>
 /// The clock that decides when keys expire. It runs on the machine's monotonic clock, so a change of the machine's date has no effect on the keys. Every
 /// heartbeat sets it to the leader's time, and it is never behind a time in the log. A new leader therefore continues the previous leader's time. If the date
-/// of a leader's machine differs, the leader moves the clock and all deadlines together (<see cref="ExpirySchedule"/>).
+/// of a leader's machine differs, the leader moves the clock and all deadlines together by a command.
 /// </summary>
 internal sealed class ClusterClock(TimeProvider machine, TimeSpan shift) : TimeProvider
 {

@@ -1,4 +1,3 @@
-using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 
@@ -40,7 +39,7 @@ internal sealed partial class ConsensusLoop
                 node.Step(message);
                 if (message is Message.Heartbeat heartbeat && heartbeat.From == node.Leader && heartbeat.Term == node.Term)
                 {
-                    applier.Clock.FollowLeader(heartbeat.LeaderTime);
+                    time.FollowLeader(heartbeat.LeaderTime);
                 }
 
                 break;
@@ -71,12 +70,12 @@ internal sealed partial class ConsensusLoop
 
     private void OnTick()
     {
-        node.ShellTime = applier.Clock.UnmovedTicks;
+        node.ShellTime = time.UnmovedTicks;
         node.Tick();
         long now = time.GetTimestamp();
-        if (node.Role == RaftRole.Leader && _expiry.TryTake() is { } due)
+        if (node.Role == RaftRole.Leader && machine.TakeDueCommand() is { } due)
         {
-            byte[] command = StoreCommandCodec.Encode(new RequestOrigin(node.Id.Value, 0), due, applier.Clock.Now);
+            byte[] command = CommandEnvelope.Encode(new RequestOrigin(node.Id.Value, 0), time.Now, due);
             int bytes = WalRecord.HeaderSize + command.Length;
             // Do not expire keys while the disk is full. The log would wait for room, and every request would wait with it.
             if (storage.TryReserve(_batchBytes + bytes))
@@ -88,8 +87,7 @@ internal sealed partial class ConsensusLoop
 
         if (now >= _watchesEndAt)
         {
-            LogWatchesEnded(logger, applier.Watchers.Count);
-            applier.Watchers.EndAll();
+            LogWatchesEnded(logger, machine.EndWatches());
             _watchesEndAt = now + Ticks(ElectionsUntilWatchesEnd * times.Election);
         }
 
@@ -129,7 +127,7 @@ internal sealed partial class ConsensusLoop
         foreach (var proposal in unsent.Proposals)
         {
             var origin = proposal.Kind == EntryKind.Command
-                ? StoreCommandCodec.OriginOf(proposal.Payload)
+                ? CommandEnvelope.OriginOf(proposal.Payload)
                 : MembershipRecord.Of(MembershipChange.Decode(proposal.Payload)).Origin;
             if (origin.Member == node.Id.Value && _pending.Take(origin.Id, unsent.Term) is { } own)
             {
@@ -160,7 +158,7 @@ internal sealed partial class ConsensusLoop
         {
             GiveWay();
             metrics.CountFailedProposal();
-            proposal.Waiting.TrySetResult(_diskIsFull);
+            proposal.Waiting.TrySetResult(ProposalResult.Failed(RequestFailure.DiskIsFull));
             return;
         }
 
@@ -175,7 +173,7 @@ internal sealed partial class ConsensusLoop
                 break;
             case ProposalStatus.TooManyUncommitted:
                 metrics.CountFailedProposal();
-                proposal.Waiting.TrySetResult(Refused("etcdserver: too many requests wait to be committed"));
+                proposal.Waiting.TrySetResult(ProposalResult.Failed(RequestFailure.TooManyUncommitted));
                 break;
             default:
                 // The request is in no log yet. It can wait for a leader without being executed twice.
@@ -189,11 +187,11 @@ internal sealed partial class ConsensusLoop
     {
         if (node.Role == RaftRole.Leader)
         {
-            var now = applier.Clock.Now;
+            var now = time.Now;
             forwarded = forwarded with
             {
                 Proposals = [.. forwarded.Proposals.Select(proposal =>
-                    proposal.Kind == EntryKind.Command ? proposal with { Payload = StoreCommandCodec.Stamp(proposal.Payload, now) } : proposal)],
+                    proposal.Kind == EntryKind.Command ? proposal with { Payload = CommandEnvelope.Stamp(proposal.Payload, now) } : proposal)],
             };
             int bytes = forwarded.Proposals.Sum(proposal => WalRecord.HeaderSize + proposal.Payload.Length);
             if (!storage.TryReserve(_batchBytes + bytes))

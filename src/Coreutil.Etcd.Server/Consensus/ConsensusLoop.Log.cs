@@ -1,4 +1,3 @@
-using Coreutil.Etcd.Server.Membership;
 using Coreutil.Raft;
 using Microsoft.Extensions.Logging;
 

@@ -1,4 +1,3 @@
-using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Threads;
 using Coreutil.Raft;
 
@@ -32,8 +31,8 @@ internal sealed partial class ConsensusLoop
         }
 
         Publish();
-        long storeBytes = applier.Store.View.Bytes;
-        if (snapshots.KeepUp(new SnapshotMetadata(_applied, node.Members), storeBytes, applier.TakeSnapshot) is { } covered)
+        long storeBytes = machine.Bytes;
+        if (snapshots.KeepUp(new SnapshotMetadata(_applied, node.Members), storeBytes, machine.TakeSnapshot) is { } covered)
         {
             node.Compact(covered, snapshots.BytesForPeers(storeBytes));
             // Keep the log from the previous snapshot on. If the newest snapshot is damaged, a restart uses the previous one.
@@ -93,10 +92,10 @@ internal sealed partial class ConsensusLoop
 
             storage.Install(ready, snapshots.PathOf(snapshot.Position), arrived.StagedPath);
             snapshots.OnInstalled(snapshot.Position);
-            applier.Restore(arrived.Content);
+            machine.Restore(arrived.Content);
             SetApplied(snapshot.Position);
             _pending.OnEntriesSkipped();
-            peers.Follow(Cluster.Members(applier.Store.View));
+            peers.Follow(machine.Members);
             LogInstalled(logger, snapshot.Index);
         }
         else
@@ -131,7 +130,7 @@ internal sealed partial class ConsensusLoop
         {
             // Update the transport once for the whole batch. The first members are added one by one, and the transport would drop connections in between.
             _haveMembersChanged = false;
-            peers.Follow(Cluster.Members(applier.Store.View));
+            peers.Follow(machine.Members);
         }
 
         metrics.Applies.Observe(time.GetElapsedTime(started));
@@ -148,7 +147,7 @@ internal sealed partial class ConsensusLoop
             }
         }
 
-        var applied = applier.Apply(entry);
+        var applied = AppliedEntry.Apply(machine, entry);
         SetApplied(entry.Position);
         snapshots.OnApplied(EntryOverhead + entry.Payload.Length);
         if (applied is null)
@@ -169,7 +168,7 @@ internal sealed partial class ConsensusLoop
 
         if (applied.Origin.Member == node.Id.Value)
         {
-            _pending.Complete(applied.Origin.Id, new ProposalResult(applied.Outcome, entry.Index, entry.Term) { MembershipRefusal = applied.Refusal });
+            _pending.Complete(applied.Origin.Id, applied.Result);
         }
     }
 

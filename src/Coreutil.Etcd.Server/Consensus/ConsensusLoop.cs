@@ -1,30 +1,27 @@
 using System.Threading.Channels;
 using Coreutil.Etcd.Api;
-using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Metrics;
 using Coreutil.Etcd.Server.Threads;
-using Coreutil.Etcd.Server.V2;
+using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Etcd.Server.Consensus;
 
 /// <summary>
-/// The loop that owns the consensus state and the store. Its steps have a fixed order: tick, step, send the messages that a leader may send early, persist,
+/// The loop that owns the consensus state and the state machine. Its steps have a fixed order: tick, step, send the messages that a leader may send early, persist,
 /// send the other messages, apply. The order makes it safe (README.md of Coreutil.Raft): a peer or client gets an answer only after the data is on the disk.
 /// All waiting inputs form one batch and share one sync.
 /// </summary>
 internal sealed partial class ConsensusLoop(
-    RaftNode node, LogStorage storage, EntryApplier applier, SnapshotKeeper snapshots, IPeerTransport peers, MemberMetrics metrics,
-    LoopTimes times, TimeProvider time, ILogger logger)
+    RaftNode node, LogStorage storage, IStateMachine machine, SnapshotKeeper snapshots, IPeerTransport peers, MemberMetrics metrics,
+    LoopTimes times, ClusterClock time, ILogger logger)
 {
     private const int MaximumBatch = 1024;
     private static readonly TimeSpan _sweepInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>Watches end after this many election timeouts without a leader, because they would receive no events.</summary>
     private const int ElectionsUntilWatchesEnd = 3;
-
-    private static readonly ProposalResult _diskIsFull = Refused("etcdserver: no space left on the disk of the log, writes are refused until there is");
 
     /// <summary>The queue is full when the disk is too slow. Requests then wait in their own tasks. Messages of peers are dropped.</summary>
     private readonly Channel<Input> _inputs = Channel.CreateBounded<Input>(new BoundedChannelOptions(4 * MaximumBatch) { SingleReader = true });
@@ -36,9 +33,8 @@ internal sealed partial class ConsensusLoop(
     private readonly PendingReads _reads = new((ulong)Random.Shared.NextInt64());
     private readonly TaskCompletionSource _recovered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _removed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly ExpirySchedule _expiry = new(applier.Store, applier.Clock);
     private ConsensusStatus _status = new(RaftRole.Follower, null, 0, time.GetUtcNow());
-    private (string StagedPath, StoreSnapshot Content)? _arrivedSnapshot;
+    private (string StagedPath, ISnapshot Content)? _arrivedSnapshot;
     private ulong _nextId = (ulong)time.GetUtcNow().UtcTicks;
     private LogPosition _applied = node.Snapshot.Position;
     private ulong _appliedIndex = node.Snapshot.Index;
@@ -60,9 +56,6 @@ internal sealed partial class ConsensusLoop(
     /// <summary>Completes when this member has been removed from its cluster.</summary>
     public Task Removed => _removed.Task;
 
-    /// <summary>The store with all entries that this member has applied.</summary>
-    public StoreView View => applier.Store.View;
-
     /// <summary>The clock of the cluster.</summary>
     public TimeProvider Time => time;
 
@@ -79,19 +72,11 @@ internal sealed partial class ConsensusLoop(
     /// <summary>The leader's knowledge about the other members at the last sweep. Empty on all other members.</summary>
     public IReadOnlyList<MemberProgress> Progress { get; private set; } = [];
 
-    /// <summary>Applies to every command that is proposed on this member.</summary>
-    public StoreQuota Quota { get; init; } = new(applier.Store, long.MaxValue);
-
-    /// <summary>Returns when this member has applied the command. Returns a refusal if the store is full or the time limit has passed.</summary>
-    public Task<ProposalResult> ProposeAsync(StoreCommand command, CancellationToken cancel)
+    /// <summary>Returns when this member has applied the command, or with a failure when the time limit has passed.</summary>
+    public Task<ProposalResult> ProposeAsync(ICommand command, CancellationToken cancel)
     {
-        if (Quota.Refuse(command) is { } full)
-        {
-            return Task.FromResult(Refused($"etcdserver: {full}"));
-        }
-
         ulong id = Interlocked.Increment(ref _nextId);
-        byte[] payload = StoreCommandCodec.Encode(new RequestOrigin(node.Id.Value, id), command, applier.Clock.Now);
+        byte[] payload = CommandEnvelope.Encode(new RequestOrigin(node.Id.Value, id), time.Now, command);
         return ProposeAsync(id, new Proposal(EntryKind.Command, payload), cancel);
     }
 
@@ -103,8 +88,8 @@ internal sealed partial class ConsensusLoop(
         return ProposeAsync(id, new Proposal(EntryKind.MembershipChange, record.ToChange().Encode()), cancel);
     }
 
-    /// <summary>Returns null when this member has applied every write that was acknowledged before the call. Returns an error after a timeout.</summary>
-    public async Task<EtcdError?> ReadIndexAsync(CancellationToken cancel)
+    /// <summary>Returns null when this member has applied every write that was acknowledged before the call. Returns a failure after a timeout.</summary>
+    public async Task<RequestFailure?> ReadIndexAsync(CancellationToken cancel)
     {
         long started = time.GetTimestamp();
         var waiting = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -117,7 +102,7 @@ internal sealed partial class ConsensusLoop(
         }
         catch (TimeoutException)
         {
-            return TimedOut(started).Outcome.Refusal;
+            return TimedOut(started);
         }
         catch (ChannelClosedException)
         {
@@ -136,8 +121,12 @@ internal sealed partial class ConsensusLoop(
         return TryWrite(input);
     }
 
+    /// <summary>Reads a snapshot file for <see cref="InstallSnapshotAsync"/>. Null if it is damaged.</summary>
+    public ISnapshot? ReadSnapshot(string path) => SnapshotFile.Read(path, machine.ReadSnapshot);
+
     /// <summary>Returns when the loop no longer needs the staged file. The loop may still install it after the sender has disconnected.</summary>
-    public async Task<bool> TakeSnapshotAsync(Message.InstallSnapshot message, string stagedPath, StoreSnapshot content, CancellationToken cancel)
+    public async Task<bool> InstallSnapshotAsync(
+        Message.InstallSnapshot message, string stagedPath, ISnapshot content, CancellationToken cancel)
     {
         var waiting = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         await PostAsync(new Input.SnapshotReceived(message, stagedPath, content, waiting), cancel);
@@ -187,7 +176,7 @@ internal sealed partial class ConsensusLoop(
                 Turn();
             }
 
-            applier.Clock.OnRecovered();
+            time.OnRecovered();
             _recovered.TrySetResult();
             for (; ; )
             {
@@ -221,8 +210,6 @@ internal sealed partial class ConsensusLoop(
         }
     }
 
-    private static ProposalResult Refused(string cause) => new(new StoreOutcome([], new EtcdError(EtcdErrorCode.RaftInternal, cause, 0), 0), 0, 0);
-
     private static void Fail(Input input, Exception cause)
     {
         switch (input)
@@ -255,7 +242,7 @@ internal sealed partial class ConsensusLoop(
         catch (TimeoutException)
         {
             metrics.CountFailedProposal();
-            return TimedOut(started);
+            return ProposalResult.Failed(TimedOut(started));
         }
         catch (ChannelClosedException)
         {
@@ -288,15 +275,23 @@ internal sealed partial class ConsensusLoop(
 
     private long Deadline(long started) => started + (long)(times.Request.TotalSeconds * time.TimestampFrequency);
 
-    /// <summary>Selects one of upstream etcd's three texts by the most likely cause of the delay.</summary>
-    private ProposalResult TimedOut(long started)
+    /// <summary>Finds the most likely cause of the delay.</summary>
+    private RequestFailure TimedOut(long started)
     {
         var status = Status;
+        if (status.Leader is not { } leader)
+        {
+            return RequestFailure.TimedOut;
+        }
+
         var asked = time.GetUtcNow() - time.GetElapsedTime(started);
-        string cause = status.HasLeader && asked > status.LeaderSince - (2 * times.Election) && asked < status.LeaderSince
-            ? ", possibly due to previous leader failure"
-            : status.HasLeader && !peers.IsConnectedSince(status.Leader!.Value, asked) ? ", possibly due to connection lost" : "";
-        return Refused("etcdserver: request timed out" + cause);
+        bool wasDuringElection = asked > status.LeaderSince - (2 * times.Election) && asked < status.LeaderSince;
+        if (wasDuringElection)
+        {
+            return RequestFailure.TimedOutAfterLeaderFailure;
+        }
+
+        return peers.IsConnectedSince(leader, asked) ? RequestFailure.TimedOut : RequestFailure.TimedOutAfterConnectionLoss;
     }
 
     /// <summary>True if a disk write has lasted longer than a heartbeat, but not so long that another member should take over.</summary>

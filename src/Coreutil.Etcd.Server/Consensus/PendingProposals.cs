@@ -1,14 +1,4 @@
-using Coreutil.Etcd.Server.Membership;
-using Coreutil.Etcd.Server.V2;
-
 namespace Coreutil.Etcd.Server.Consensus;
-
-/// <summary>The outcome of a proposal, and its place in the log.</summary>
-internal sealed record ProposalResult(StoreOutcome Outcome, ulong RaftIndex, ulong RaftTerm)
-{
-    /// <summary>Why a membership change was not made. Null for everything else.</summary>
-    public MembershipRefusal? MembershipRefusal { get; init; }
-}
 
 /// <summary>
 /// The requests that wait until their entry is applied, with the term in which they were proposed. The key is the id inside the entry. Only the loop uses it.

@@ -1,5 +1,4 @@
 using Coreutil.Etcd.Server.Metrics;
-using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 using Microsoft.Extensions.Logging;
@@ -47,7 +46,7 @@ internal sealed partial class SnapshotKeeper(string directory, SnapshotPolicy po
     public void OnApplied(int bytes) => _bytes += bytes;
 
     /// <summary>Starts a snapshot if one is due. Returns the position of a snapshot that was finished since the last call, or null.</summary>
-    public SnapshotMetadata? KeepUp(SnapshotMetadata applied, long storeBytes, Func<LogPosition, StoreSnapshot> take)
+    public SnapshotMetadata? KeepUp(SnapshotMetadata applied, long storeBytes, Func<LogPosition, ISnapshot> take)
     {
         if (!_writing.IsCompleted)
         {
@@ -83,7 +82,7 @@ internal sealed partial class SnapshotKeeper(string directory, SnapshotPolicy po
     public Task StopAsync() => _writing;
 
     /// <summary>False if the file could not be written.</summary>
-    private bool Write(StoreSnapshot snapshot)
+    private bool Write(ISnapshot snapshot)
     {
         try
         {

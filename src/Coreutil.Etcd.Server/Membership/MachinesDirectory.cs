@@ -20,7 +20,7 @@ internal static class MachinesDirectory
         var keys = view.Keys.With([Top, "config"], StoreNode.File(AdminConfig.Of(view).ToJson(), view.Index, deadline: null));
         if (keys.Find([Top, "machines"]) is null)
         {
-            foreach (var member in Cluster.Members(view).Where(member => member.Name.Length > 0))
+            foreach (var member in ClusterRecords.Members(view).Where(member => member.Name.Length > 0))
             {
                 string client = Uri.EscapeDataString(member.ClientUrls.FirstOrDefault() ?? "");
                 string peer = Uri.EscapeDataString(member.PeerUrls.FirstOrDefault() ?? "");

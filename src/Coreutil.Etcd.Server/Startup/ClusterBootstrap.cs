@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Peers;
 using Coreutil.Etcd.Server.Settings;

@@ -130,7 +130,7 @@ public static class DataDirectoryBackup
 
     private static void GiveNewIds(string segments, string snapshots)
     {
-        var covered = (SnapshotFile.ReadNewest(snapshots) ?? StoreSnapshot.Empty).Position;
+        var covered = (SnapshotFile.ReadNewest(snapshots, SnapshotCodec.Read) ?? StoreSnapshot.Empty).Position;
         using var copied = new WalDirectory(segments);
         var (_, content) = WriteAheadLog.Open(copied, "", covered);
         string staged = segments + ".new";

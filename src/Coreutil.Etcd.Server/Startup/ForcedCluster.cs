@@ -19,17 +19,17 @@ internal static partial class ForcedCluster
 {
     public static void Make(DataDirectory data, EtcdConfig config, ILogger logger)
     {
-        var snapshot = SnapshotFile.ReadNewest(data.SnapshotPath) ?? StoreSnapshot.Empty;
+        var snapshot = SnapshotFile.ReadNewest(data.SnapshotPath, SnapshotCodec.Read) ?? StoreSnapshot.Empty;
         using var oldDirectory = new WalDirectory(data.WalPath);
         var (log, content) = WriteAheadLog.Open(oldDirectory, "", snapshot.Position);
         var old = MemberIdentity.Parse(log.Writer);
-        var applier = new EntryApplier(new KeyStore(snapshot.View), new WatcherHub(StoreSnapshot.HistoryWindow, snapshot.HistoryStartsAfter, snapshot.History), new StoreStatistics(), new ClusterClock(TimeProvider.System, snapshot.View.TimeShift));
+        var machine = new StoreStateMachine(snapshot, StoreSnapshot.HistoryWindow, TimeProvider.System);
         foreach (var entry in content.Entries)
         {
-            applier.Apply(entry);
+            AppliedEntry.Apply(machine, entry);
         }
 
-        var members = Cluster.Members(applier.Store.View);
+        var members = machine.Members;
         if (members.Length == 1 && members[0].Id == old.Member)
         {
             return;
@@ -37,24 +37,21 @@ internal static partial class ForcedCluster
 
         var identity = MemberIdentity.Random();
         ImmutableArray<string> peerUrls = [.. config.InitialAdvertisePeerUrls.Select(Listeners.Text)];
-        ReplaceMembers(applier, members, identity.Member, peerUrls);
+        ReplaceMembers(machine, members, identity.Member, peerUrls);
         var last = content.Entries.Count > 0 ? content.Entries[^1].Position : snapshot.Position;
-        SnapshotFile.Write(data.SnapshotPath, applier.TakeSnapshot(last));
+        SnapshotFile.Write(data.SnapshotPath, machine.TakeSnapshot(last));
         WriteLog(data.WalPath, identity, new HardState(Math.Max(content.State.Term, last.Term), null, last.Index), last);
         LogMade(logger, old.Cluster.ToString("x", System.Globalization.CultureInfo.InvariantCulture), identity.ToString(), members.Length, data.WalPath + DataDirectory.SetAside);
     }
 
-    private static void ReplaceMembers(EntryApplier applier, ImmutableArray<Member> members, ulong id, ImmutableArray<string> peerUrls)
+    private static void ReplaceMembers(StoreStateMachine machine, ImmutableArray<Member> members, ulong id, ImmutableArray<string> peerUrls)
     {
-        var changes = members.Select(member => new MembershipRecord(default, MembershipChangeKind.Remove, member.Id, []))
-            .Append(new MembershipRecord(default, MembershipChangeKind.AddVoter, id, peerUrls));
-        foreach (var command in changes.SelectMany(change => Cluster.Commands(applier.Store.View, change, DateTimeOffset.UnixEpoch)).ToImmutableArray<StoreCommand>())
+        foreach (var member in members)
         {
-            foreach (var occurred in applier.Store.Apply(command).Events)
-            {
-                applier.Watchers.Publish(occurred);
-            }
+            machine.Record(new MembershipRecord(default, MembershipChangeKind.Remove, member.Id, []));
         }
+
+        machine.Record(new MembershipRecord(default, MembershipChangeKind.AddVoter, id, peerUrls));
     }
 
     private static void WriteLog(string path, MemberIdentity identity, HardState state, LogPosition last)

@@ -1,4 +1,5 @@
 using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Server.Wal;
 
 namespace Coreutil.Etcd.Server.V2;
 

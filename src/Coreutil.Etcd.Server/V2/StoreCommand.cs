@@ -1,4 +1,5 @@
 using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Server.Consensus;
 
 namespace Coreutil.Etcd.Server.V2;
 
@@ -36,8 +37,10 @@ internal enum StoreAction : byte
 /// <summary>
 /// A change as the log replicates it. It contains its own time, so that all members apply it with the same result.
 /// </summary>
-internal sealed record StoreCommand(StoreAction Action, string Key, DateTimeOffset Now)
+internal sealed record StoreCommand(StoreAction Action, string Key, DateTimeOffset Now) : ICommand
 {
+    byte ICommand.Format => StoreCommandCodec.Format;
+
     public StoreSpace Space { get; init; }
 
     public ByteText Value { get; init; }
@@ -66,4 +69,6 @@ internal sealed record StoreCommand(StoreAction Action, string Key, DateTimeOffs
         var by = shift - TimeShift;
         return by == TimeSpan.Zero ? this : this with { TimeShift = shift, Now = Now + by, Deadline = Action == StoreAction.MoveTime ? Deadline : Deadline + by };
     }
+
+    void ICommand.WriteBody(RentedBuffer output) => StoreCommandCodec.Write(output, this);
 }

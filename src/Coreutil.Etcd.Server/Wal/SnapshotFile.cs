@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
-using Coreutil.Etcd.Server.V2;
 using Coreutil.Raft;
 
 namespace Coreutil.Etcd.Server.Wal;
@@ -32,9 +31,9 @@ internal static class SnapshotFile
     public static ulong IndexOf(string path) =>
         ulong.TryParse(Path.GetFileNameWithoutExtension(path).Split('-')[^1], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong index) ? index : 0;
 
-    public static void Write(string directory, StoreSnapshot snapshot) => Write(directory, snapshot, DiskSync.Real);
+    public static void Write(string directory, ISnapshot snapshot) => Write(directory, snapshot, DiskSync.Real);
 
-    public static void Write(string directory, StoreSnapshot snapshot, DiskSync sync)
+    public static void Write(string directory, ISnapshot snapshot, DiskSync sync)
     {
         string path = Path.Combine(directory, NameOf(snapshot.Position));
         string staged = path + StagedExtension;
@@ -65,13 +64,14 @@ internal static class SnapshotFile
     }
 
     /// <summary>Writes the content of a snapshot file.</summary>
-    public static void Write(Stream output, StoreSnapshot snapshot) => WriteParts(snapshot, output.Write);
+    public static void Write(Stream output, ISnapshot snapshot) => WriteParts(snapshot, output.Write);
 
-    /// <summary>Two stores with the same checksum contain the same keys, users and members, with the same indexes and times.</summary>
-    public static string ChecksumOf(StoreView view) => WriteParts(new StoreSnapshot(default, view, []), _ => { }).ToString("x8", CultureInfo.InvariantCulture);
+    /// <summary>The checksum with which the file of this snapshot would end.</summary>
+    public static string ChecksumOf(ISnapshot snapshot) => WriteParts(snapshot, _ => { }).ToString("x8", CultureInfo.InvariantCulture);
 
     /// <summary>The newest undamaged snapshot. Damaged ones are renamed to <c>.broken</c> and skipped, as in upstream etcd.</summary>
-    public static StoreSnapshot? ReadNewest(string directory)
+    public static T? ReadNewest<T>(string directory, Func<LogPosition, Stream, T> parse)
+        where T : class
     {
         foreach (string staged in Directory.EnumerateFiles(directory, "*" + Extension + StagedExtension))
         {
@@ -80,7 +80,7 @@ internal static class SnapshotFile
 
         foreach (string path in Files(directory))
         {
-            if (Read(path) is { } snapshot)
+            if (Read(path, parse) is { } snapshot)
             {
                 return snapshot;
             }
@@ -102,7 +102,8 @@ internal static class SnapshotFile
     /// <summary>
     /// Null if the file is damaged or is no snapshot. The file is read twice, so that the checksum is verified before the content is used.
     /// </summary>
-    public static StoreSnapshot? Read(string path)
+    public static T? Read<T>(string path, Func<LogPosition, Stream, T> parse)
+        where T : class
     {
         using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read, Buffer);
         using var reader = new BinaryReader(file);
@@ -118,7 +119,7 @@ internal static class SnapshotFile
             throw new WalException($"{path} has snapshot format {magic[MagicWord.Length..].Trim()}, this release reads {Magic[MagicWord.Length..].Trim()}: use the release that wrote it");
         }
 
-        return magic == Magic ? Parse(file) : null;
+        return magic == Magic ? Parse(reader, parse) : null;
     }
 
     /// <summary>The position of an undamaged snapshot, or null. The content is not loaded into memory.</summary>
@@ -136,11 +137,15 @@ internal static class SnapshotFile
     }
 
     /// <summary>Passes on the parts of a snapshot file. Returns the checksum, which is also the last part.</summary>
-    private static uint WriteParts(StoreSnapshot snapshot, Action<ReadOnlySpan<byte>> write)
+    private static uint WriteParts(ISnapshot snapshot, Action<ReadOnlySpan<byte>> write)
     {
         uint crc = 0;
         WriteChecked(Encoding.ASCII.GetBytes(Magic));
-        SnapshotCodec.Write(snapshot, WriteChecked);
+        Span<byte> position = stackalloc byte[2 * sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(position, snapshot.Position.Term);
+        BinaryPrimitives.WriteUInt64LittleEndian(position[sizeof(ulong)..], snapshot.Position.Index);
+        WriteChecked(position);
+        snapshot.WriteContent(WriteChecked);
         Span<byte> end = stackalloc byte[sizeof(uint)];
         BinaryPrimitives.WriteUInt32LittleEndian(end, crc);
         write(end);
@@ -153,11 +158,12 @@ internal static class SnapshotFile
         }
     }
 
-    private static StoreSnapshot? Parse(Stream file)
+    private static T? Parse<T>(BinaryReader reader, Func<LogPosition, Stream, T> parse)
+        where T : class
     {
         try
         {
-            return SnapshotCodec.Read(file);
+            return parse(new LogPosition(reader.ReadUInt64(), reader.ReadUInt64()), reader.BaseStream);
         }
         catch (Exception malformed) when (malformed is InvalidDataException or EndOfStreamException or ArgumentException)
         {

@@ -36,7 +36,7 @@ public sealed class DataDirectoryBackupTests : IDisposable
 
         DataDirectoryBackup.Copy($"{_directory}/data", "", $"{_directory}/copy", "");
 
-        var snapshot = SnapshotFile.ReadNewest($"{_directory}/copy/member/snap") ?? StoreSnapshot.Empty;
+        var snapshot = SnapshotFile.ReadNewest($"{_directory}/copy/member/snap", SnapshotCodec.Read) ?? StoreSnapshot.Empty;
         using var directory = new WalDirectory($"{_directory}/copy/member/wal");
         var (log, content) = WriteAheadLog.Open(directory, "", snapshot.Position);
         Assert.Equal((ulong)covered, snapshot.Position.Index);

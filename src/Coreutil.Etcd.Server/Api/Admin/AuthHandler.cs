@@ -3,7 +3,7 @@ using System.Text.Json;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Auth;
 using Coreutil.Etcd.Server.Http;
-using Coreutil.Etcd.Server.Peers;
+using Coreutil.Etcd.Server.Membership;
 using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Etcd.Server.Api.Admin;
@@ -21,7 +21,7 @@ internal sealed class AuthHandler(LocalMember member, AuthStore auth, AccessChec
         catch (TimeoutException)
         {
             // Either the store is full and refused the change, or no quorum answered. In the second case the change may still be made.
-            await Reply.MessageAsync(context, StatusCodes.Status500InternalServerError, member.Loop.Quota.Alarm ?? "Internal Server Error");
+            await Reply.MessageAsync(context, StatusCodes.Status500InternalServerError, member.Store.Quota.Alarm ?? "Internal Server Error");
         }
     }
 

@@ -1,6 +1,5 @@
 using Coreutil.Etcd.Server.Api.V2;
 using Coreutil.Etcd.Server.Auth;
-using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;
@@ -15,7 +14,7 @@ namespace Coreutil.Etcd.Server.Api.Admin;
 /// /v2/backup: sends the whole store as a snapshot file, with users, roles and hidden keys. The file is produced from an immutable view while it is sent, so it
 /// can have any size.
 /// </summary>
-internal sealed class BackupHandler(ConsensusLoop loop, AccessCheck access)
+internal sealed class BackupHandler(ReplicatedStore store, AccessCheck access)
 {
     private const int Buffer = 64 << 10;
 
@@ -37,14 +36,14 @@ internal sealed class BackupHandler(ConsensusLoop loop, AccessCheck access)
         try
         {
             // The backup must contain everything that was acknowledged before the request.
-            if (await loop.ReadIndexAsync(context.RequestAborted) is { } undecided)
+            if (await store.ReadIndexAsync(context.RequestAborted) is { } undecided)
             {
                 await Reply.MessageAsync(context, StatusCodes.Status503ServiceUnavailable, $"no quorum answers ({undecided.Cause}); without one, copy a data directory with etcdctl backup --data-dir");
                 return;
             }
 
             // The backup contains no history, because watchers of the new cluster begin with a read.
-            var snapshot = new StoreSnapshot(new LogPosition(loop.Term, loop.AppliedIndex), loop.View, []);
+            var snapshot = new StoreSnapshot(new LogPosition(store.Loop.Term, store.Loop.AppliedIndex), store.View, []);
             context.Features.Get<IHttpBodyControlFeature>()?.AllowSynchronousIO = true;
             context.Features.Get<IHttpMinResponseDataRateFeature>()?.MinDataRate = LargeListings.SlowestReader;
             context.Response.ContentType = "application/octet-stream";

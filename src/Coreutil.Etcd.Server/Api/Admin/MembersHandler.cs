@@ -4,6 +4,7 @@ using System.Text.Json;
 using Coreutil.Core.Go;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Auth;
+using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Peers;
@@ -169,7 +170,7 @@ internal sealed partial class MembersHandler(LocalMember member, AccessCheck acc
     /// <summary>False if the change failed. The answer with the error has then been sent.</summary>
     private async Task<bool> ChangeAsync(HttpContext context, MembershipChangeKind kind, Member changed, string id)
     {
-        var result = await member.Loop.ProposeAsync(kind, changed, context.RequestAborted);
+        var result = await member.Store.ProposeAsync(kind, changed, context.RequestAborted);
         if (result.MembershipRefusal is { } refusal)
         {
             await RefuseAsync(context, refusal, id);

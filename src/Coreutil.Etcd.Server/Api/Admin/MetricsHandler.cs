@@ -1,8 +1,8 @@
 using Coreutil.Core.Metrics;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Http;
+using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Metrics;
-using Coreutil.Etcd.Server.Peers;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;
 using Microsoft.AspNetCore.Http;
@@ -82,8 +82,8 @@ internal sealed class MetricsHandler(
         }
 
         output.Counter("etcd_store_expires_total", "Total number of expired keys.", statistics.Expired);
-        output.Gauge("etcd_store_memory_bytes", "Approximate memory of the store.", member.Loop.View.Bytes);
-        output.Gauge("etcd_store_quota_bytes", "Memory of the store above which writes are refused.", member.Loop.Quota.Maximum);
+        output.Gauge("etcd_store_memory_bytes", "Approximate memory of the store.", member.Store.View.Bytes);
+        output.Gauge("etcd_store_quota_bytes", "Memory of the store above which writes are refused.", member.Store.Quota.Maximum);
         var (events, bytes) = watchers.HistorySize;
         output.Gauge("etcd_store_history_events", "Number of past events that waitIndex can reach.", events);
         output.Gauge("etcd_store_history_bytes", "Approximate memory of these events.", bytes);

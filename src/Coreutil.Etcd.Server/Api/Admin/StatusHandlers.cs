@@ -19,14 +19,14 @@ internal sealed class StatusHandlers(
     public const string ServerVersion = "2.3.8";
 
     /// <summary>Problems that an administrator must solve while the member serves. Null if there are none.</summary>
-    private string? Alarm => string.Join("; ", ((string?[])[member.Loop.Quota.Alarm, corruption.Alarm]).OfType<string>()) is { Length: > 0 } alarms ? alarms : null;
+    private string? Alarm => string.Join("; ", ((string?[])[member.Store.Quota.Alarm, corruption.Alarm]).OfType<string>()) is { Length: > 0 } alarms ? alarms : null;
 
     public Task VersionAsync(HttpContext context) => GetAsync(context, () => Reply.WriteAsync(
         context, StatusCodes.Status200OK, Reply.Json, EtcdJson.Write(writer =>
         {
             writer.WriteStartObject();
             writer.WriteString("etcdserver"u8, ServerVersion);
-            writer.WriteString("etcdcluster"u8, Cluster.VersionOf(member.Loop.View) ?? "not_decided");
+            writer.WriteString("etcdcluster"u8, ClusterRecords.VersionOf(member.Store.View) ?? "not_decided");
             writer.WriteEndObject();
         })));
 
@@ -143,7 +143,7 @@ internal sealed class StatusHandlers(
         limit.CancelAfter(patience);
         try
         {
-            return await member.Loop.ReadIndexAsync(limit.Token) is null;
+            return await member.Store.ReadIndexAsync(limit.Token) is null;
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {

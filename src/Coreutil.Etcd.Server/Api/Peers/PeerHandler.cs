@@ -25,7 +25,7 @@ internal sealed class PeerHandler(
         "/etcdURL" => Reply.ByMethodAsync(context, ("GET", () => Reply.TextAsync(context, StatusCodes.Status200OK, member.Self.ClientUrls.FirstOrDefault() ?? ""))),
         "/v2/admin/config" => Reply.ByMethodAsync(
             context,
-            ("GET", () => SendAsync(context, AdminConfig.Of(member.Loop.View).ToJson())),
+            ("GET", () => SendAsync(context, AdminConfig.Of(member.Store.View).ToJson())),
             ("PUT", () => AdministerAsync(context, () => ConfigureAsync(context)))),
         "/v2/admin/machines" => Reply.ByMethodAsync(context, ("GET", () => SendAsync(context, $"[{string.Join(',', Machines().Select(Machine))}]"))),
         "/raft" or "/raft/snapshot" => Reply.ByMethodAsync(context, ("POST", () => streams.RefuseOriginalAsync(context))),
@@ -62,13 +62,13 @@ internal sealed class PeerHandler(
     /// <summary>Changes the settings. Like etcd 0.4, it answers invalid JSON with a server error.</summary>
     private async Task ConfigureAsync(HttpContext context)
     {
-        if (await JsonBody.ReadBytesAsync(context) is not { } body || AdminConfig.Of(member.Loop.View).With(body) is not { } changed)
+        if (await JsonBody.ReadBytesAsync(context) is not { } body || AdminConfig.Of(member.Store.View).With(body) is not { } changed)
         {
             await Reply.RefuseAsync(context, StatusCodes.Status500InternalServerError, "the body is not a JSON object");
             return;
         }
 
-        var result = await member.Loop.ProposeAsync(changed.ToCommand(member.Loop.Time.GetUtcNow()), context.RequestAborted);
+        var result = await member.Store.ProposeAsync(changed.ToCommand(member.Loop.Time.GetUtcNow()), context.RequestAborted);
         await (result.Outcome.Refusal is { } refusal ? Reply.ErrorAsync(context, refusal) : SendAsync(context, changed.ToJson()));
     }
 

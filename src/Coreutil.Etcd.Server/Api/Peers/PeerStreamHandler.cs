@@ -5,6 +5,7 @@ using System.Globalization;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Peers;
+using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 using Microsoft.AspNetCore.Http;
@@ -68,7 +69,7 @@ internal sealed partial class PeerStreamHandler(
                 ? (StatusCodes.Status412PreconditionFailed, $"member ID mismatch: this is member {member.Self.IdText}, not {headers[PeerHeaders.To]}")
             : from is not { } id
                 ? (StatusCodes.Status400BadRequest, $"no member ID in {PeerHeaders.From}")
-            : Cluster.IsRemoved(member.Loop.View, id)
+            : ClusterRecords.IsRemoved(member.Store.View, id)
                 ? (StatusCodes.Status410Gone, "the member has been permanently removed from the cluster")
             : member.Transport.Find(new NodeId(id)) is null
                 ? (StatusCodes.Status404NotFound, $"member {headers[PeerHeaders.From]} is not known here, or not yet")
@@ -128,13 +129,13 @@ internal sealed partial class PeerStreamHandler(
             }
 
             // Read the whole snapshot before it replaces any data of this member.
-            if (SnapshotFile.Read(staged) is not { } content || content.Position != message.Snapshot.Position)
+            if (member.Loop.ReadSnapshot(staged) is not { } content || content.Position != message.Snapshot.Position)
             {
                 throw new MalformedMessageException($"the snapshot at index {message.Snapshot.Index} is incomplete");
             }
 
             LogReceived(log, message.Snapshot.Index, bytes, peer.Id);
-            await member.Loop.TakeSnapshotAsync(message, staged, content, context.RequestAborted);
+            await member.Loop.InstallSnapshotAsync(message, staged, content, context.RequestAborted);
             context.Response.StatusCode = StatusCodes.Status204NoContent;
         }
         catch (MalformedMessageException malformed)

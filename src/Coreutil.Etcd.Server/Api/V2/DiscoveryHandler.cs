@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Security.Cryptography;
 using Coreutil.Core.Go;
 using Coreutil.Etcd.Server.Auth;
-using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.V2;
 using Microsoft.AspNetCore.Http;
@@ -14,7 +13,7 @@ namespace Coreutil.Etcd.Server.Api.V2;
 /// <c>/_etcd/registry</c>. The answers are those of /v2/keys and show the full keys (etcd.md §5).
 /// </summary>
 /// <param name="prefix">The path of the service. Empty for the root.</param>
-internal sealed class DiscoveryHandler(ConsensusLoop loop, AccessCheck access, ProtectedKeys protectedKeys, KeysHandler keys, Uri? baseUrl, string prefix)
+internal sealed class DiscoveryHandler(ReplicatedStore store, AccessCheck access, ProtectedKeys protectedKeys, KeysHandler keys, Uri? baseUrl, string prefix)
 {
     private const string Registry = "/_etcd/registry/";
     private const int DefaultSize = 3;
@@ -85,7 +84,7 @@ internal sealed class DiscoveryHandler(ConsensusLoop loop, AccessCheck access, P
             return;
         }
 
-        var command = new StoreCommand(StoreAction.Create, key, loop.Time.GetUtcNow())
+        var command = new StoreCommand(StoreAction.Create, key, store.Loop.Time.GetUtcNow())
         {
             Value = size.ToString(CultureInfo.InvariantCulture),
         };
@@ -95,9 +94,9 @@ internal sealed class DiscoveryHandler(ConsensusLoop loop, AccessCheck access, P
             return;
         }
 
-        var result = await loop.ProposeAsync(command, context.RequestAborted);
+        var result = await store.ProposeAsync(command, context.RequestAborted);
         await (result.Outcome.Refusal is not { } refusal ? Reply.TextAsync(context, StatusCodes.Status200OK, $"{BaseOf(context.Request)}/{token}")
-            : loop.Quota.Alarm is null ? Reply.RefuseAsync(context, StatusCodes.Status400BadRequest, "Unable to generate token")
+            : store.Quota.Alarm is null ? Reply.RefuseAsync(context, StatusCodes.Status400BadRequest, "Unable to generate token")
             : Reply.RefuseAsync(context, StatusCodes.Status507InsufficientStorage, refusal.Cause));
     }
 

@@ -2,11 +2,9 @@ using System.Buffers;
 using System.Text;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Auth;
-using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Metrics;
-using Coreutil.Etcd.Server.Peers;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Etcd.Server.Sockets;
 using Coreutil.Etcd.Server.V2;
@@ -54,11 +52,11 @@ internal sealed class KeysHandler(
                 await WatchAsync(context, watch);
                 return;
             case KeysRequest.Read read:
-                refusal = read.IsQuorum ? await member.Loop.ReadIndexAsync(context.RequestAborted) : null;
+                refusal = read.IsQuorum ? await member.Store.ReadIndexAsync(context.RequestAborted) : null;
                 await (refusal is not null ? Reply.ErrorAsync(context, refusal) : ReadAsync(context, read));
                 break;
             case KeysRequest.Write write:
-                await SendAsync(context, await member.Loop.ProposeAsync(write.Command, context.RequestAborted));
+                await SendAsync(context, await member.Store.ProposeAsync(write.Command, context.RequestAborted));
                 break;
             default:
                 throw new InvalidOperationException($"unknown request {request?.GetType().Name}");
@@ -153,7 +151,7 @@ internal sealed class KeysHandler(
     private async Task ReadAsync(HttpContext context, KeysRequest.Read read)
     {
         var path = KeyPath.Parse(read.Key);
-        if (member.Loop.View.Keys.Find(path.Components) is { IsDirectory: true, Bytes: var bytes })
+        if (member.Store.View.Keys.Find(path.Components) is { IsDirectory: true, Bytes: var bytes })
         {
             await _listings.EnterAsync(context, read.IsRecursive ? bytes : 0);
             await LongWork.BeginIfLargeAsync(bytes);
@@ -164,7 +162,7 @@ internal sealed class KeysHandler(
 
     private Task ReadNowAsync(HttpContext context, KeysRequest.Read read, KeyPath path)
     {
-        var (now, view) = (member.Loop.Time.GetUtcNow(), member.Loop.View);
+        var (now, view) = (member.Loop.Time.GetUtcNow(), member.Store.View);
         var (node, refusal) = MachinesDirectory.Overlay(view, read.Key).Find(StoreSpace.Keys, path);
         statistics.CountGet(node is not null);
         if (node is null)
@@ -178,7 +176,7 @@ internal sealed class KeysHandler(
             : SendAsync(context, StatusCodes.Status200OK, new KeyEvent("get", StoreView.Describe(path.Text, node, now)));
     }
 
-    private static Task SendAsync(HttpContext context, ProposalResult result)
+    private static Task SendAsync(HttpContext context, StoreResult result)
     {
         if (result.Outcome.Refusal is { } refusal)
         {

@@ -1,6 +1,5 @@
 using System.Buffers;
 using Coreutil.Etcd.Api;
-using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Metrics;
 using Coreutil.Etcd.Server.Sockets;
@@ -14,7 +13,7 @@ namespace Coreutil.Etcd.Server.Api.V2;
 /// event, first all past and then all new ones. It ends if its client reads too slowly. Upstream etcd leaves such a connection open and
 /// sends nothing more (etcd.md §8.2).
 /// </summary>
-internal sealed class WatchHandler(int maximumWatches, ConsensusLoop loop, WatcherHub watchers, MemberMetrics metrics, CancellationToken draining)
+internal sealed class WatchHandler(int maximumWatches, ReplicatedStore store, WatcherHub watchers, MemberMetrics metrics, CancellationToken draining)
 {
     /// <summary>A stream sends the events that are waiting together, up to this size.</summary>
     private const int PacketBytes = 32 << 10;
@@ -33,7 +32,7 @@ internal sealed class WatchHandler(int maximumWatches, ConsensusLoop loop, Watch
         }
 
         metrics.CountWatch();
-        var (registered, refusal) = watchers.Register(key, watch.IsRecursive, watch.IsStream, watch.SinceIndex, () => loop.View, watch.IsBatch ? BatchEvents : 1);
+        var (registered, refusal) = watchers.Register(key, watch.IsRecursive, watch.IsStream, watch.SinceIndex, () => store.View, watch.IsBatch ? BatchEvents : 1);
         if (registered is null)
         {
             await Reply.ErrorAsync(context, refusal!);
@@ -44,7 +43,7 @@ internal sealed class WatchHandler(int maximumWatches, ConsensusLoop loop, Watch
         using var onAbort = context.RequestAborted.Register(watcher.End);
         using var onStop = draining.Register(watcher.End);
         context.Response.ContentType = Reply.Json;
-        KeysHandler.SetIndexes(context, watcher.RegisteredIndex, loop.AppliedIndex, loop.Term);
+        KeysHandler.SetIndexes(context, watcher.RegisteredIndex, store.Loop.AppliedIndex, store.Loop.Term);
         try
         {
             // One event may have thousands of watchers. The pool sends it on all cores, and the loop stays free for other requests.
@@ -85,7 +84,7 @@ internal sealed class WatchHandler(int maximumWatches, ConsensusLoop loop, Watch
             }
 
             // Check the permission again before the first event, and after every change of users or roles. Upstream etcd checks it only at the start.
-            if (rights != (rights = loop.View.Auth) && !await mayWatch())
+            if (rights != (rights = store.View.Auth) && !await mayWatch())
             {
                 return;
             }

@@ -17,7 +17,7 @@ public sealed class AuthStoreTests : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         _member = await LoopMember.StartAsync(members: 1);
-        _auth = new AuthStore(_member.Loop);
+        _auth = new AuthStore(_member.Replicated);
         _access = new AccessCheck(_auth, new Passwords());
     }
 

@@ -155,7 +155,7 @@ public sealed class ClusterClockTests
         member.Peers.Present = [Second];
 
         await member.ReceiveAsync(new Message.TimeoutNow(Second, Self, 1));
-        await member.Loop.ProposeAsync(Set("/late") with { Now = old, Deadline = old.AddSeconds(100) }, CancellationToken.None).Soon();
+        await member.Replicated.ProposeAsync(Set("/late") with { Now = old, Deadline = old.AddSeconds(100) }, CancellationToken.None).Soon();
         await member.TickAsync(20);
 
         Assert.All((string[])["k", "late"], name =>

@@ -1,7 +1,6 @@
 using Coreutil.Core.Metrics;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
-using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Threads;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;
@@ -9,9 +8,6 @@ using Coreutil.Raft;
 using static Coreutil.Tests.Etcd.Server.Consensus.LoopMember;
 
 namespace Coreutil.Tests.Etcd.Server.Consensus;
-
-// The namespace Coreutil.Cluster hides the class otherwise.
-using Cluster = Coreutil.Etcd.Server.Membership.Cluster;
 
 /// <summary>How a member serves its clients, its peers and its disk while leaders change.</summary>
 public sealed class ConsensusLoopTests
@@ -78,7 +74,7 @@ public sealed class ConsensusLoopTests
     {
         await using var member = await StartAsync(members: 3);
         using var gone = new CancellationTokenSource();
-        var request = member.Loop.ProposeAsync(Set("/k"), gone.Token);
+        var request = member.Replicated.ProposeAsync(Set("/k"), gone.Token);
         await member.SettleAsync();
         await gone.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(request.Soon);
@@ -114,7 +110,7 @@ public sealed class ConsensusLoopTests
     public async Task A_request_that_times_out_names_the_cause(int? ticksUntilLeader, bool isConnected, string text)
     {
         await using var member = await StartAsync(members: 3);
-        Task<ProposalResult>? waiting = null;
+        Task<StoreResult>? waiting = null;
         for (int tick = 0; tick <= Ticks(Times.Request); tick++)
         {
             Assert.NotEqual(true, waiting?.IsCompleted);
@@ -125,7 +121,7 @@ public sealed class ConsensusLoopTests
             }
 
             await member.TickAsync(1);
-            waiting ??= member.Loop.ProposeAsync(Set("/k"), CancellationToken.None);
+            waiting ??= member.Replicated.ProposeAsync(Set("/k"), CancellationToken.None);
         }
 
         Assert.Equal(text, (await waiting!).Outcome.Refusal!.Cause);
@@ -146,7 +142,7 @@ public sealed class ConsensusLoopTests
 
         await member.DisposeAsync();
 
-        foreach (var waiting in (Task[])[held, read, forwarded, asked, confirmed, member.Loop.ProposeAsync(Set("/late"), CancellationToken.None), member.Loop.ReadIndexAsync(CancellationToken.None)])
+        foreach (var waiting in (Task[])[held, read, forwarded, asked, confirmed, member.Replicated.ProposeAsync(Set("/late"), CancellationToken.None), member.Replicated.ReadIndexAsync(CancellationToken.None)])
         {
             await Assert.ThrowsAnyAsync<OperationCanceledException>(waiting.Soon);
         }
@@ -295,7 +291,7 @@ public sealed class ConsensusLoopTests
             var now = member.Time.GetUtcNow();
             await member.Propose(Set("/k") with { Now = now, Deadline = now.AddSeconds(1) });
             member.Disk.FreeBytes = 0;
-            for (var refused = default(ProposalResult); refused?.Outcome.Refusal is null;)
+            for (var refused = default(StoreResult); refused?.Outcome.Refusal is null;)
             {
                 refused = await member.Propose(Set("/filling")).Soon();
             }
@@ -335,7 +331,7 @@ public sealed class ConsensusLoopTests
     {
         await using var member = await StartLeaderAsync();
         string large = new('x', 100_000);
-        Task<ProposalResult>? second = null;
+        Task<StoreResult>? second = null;
         member.Disk.OnSync = () =>
         {
             // Both requests arrive during this sync, so the next batch contains both.
@@ -413,9 +409,9 @@ public sealed class ConsensusLoopTests
     {
         await using var member = await StartLeaderAsync();
 
-        var removed = member.Loop.ProposeAsync(MembershipChangeKind.Remove, new Member(3, "", [], []), CancellationToken.None);
-        var added = member.Loop.ProposeAsync(MembershipChangeKind.AddVoter, new Member(4, "", ["http://m4:2380"], []), CancellationToken.None);
-        var refused = member.Loop.ProposeAsync(MembershipChangeKind.AddVoter, new Member(3, "", ["http://m3:2380"], []), CancellationToken.None);
+        var removed = member.Replicated.ProposeAsync(MembershipChangeKind.Remove, new Member(3, "", [], []), CancellationToken.None);
+        var added = member.Replicated.ProposeAsync(MembershipChangeKind.AddVoter, new Member(4, "", ["http://m4:2380"], []), CancellationToken.None);
+        var refused = member.Replicated.ProposeAsync(MembershipChangeKind.AddVoter, new Member(3, "", ["http://m3:2380"], []), CancellationToken.None);
         await member.TickAsync(3);
 
         Assert.Null((await removed).MembershipRefusal);
@@ -430,7 +426,7 @@ public sealed class ConsensusLoopTests
     {
         await using var member = await StartLeaderAsync();
         var added = new NodeId(4);
-        await member.Loop.ProposeAsync(MembershipChangeKind.AddLearner, new Member(4, "", ["http://m4:2380"], []), CancellationToken.None).Soon();
+        await member.Replicated.ProposeAsync(MembershipChangeKind.AddLearner, new Member(4, "", ["http://m4:2380"], []), CancellationToken.None).Soon();
 
         await member.TickAsync(50);
         Assert.True(Added().IsLearner);
@@ -442,7 +438,7 @@ public sealed class ConsensusLoopTests
         Assert.False(Added().IsLearner);
         Assert.Equal(["http://m4:2380"], Added().PeerUrls);
 
-        Member Added() => Cluster.Members(member.Store.View).Single(known => known.Id == added.Value);
+        Member Added() => ClusterRecords.Members(member.Store.View).Single(known => known.Id == added.Value);
     }
 
     [Fact]
@@ -455,7 +451,7 @@ public sealed class ConsensusLoopTests
 
         await using var member = await before.RestartAsync();
 
-        Assert.Equal(MemberSet.Of([Self, Second, Third], [new NodeId(4)]), Cluster.MemberSetOf(member.Store.View));
+        Assert.Equal(MemberSet.Of([Self, Second, Third], [new NodeId(4)]), ClusterRecords.MemberSetOf(member.Store.View));
     }
 
     [Fact]
@@ -463,7 +459,7 @@ public sealed class ConsensusLoopTests
     {
         await using var member = await StartLeaderAsync();
 
-        await member.Loop.ProposeAsync(MembershipChangeKind.Remove, new Member(1, "", [], []), CancellationToken.None);
+        await member.Replicated.ProposeAsync(MembershipChangeKind.Remove, new Member(1, "", [], []), CancellationToken.None);
         await member.SettleAsync();
 
         Assert.True(member.Loop.Removed.IsCompletedSuccessfully);
@@ -513,7 +509,7 @@ public sealed class ConsensusLoopTests
         await member.ReceiveSnapshotAsync(position, member.Store.View).Soon();
 
         Assert.True(isThere);
-        Assert.Equal(position, SnapshotFile.Read(installed)?.Position);
+        Assert.Equal(position, SnapshotFile.Read(installed, SnapshotCodec.Read)?.Position);
     }
 
     [Theory]
@@ -637,8 +633,8 @@ public sealed class ConsensusLoopTests
     public async Task A_write_is_answered_while_the_disk_writes_the_next_one()
     {
         await using var member = await StartAsync(members: 1);
-        Task<ProposalResult>? first = null;
-        Task<ProposalResult>? second = null;
+        Task<StoreResult>? first = null;
+        Task<StoreResult>? second = null;
         bool isAnswered = false;
         member.Disk.OnSync = () =>
         {

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Etcd.Server.Auth;
 using Coreutil.Etcd.Server.Consensus;
-using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Metrics;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;
@@ -10,9 +9,6 @@ using Coreutil.Tests.Etcd.Server.Wal;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Tests.Etcd.Server.Consensus;
-
-// The namespace Coreutil.Cluster hides the class otherwise.
-using Cluster = Coreutil.Etcd.Server.Membership.Cluster;
 
 /// <summary>The consensus loop of member 1, with its log in memory, a clock that the test moves, and <see cref="ScriptedPeers"/>.</summary>
 internal sealed class LoopMember : IAsyncDisposable
@@ -38,22 +34,19 @@ internal sealed class LoopMember : IAsyncDisposable
     {
         (Disk, SnapshotDirectory, _members, _snapshotCount, _quotaBytes) = (disk, snapshots, members, snapshotCount, quotaBytes);
         Time.Advance(TimeSpan.FromHours(1));
-        var snapshot = SnapshotFile.ReadNewest(snapshots) ?? new StoreSnapshot(default, Founded(members), []);
+        var snapshot = SnapshotFile.ReadNewest(snapshots, SnapshotCodec.Read) ?? new StoreSnapshot(default, Founded(members), []);
         var (log, content) = WriteAheadLog.Open(disk, "1/1", snapshot.Position, SmallSegment);
         var node = new RaftNode(
             new RaftConfig(Self) { EntriesKeptBehindSnapshot = 0 }, new Random(1), content.State,
-            new SnapshotMetadata(snapshot.Position, Cluster.MemberSetOf(snapshot.View)), content.Entries);
-        Store = new KeyStore(snapshot.View);
-        Watchers = new WatcherHub(EventWindow.Of(1000), snapshot.HistoryStartsAfter, snapshot.History);
+            new SnapshotMetadata(snapshot.Position, ClusterRecords.MemberSetOf(snapshot.View)), content.Entries);
+        var machine = new StoreStateMachine(snapshot, EventWindow.Of(1000), Time);
+        (Store, Watchers, Clock, Statistics) = (machine.Store, machine.Watchers, machine.Clock, machine.Statistics);
         Peers = new ScriptedPeers(AfterPowerLoss);
-        Clock = new ClusterClock(Time, Store.TimeShift);
         _keeper = new SnapshotKeeper(snapshots, new SnapshotPolicy(snapshotCount, SnapshotsKept: 2, SegmentsKept: 1), snapshot.Position.Index, Metrics, Time, NullLogger.Instance);
         Loop = new ConsensusLoop(
-            node, new LogStorage(log, content.State, NullLogger.Instance, _stop.Token), new EntryApplier(Store, Watchers, Statistics, Clock), _keeper, Peers, Metrics,
-            Times, Clock, NullLogger.Instance)
-        {
-            Quota = new StoreQuota(Store, quotaBytes),
-        };
+            node, new LogStorage(log, content.State, NullLogger.Instance, _stop.Token), machine, _keeper, Peers, Metrics,
+            Times, Clock, NullLogger.Instance);
+        Replicated = new ReplicatedStore(Loop, Store, quotaBytes);
         Peers.Post = Loop.TryPost;
         _running = Loop.RunAsync(_stop.Token);
     }
@@ -72,11 +65,13 @@ internal sealed class LoopMember : IAsyncDisposable
 
     public WatcherHub Watchers { get; }
 
-    public StoreStatistics Statistics { get; } = new();
+    public StoreStatistics Statistics { get; }
 
     public MemberMetrics Metrics { get; } = new();
 
     public ConsensusLoop Loop { get; }
+
+    public ReplicatedStore Replicated { get; }
 
     public static Task<LoopMember> StartAsync(int members, ulong snapshotCount = 100_000, long quotaBytes = long.MaxValue) =>
         StartAsync(members, new MemoryWalDirectory(), Directory.CreateTempSubdirectory("etcd-loop-").FullName, snapshotCount, quotaBytes);
@@ -98,7 +93,8 @@ internal sealed class LoopMember : IAsyncDisposable
         Set($"/2/users/{name}", new AuthUser(name, BCrypt.Net.BCrypt.HashPassword(name, workFactor: 4), roles).ToRecord()) with { Space = StoreSpace.Auth };
 
     /// <summary>Encodes a command with its own time, as before any correction of the cluster's time.</summary>
-    public static byte[] Encode(RequestOrigin origin, StoreCommand command) => StoreCommandCodec.Encode(origin, command, new ClusterTime(command.Now, default));
+    public static byte[] Encode(RequestOrigin origin, StoreCommand command) =>
+        CommandEnvelope.Encode(origin, new ClusterTime(command.Now, default), command);
 
     /// <summary>A message from the leader of a term, with entries of that term.</summary>
     public static Message.Append Append(NodeId leader, ulong term, LogPosition previous, ulong commit, params ImmutableArray<StoreCommand> commands) => new(
@@ -134,13 +130,13 @@ internal sealed class LoopMember : IAsyncDisposable
     public Task<ImmutableArray<Message>> SettleAsync() => SettleAsync(Peers.SentCount);
 
     /// <summary>Begins a request. The task ends when the loop knows the result.</summary>
-    public Task<ProposalResult> Propose(StoreCommand command)
+    public async Task<StoreResult> Propose(StoreCommand command)
     {
         var waiting = new TaskCompletionSource<ProposalResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         ulong id = ++_lastId;
         var proposal = new Proposal(EntryKind.Command, Encode(new RequestOrigin(Self.Value, id), command));
         Assert.True(Loop.TryPost(new Input.Propose(id, proposal, waiting, Time.GetTimestamp() + Times.Request.Ticks)));
-        return waiting.Task;
+        return StoreResult.Of(await waiting.Task.ConfigureAwait(false));
     }
 
     /// <summary>Begins a linearizable read.</summary>
@@ -158,7 +154,7 @@ internal sealed class LoopMember : IAsyncDisposable
         SnapshotFile.Write(SnapshotDirectory, content);
         string staged = Path.Combine(SnapshotDirectory, "received");
         File.Move(Path.Combine(SnapshotDirectory, SnapshotFile.NameOf(position)), staged);
-        await Loop.TakeSnapshotAsync(
+        await Loop.InstallSnapshotAsync(
             new Message.InstallSnapshot(Second, Self, position.Term, new SnapshotMetadata(position, MemberSet.Of([Self, Second, Third]))), staged, content, CancellationToken.None);
     }
 
@@ -209,7 +205,7 @@ internal sealed class LoopMember : IAsyncDisposable
         for (ulong id = 1; id <= (ulong)members; id++)
         {
             var added = new MembershipRecord(default, MembershipChangeKind.AddVoter, id, [$"http://m{id}:2380"]);
-            foreach (var command in Cluster.Commands(store.View, added, DateTimeOffset.UnixEpoch).ToImmutableArray())
+            foreach (var command in ClusterRecords.Commands(store.View, added, DateTimeOffset.UnixEpoch).ToImmutableArray())
             {
                 store.Apply(command);
             }
@@ -247,7 +243,7 @@ internal sealed class LoopMember : IAsyncDisposable
 
     private (WalContent Log, LogPosition Snapshot) AfterPowerLoss()
     {
-        var snapshot = SnapshotFile.Files(SnapshotDirectory).Select(file => SnapshotFile.Read(file)?.Position).FirstOrDefault() ?? default;
+        var snapshot = SnapshotFile.Files(SnapshotDirectory).Select(file => SnapshotFile.Read(file, SnapshotCodec.Read)?.Position).FirstOrDefault() ?? default;
         return (WriteAheadLog.Open(Disk.AfterCrash(), "1/1", snapshot, SmallSegment).Content, snapshot);
     }
 }

@@ -3,6 +3,7 @@ using Coreutil.Core.Tls;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server;
 using Coreutil.Etcd.Server.Http;
+using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Peers;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Tests.Etcd.Server.Consensus;
@@ -70,7 +71,7 @@ internal sealed class ClientPort : IAsyncDisposable
         draining: CancellationToken.None, stopping);
 
     /// <summary>The same member with another name or id.</summary>
-    public LocalMember With(Member self) => new(self, clusterId: 7, Member.Loop, _transport);
+    public LocalMember With(Member self) => new(self, clusterId: 7, Member.Replicated, _transport);
 
     /// <summary>For a real server in front of the member.</summary>
     public Task HandleAsync(HttpContext context) => Ports.Clients(context);

@@ -1,4 +1,5 @@
 using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Etcd.Server.V2;
@@ -9,9 +10,6 @@ using Coreutil.Tests.Etcd.Server.Consensus;
 using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Tests.Etcd.Server.Http;
-
-// The namespace Coreutil.Cluster hides the class otherwise.
-using Cluster = Coreutil.Etcd.Server.Membership.Cluster;
 
 /// <summary>The v2 API from the request to the answer (etcd.md §1 to §3).</summary>
 public sealed class ClientPortTests
@@ -253,7 +251,7 @@ public sealed class ClientPortTests
 
         Assert.Equal(409, refused.Status);
         Assert.Contains("etcdctl member update 1 http://ADDRESS:2380", refused.Body, StringComparison.Ordinal);
-        Assert.Single(Cluster.Members(port.Member.Store.View));
+        Assert.Single(ClusterRecords.Members(port.Member.Store.View));
     }
 
     // Two of the three other members do not answer. Without the removed one the rest would have no quorum.
@@ -264,7 +262,7 @@ public sealed class ClientPortTests
 
         Assert.Equal(500, (await port.SendAsync("DELETE", "/v2/members/3")).Status);
 
-        Assert.Equal(3, Cluster.Members(port.Member.Store.View).Length);
+        Assert.Equal(3, ClusterRecords.Members(port.Member.Store.View).Length);
     }
 
     [Fact]
@@ -279,7 +277,7 @@ public sealed class ClientPortTests
             await port.Member.ReceiveAsync(new Message.Append(LoopMember.Second, LoopMember.Self, 1, last == 1 ? default : new(1, last - 1), [entry], last));
         }
 
-        Assert.Equal([1ul], Cluster.Members(port.Member.Store.View).Select(known => known.Id));
+        Assert.Equal([1ul], ClusterRecords.Members(port.Member.Store.View).Select(known => known.Id));
         Assert.False(port.Member.Loop.Removed.IsCompleted);
     }
 

@@ -1,14 +1,12 @@
 using Coreutil.Etcd.Server;
 using Coreutil.Etcd.Server.Membership;
+using Coreutil.Etcd.Server.V2;
 using Coreutil.Raft;
 using Coreutil.Tests.Etcd.Server.Consensus;
 using Coreutil.Tests.Etcd.Server.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Tests.Etcd.Server.Membership;
-
-// The namespace Coreutil.Cluster hides the class otherwise.
-using Cluster = Coreutil.Etcd.Server.Membership.Cluster;
 
 /// <summary>Member 1 of two applies the settings of etcd 0.4. Member 2 has no open stream, so it counts as lost.</summary>
 public sealed class ActiveSizeTests : IAsyncLifetime
@@ -59,7 +57,7 @@ public sealed class ActiveSizeTests : IAsyncLifetime
         Assert.Equal(2, Members);
     }
 
-    private int Members => Cluster.Members(_port.Member.Store.View).Length;
+    private int Members => ClusterRecords.Members(_port.Member.Store.View).Length;
 
     private async Task LeadAsync()
     {

@@ -1,14 +1,12 @@
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server;
+using Coreutil.Etcd.Server.V2;
 using Coreutil.Raft;
 using Coreutil.Tests.Etcd.Server.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using static Coreutil.Tests.Etcd.Server.Consensus.LoopMember;
 
 namespace Coreutil.Tests.Etcd.Server.Membership;
-
-// The namespace Coreutil.Cluster hides the class otherwise.
-using Cluster = Coreutil.Etcd.Server.Membership.Cluster;
 
 public sealed class MemberAnnouncerTests
 {
@@ -21,9 +19,9 @@ public sealed class MemberAnnouncerTests
         {
             await new MemberAnnouncer(port.Local, NullLogger.Instance).RunAsync(CancellationToken.None).Soon();
 
-            var self = Assert.Single(Cluster.Members(port.Member.Store.View));
+            var self = Assert.Single(ClusterRecords.Members(port.Member.Store.View));
             Assert.Equal(("m1", "http://m1:2379"), (self.Name, self.ClientUrls.Single()));
-            Assert.Equal("2.3.0", Cluster.VersionOf(port.Member.Store.View));
+            Assert.Equal("2.3.0", ClusterRecords.VersionOf(port.Member.Store.View));
             Assert.Equal(3ul, port.Member.Store.View.Index);
         }
     }
@@ -35,10 +33,10 @@ public sealed class MemberAnnouncerTests
         var joining = new Member(9, "m9", ["http://m9:2380"], ["http://m9:2379"]);
         var announcing = new MemberAnnouncer(port.With(joining), NullLogger.Instance).RunAsync(CancellationToken.None);
 
-        await port.Member.Loop.ProposeAsync(MembershipChangeKind.AddLearner, joining, CancellationToken.None);
+        await port.Member.Replicated.ProposeAsync(MembershipChangeKind.AddLearner, joining, CancellationToken.None);
         await FinishAsync(port, announcing);
 
-        Assert.Equal(["", "m9"], Cluster.Members(port.Member.Store.View).Select(member => member.Name));
+        Assert.Equal(["", "m9"], ClusterRecords.Members(port.Member.Store.View).Select(member => member.Name));
     }
 
     [Fact]
@@ -54,7 +52,7 @@ public sealed class MemberAnnouncerTests
         port.Member.Disk.FreeBytes = long.MaxValue;
         await FinishAsync(port, announcing);
 
-        Assert.Equal(self.Name, Assert.Single(Cluster.Members(port.Member.Store.View)).Name);
+        Assert.Equal(self.Name, Assert.Single(ClusterRecords.Members(port.Member.Store.View)).Name);
     }
 
     // The previous leader ended before it had published the version.
@@ -64,15 +62,15 @@ public sealed class MemberAnnouncerTests
         await using var port = await ClientPort.OpenAsync(members: 3);
         var member = port.Member;
         await member.ReceiveAsync(Append(
-            Second, 1, previous: default, commit: 1, [.. Cluster.Announcements(member.Store.View, port.Local.Self, isLeader: false, member.Time.GetUtcNow())]));
+            Second, 1, previous: default, commit: 1, [.. ClusterRecords.Announcements(member.Store.View, port.Local.Self, isLeader: false, member.Time.GetUtcNow())]));
         var announcing = new MemberAnnouncer(port.Local, NullLogger.Instance).RunAsync(CancellationToken.None);
-        Assert.Null(Cluster.VersionOf(member.Store.View));
+        Assert.Null(ClusterRecords.VersionOf(member.Store.View));
 
         member.Peers.Present = [Second];
         await member.ReceiveAsync(new Message.TimeoutNow(Second, Self, 1));
         await FinishAsync(port, announcing);
 
-        Assert.Equal("2.3.0", Cluster.VersionOf(member.Store.View));
+        Assert.Equal("2.3.0", ClusterRecords.VersionOf(member.Store.View));
     }
 
     /// <summary>Moves the clock until the member has published everything.</summary>

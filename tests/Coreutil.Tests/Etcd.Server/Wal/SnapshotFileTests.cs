@@ -16,7 +16,7 @@ public sealed class SnapshotFileTests : IDisposable
         var written = Snapshot(index: 7, value: "a\uDCFFb");
         SnapshotFile.Write(_path, written);
 
-        var read = SnapshotFile.ReadNewest(_path)!;
+        var read = SnapshotFile.ReadNewest(_path, SnapshotCodec.Read)!;
 
         Assert.Equal(written.Position, read.Position);
         Assert.Equal(written.View.Index, read.View.Index);
@@ -65,7 +65,7 @@ public sealed class SnapshotFileTests : IDisposable
             damaged[position] ^= 0x10;
             File.WriteAllBytes(file, damaged);
 
-            Assert.Equal(older.Position, SnapshotFile.ReadNewest(_path)!.Position);
+            Assert.Equal(older.Position, SnapshotFile.ReadNewest(_path, SnapshotCodec.Read)!.Position);
             Assert.Equal(damaged, File.ReadAllBytes(file + ".broken"));
         }
     }
@@ -81,7 +81,7 @@ public sealed class SnapshotFileTests : IDisposable
         {
             File.WriteAllBytes(file, whole[..length]);
 
-            Assert.Null(SnapshotFile.ReadNewest(_path));
+            Assert.Null(SnapshotFile.ReadNewest(_path, SnapshotCodec.Read));
         }
     }
 
@@ -94,7 +94,7 @@ public sealed class SnapshotFileTests : IDisposable
 
         // The process ended during the write.
         File.WriteAllText(Path.Combine(_path, SnapshotFile.NameOf(snapshot.Position) + ".tmp"), "half");
-        Assert.Null(SnapshotFile.ReadNewest(_path));
+        Assert.Null(SnapshotFile.ReadNewest(_path, SnapshotCodec.Read));
         Assert.Empty(Directory.GetFiles(_path));
     }
 
@@ -104,7 +104,7 @@ public sealed class SnapshotFileTests : IDisposable
         byte[] body = "coreutil snap 9\nwhatever"u8.ToArray();
         File.WriteAllBytes(Path.Combine(_path, "1-1.snap"), [.. body, .. BitConverter.GetBytes(Crc32C.Compute(0, body))]);
 
-        var refusal = Assert.Throws<WalException>(() => SnapshotFile.ReadNewest(_path));
+        var refusal = Assert.Throws<WalException>(() => SnapshotFile.ReadNewest(_path, SnapshotCodec.Read));
 
         Assert.Contains("has snapshot format 9, this release reads 2", refusal.Message, StringComparison.Ordinal);
         Assert.True(File.Exists(Path.Combine(_path, "1-1.snap")));
@@ -119,10 +119,10 @@ public sealed class SnapshotFileTests : IDisposable
         var written = Snapshot(index: 7, value: new string('v', size));
         SnapshotFile.Write(_path, written);
 
-        var read = SnapshotFile.ReadNewest(_path)!;
+        var read = SnapshotFile.ReadNewest(_path, SnapshotCodec.Read)!;
 
         Assert.Equal(size, read.View.Keys.Find(["d", "k"])!.Content.Length);
-        Assert.Equal(SnapshotFile.ChecksumOf(written.View), SnapshotFile.ChecksumOf(read.View));
+        Assert.Equal(StoreSnapshot.ChecksumOf(written.View), StoreSnapshot.ChecksumOf(read.View));
     }
 
     private static StoreSnapshot Snapshot(ulong index, string value)

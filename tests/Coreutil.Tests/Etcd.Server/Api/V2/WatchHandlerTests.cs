@@ -16,7 +16,7 @@ public sealed class WatchHandlerTests
         using var body = new MemoryStream();
         var context = new DefaultHttpContext { Response = { Body = body } };
 
-        await new WatchHandler(maximumWatches: 1, member.Loop, member.Watchers, member.Metrics, CancellationToken.None)
+        await new WatchHandler(maximumWatches: 1, member.Replicated, member.Watchers, member.Metrics, CancellationToken.None)
             .RunAsync(context, new KeysRequest.Watch("/k", IsRecursive: false, IsStream: false, written.Outcome.Index), mayWatch: () => new(false)).Soon();
 
         Assert.Equal(0, body.Length);
@@ -30,7 +30,7 @@ public sealed class WatchHandlerTests
         using var draining = new CancellationTokenSource();
         var client = new Pipe();
         var context = new DefaultHttpContext { Response = { Body = client.Writer.AsStream() } };
-        var watch = new WatchHandler(maximumWatches: 1, member.Loop, member.Watchers, member.Metrics, draining.Token)
+        var watch = new WatchHandler(maximumWatches: 1, member.Replicated, member.Watchers, member.Metrics, draining.Token)
             .RunAsync(context, new KeysRequest.Watch("/k", IsRecursive: false, IsStream: false, written.Outcome.Index), () => new(true));
         await client.Reader.ReadAsync(TestContext.Current.CancellationToken).Soon();
         Assert.False(watch.IsCompleted);

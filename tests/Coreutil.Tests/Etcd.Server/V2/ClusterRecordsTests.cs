@@ -1,18 +1,15 @@
 using System.Collections.Immutable;
-using Coreutil.Etcd.Server.Membership;
+using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Raft;
 
-namespace Coreutil.Tests.Etcd.Server.Membership;
+namespace Coreutil.Tests.Etcd.Server.V2;
 
-// The namespace Coreutil.Cluster hides the class otherwise.
-using Cluster = Coreutil.Etcd.Server.Membership.Cluster;
-
-public sealed class ClusterTests
+public sealed class ClusterRecordsTests
 {
     private readonly KeyStore _store = new(StoreView.Empty);
 
-    public ClusterTests()
+    public ClusterRecordsTests()
     {
         Make(MembershipChangeKind.AddVoter, 1, "http://m1:2380");
         Make(MembershipChangeKind.AddLearner, 2, "http://m2:2380");
@@ -22,11 +19,11 @@ public sealed class ClusterTests
     public void A_learner_can_change_its_address_and_stays_one_until_it_gets_its_vote()
     {
         Make(MembershipChangeKind.Update, 2, "http://m2:7001");
-        Assert.Equal(MemberSet.Of([new(1)], [new(2)]), Cluster.MemberSetOf(_store.View));
+        Assert.Equal(MemberSet.Of([new(1)], [new(2)]), ClusterRecords.MemberSetOf(_store.View));
 
         Make(MembershipChangeKind.AddVoter, 2);
-        Assert.Equal(MemberSet.Of([new(1), new(2)]), Cluster.MemberSetOf(_store.View));
-        Assert.Equal(["http://m2:7001"], Cluster.Members(_store.View)[1].PeerUrls);
+        Assert.Equal(MemberSet.Of([new(1), new(2)]), ClusterRecords.MemberSetOf(_store.View));
+        Assert.Equal(["http://m2:7001"], ClusterRecords.Members(_store.View)[1].PeerUrls);
     }
 
     // RaftNode keeps its last voter, so the list of members in the store must keep it too.
@@ -48,11 +45,11 @@ public sealed class ClusterTests
 
     private static MembershipRecord Record(MembershipChangeKind kind, ulong id, params ImmutableArray<string> urls) => new(default, kind, id, urls);
 
-    private MembershipRefusal? Refuse(MembershipChangeKind kind, ulong id) => Cluster.Refuse(_store.View, Record(kind, id));
+    private MembershipRefusal? Refuse(MembershipChangeKind kind, ulong id) => ClusterRecords.Refuse(_store.View, Record(kind, id));
 
     private void Make(MembershipChangeKind kind, ulong id, params ImmutableArray<string> urls)
     {
-        foreach (var command in Cluster.Commands(_store.View, Record(kind, id, urls), DateTimeOffset.UnixEpoch).ToImmutableArray())
+        foreach (var command in ClusterRecords.Commands(_store.View, Record(kind, id, urls), DateTimeOffset.UnixEpoch).ToImmutableArray())
         {
             _store.Apply(command);
         }

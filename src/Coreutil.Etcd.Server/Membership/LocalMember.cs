@@ -2,13 +2,14 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
-using Coreutil.Etcd.Server.Membership;
+using Coreutil.Etcd.Server.Peers;
+using Coreutil.Etcd.Server.V2;
 using Coreutil.Raft;
 
-namespace Coreutil.Etcd.Server.Peers;
+namespace Coreutil.Etcd.Server.Membership;
 
 /// <summary>This member, and its connections to the other members of the cluster.</summary>
-internal sealed class LocalMember(Member self, ulong clusterId, ConsensusLoop loop, PeerTransport transport)
+internal sealed class LocalMember(Member self, ulong clusterId, ReplicatedStore store, PeerTransport transport)
 {
     public Member Self => self;
 
@@ -16,17 +17,19 @@ internal sealed class LocalMember(Member self, ulong clusterId, ConsensusLoop lo
 
     public string ClusterIdText { get; } = clusterId.ToString("x", CultureInfo.InvariantCulture);
 
-    public ConsensusLoop Loop => loop;
+    public ReplicatedStore Store => store;
+
+    public ConsensusLoop Loop => store.Loop;
 
     public PeerTransport Transport => transport;
 
-    public DateTimeOffset StartTime { get; } = loop.Time.GetUtcNow();
+    public DateTimeOffset StartTime { get; } = store.Loop.Time.GetUtcNow();
 
     /// <summary>All members of the cluster, also this one.</summary>
-    public ImmutableArray<Member> All => Cluster.Members(loop.View);
+    public ImmutableArray<Member> All => ClusterRecords.Members(store.View);
 
     /// <summary>The leader's entry in the member list. Null while there is no leader.</summary>
-    public Member? Leader => loop.Status.Leader is { } id ? All.FirstOrDefault(known => known.Id == id.Value) : null;
+    public Member? Leader => Loop.Status.Leader is { } id ? All.FirstOrDefault(known => known.Id == id.Value) : null;
 
     /// <summary>True for this member, and for each member that has an open stream to it.</summary>
     public bool IsConnectedTo(ulong id) => id == self.Id || transport.Find(new NodeId(id))?.ActiveSince is not null;

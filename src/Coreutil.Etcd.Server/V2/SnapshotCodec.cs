@@ -1,10 +1,10 @@
 using Coreutil.Etcd.Api;
-using Coreutil.Etcd.Server.V2;
+using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 
-namespace Coreutil.Etcd.Server.Wal;
+namespace Coreutil.Etcd.Server.V2;
 
-/// <summary>Writes and reads a snapshot in parts, without a second copy of the store in memory. README.md describes the format.</summary>
+/// <summary>Writes and reads the store in a snapshot, in parts. Wal/README.md describes the format.</summary>
 internal static class SnapshotCodec
 {
     private const byte FileMark = 1;
@@ -17,8 +17,6 @@ internal static class SnapshotCodec
     public static void Write(StoreSnapshot snapshot, Action<ReadOnlySpan<byte>> writePart)
     {
         using var part = new RentedBuffer();
-        part.WriteNumber(snapshot.Position.Term);
-        part.WriteNumber(snapshot.Position.Index);
         part.WriteNumber(snapshot.View.Index);
         WriteNode(part, snapshot.View.Keys, writePart);
         WriteNode(part, snapshot.View.Cluster, writePart);
@@ -33,10 +31,9 @@ internal static class SnapshotCodec
         writePart(part.Written);
     }
 
-    public static StoreSnapshot Read(Stream file)
+    public static StoreSnapshot Read(LogPosition position, Stream file)
     {
         var reader = new FieldReader([], file);
-        var position = new LogPosition(reader.Number(), reader.Number());
         ulong index = reader.Number();
         var view = new StoreView(ReadNode(ref reader, index, depth: 0), ReadNode(ref reader, index, depth: 0), ReadNode(ref reader, index, depth: 0), index);
         var history = new List<ReadOnlyMemory<byte>>();

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace Coreutil.Etcd.Server.Membership;
+namespace Coreutil.Etcd.Server.Consensus;
 
 /// <summary>The member that proposed an entry, and the id of its request that waits for the outcome.</summary>
 internal readonly record struct RequestOrigin(ulong Member, ulong Id)

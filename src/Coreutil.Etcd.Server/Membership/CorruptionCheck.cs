@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Threading.Channels;
+using Coreutil.Etcd.Server.Peers;
 using Coreutil.Etcd.Server.V2;
-using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 using Microsoft.Extensions.Logging;
 
-namespace Coreutil.Etcd.Server.Peers;
+namespace Coreutil.Etcd.Server.Membership;
 
 /// <summary>
 /// Compares the stores of the members. The leader writes a mark into the log at intervals. Each member computes the checksum of its store at that mark, asks
@@ -55,7 +55,7 @@ internal sealed partial class CorruptionCheck(LocalMember member, TimeSpan inter
             {
                 // StoreQuota does not apply to the cluster space, so a full store accepts the mark.
                 var mark = new StoreCommand(StoreAction.Mark, "/", member.Loop.Time.GetUtcNow()) { Space = StoreSpace.Cluster };
-                last = ((await member.Loop.ProposeAsync(mark, cancel)).RaftIndex, member.Loop.Time.GetTimestamp(), connected);
+                last = ((await member.Store.ProposeAsync(mark, cancel)).RaftIndex, member.Loop.Time.GetTimestamp(), connected);
             }
         }
     }
@@ -64,7 +64,7 @@ internal sealed partial class CorruptionCheck(LocalMember member, TimeSpan inter
     {
         await foreach (var (index, view) in _marks.Reader.ReadAllAsync(cancel))
         {
-            string own = await Task.Run(() => SnapshotFile.ChecksumOf(view), cancel);
+            string own = await Task.Run(() => StoreSnapshot.ChecksumOf(view), cancel);
             _checksums = _checksums.Add(index, own);
             _checksums = _checksums.RemoveRange(_checksums.Keys.SkipLast(ChecksumsKept));
             var others = await Task.WhenAll(member.Transport.Peers.Select(async peer => (peer.Id.Value, Checksum: await AskAsync(peer, index, cancel))));

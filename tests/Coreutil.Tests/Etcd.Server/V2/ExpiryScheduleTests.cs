@@ -2,7 +2,7 @@ using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.V2;
 using static Coreutil.Tests.Etcd.Server.Consensus.LoopMember;
 
-namespace Coreutil.Tests.Etcd.Server.Consensus;
+namespace Coreutil.Tests.Etcd.Server.V2;
 
 public sealed class ExpiryScheduleTests
 {

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Text;
 using Coreutil.Etcd.Api;
 
-namespace Coreutil.Etcd.Server.V2;
+namespace Coreutil.Etcd.Server.Wal;
 
 /// <summary>
 /// Writes the fields of commands, events and snapshots. Numbers are little-endian. A count takes one byte for each seven bits. A text follows its length.

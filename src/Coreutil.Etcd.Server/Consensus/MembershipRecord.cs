@@ -3,7 +3,7 @@ using System.Text.Json;
 using Coreutil.Etcd.Api;
 using Coreutil.Raft;
 
-namespace Coreutil.Etcd.Server.Membership;
+namespace Coreutil.Etcd.Server.Consensus;
 
 /// <summary>Why a membership change was refused. All members refuse the same changes.</summary>
 internal enum MembershipRefusal

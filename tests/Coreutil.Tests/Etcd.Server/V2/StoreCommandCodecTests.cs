@@ -1,8 +1,7 @@
 using Coreutil.Etcd.Server.Consensus;
-using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.V2;
 
-namespace Coreutil.Tests.Etcd.Server.Consensus;
+namespace Coreutil.Tests.Etcd.Server.V2;
 
 public sealed class StoreCommandCodecTests
 {
@@ -22,23 +21,26 @@ public sealed class StoreCommandCodecTests
             TimeShift = TimeSpan.FromHours(-1),
         };
 
-        var (origin, read) = StoreCommandCodec.Decode(StoreCommandCodec.Encode(new RequestOrigin(5, 6), command, new ClusterTime(_now, command.TimeShift)));
+        byte[] payload = CommandEnvelope.Encode(new RequestOrigin(5, 6), new ClusterTime(_now, command.TimeShift), command);
+        var envelope = CommandEnvelope.Decode(payload);
 
-        Assert.Equal(new RequestOrigin(5, 6), origin);
-        Assert.Equal(command, read);
+        Assert.Equal(new RequestOrigin(5, 6), envelope.Origin);
+        Assert.Equal(command, StoreCommandCodec.Read(envelope));
     }
 
     // The leader's clock determines when a key expires, even if the clock of the member that received the request is wrong.
     [Fact]
     public void The_leaders_time_replaces_the_proposers_and_the_TTL_stays()
     {
-        byte[] payload = StoreCommandCodec.Encode(default, new StoreCommand(StoreAction.Set, "/a", _now) { Deadline = _now.AddSeconds(9) }, new ClusterTime(_now, default));
+        var command = new StoreCommand(StoreAction.Set, "/a", _now) { Deadline = _now.AddSeconds(9) };
+        byte[] payload = CommandEnvelope.Encode(default, new ClusterTime(_now, default), command);
+        var leaders = new ClusterTime(_now.AddHours(1), TimeSpan.FromMinutes(3));
 
-        var (_, stamped) = StoreCommandCodec.Decode(StoreCommandCodec.Stamp(payload, new ClusterTime(_now.AddHours(1), TimeSpan.FromMinutes(3))));
+        var stamped = StoreCommandCodec.Read(CommandEnvelope.Decode(CommandEnvelope.Stamp(payload, leaders)));
 
         Assert.Equal((_now.AddHours(1), TimeSpan.FromMinutes(3), _now.AddHours(1).AddSeconds(9)), (stamped.Now, stamped.TimeShift, stamped.Deadline!.Value));
     }
 
     [Fact]
-    public void Other_bytes_are_not_changed() => Assert.Equal([1, 2, 3], StoreCommandCodec.Stamp(new byte[] { 1, 2, 3 }, new ClusterTime(_now, default)).ToArray());
+    public void Other_bytes_are_not_changed() => Assert.Equal([1, 2, 3], CommandEnvelope.Stamp(new byte[] { 1, 2, 3 }, new ClusterTime(_now, default)).ToArray());
 }

@@ -1,6 +1,6 @@
-using Coreutil.Etcd.Server.Peers;
+using Coreutil.Etcd.Server.Membership;
 
-namespace Coreutil.Tests.Etcd.Server;
+namespace Coreutil.Tests.Etcd.Server.Membership;
 
 public sealed class CorruptionCheckTests
 {

@@ -1,6 +1,6 @@
-using Coreutil.Etcd.Server.V2;
+using Coreutil.Etcd.Server.Consensus;
 
-namespace Coreutil.Etcd.Server.Consensus;
+namespace Coreutil.Etcd.Server.V2;
 
 /// <summary>
 /// Decides when a leader proposes to expire keys. Expiry is an ordinary command. It is proposed only when a key is due, so an idle store writes nothing.

@@ -3,16 +3,16 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Coreutil.Etcd.Api;
-using Coreutil.Etcd.Server.V2;
+using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Raft;
 
-namespace Coreutil.Etcd.Server.Membership;
+namespace Coreutil.Etcd.Server.V2;
 
 /// <summary>
 /// The members and the version of the cluster, in the store's cluster space. As in upstream etcd, each change is an event and uses an index. After a restart
 /// from a snapshot, the raft core takes its voters from this tree.
 /// </summary>
-internal static class Cluster
+internal static class ClusterRecords
 {
     public const string Version = "2.3.0";
     private const string VersionKey = "/version";

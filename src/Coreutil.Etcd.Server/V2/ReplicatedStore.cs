@@ -1,0 +1,36 @@
+using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Server.Consensus;
+using Coreutil.Raft;
+
+namespace Coreutil.Etcd.Server.V2;
+
+/// <summary>The store as request handlers see it. Reads use this member's copy, and changes go through the consensus loop.</summary>
+internal sealed class ReplicatedStore(ConsensusLoop loop, KeyStore store, long quotaBytes)
+{
+    public ConsensusLoop Loop => loop;
+
+    /// <summary>The store with all entries that this member has applied.</summary>
+    public StoreView View => store.View;
+
+    /// <summary>Applies to every command that is proposed on this member.</summary>
+    public StoreQuota Quota { get; } = new(store, quotaBytes);
+
+    /// <summary>Returns when this member has applied the command. Returns a refusal if the store is full or the time limit has passed.</summary>
+    public async Task<StoreResult> ProposeAsync(StoreCommand command, CancellationToken cancel)
+    {
+        if (Quota.Refuse(command) is { } full)
+        {
+            return StoreResult.Refused(full);
+        }
+
+        return StoreResult.Of(await loop.ProposeAsync(command, cancel));
+    }
+
+    /// <summary>Changes the members. A timeout is reported as for a command.</summary>
+    public async Task<StoreResult> ProposeAsync(MembershipChangeKind kind, Member member, CancellationToken cancel) =>
+        StoreResult.Of(await loop.ProposeAsync(kind, member, cancel));
+
+    /// <summary>Returns null when <see cref="View"/> has every write that was acknowledged before the call, or an error after a timeout.</summary>
+    public async Task<EtcdError?> ReadIndexAsync(CancellationToken cancel) =>
+        await loop.ReadIndexAsync(cancel) is { } failure ? StoreResult.Of(ProposalResult.Failed(failure)).Outcome.Refusal : null;
+}
