@@ -185,9 +185,9 @@ public sealed partial class EtcdServer : IAsyncDisposable
             ForcedCluster.Make(_data, _config, _log);
         }
 
-        var snapshot = SnapshotFile.ReadNewest(_data.SnapshotPath, SnapshotCodec.Read) ?? StoreSnapshot.Empty;
         _walDirectory = new WalDirectory(_data.WalPath);
-        var (log, content) = WriteAheadLog.Open(_walDirectory, plan?.Identity.ToString() ?? "", snapshot.Position);
+        var files = MemberFiles.Open(_data.SnapshotPath, _walDirectory, plan?.Identity.ToString() ?? "");
+        var (snapshot, log, content, _) = files;
         var identity = MemberIdentity.Parse(log.Writer);
         if (log.Writer.EndsWith(MemberIdentity.OfBackup, StringComparison.Ordinal))
         {
@@ -208,7 +208,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
             content = Begin(plan, identity, log, content);
         }
 
-        (_member, _ports) = Compose(identity, snapshot, log, content);
+        (_member, _ports) = Compose(identity, files with { Content = content });
         if (plan is { IsJoining: true })
         {
             _member.Transport.Follow(plan.Members);
@@ -235,14 +235,15 @@ public sealed partial class EtcdServer : IAsyncDisposable
         return content with { State = state, Entries = entries };
     }
 
-    private (LocalMember Member, MemberPorts Ports) Compose(MemberIdentity identity, StoreSnapshot snapshot, WriteAheadLog log, WalContent content)
+    private (LocalMember Member, MemberPorts Ports) Compose(MemberIdentity identity, MemberFiles files)
     {
+        var (snapshot, log, content, isSnapshotOfFormat2) = files;
         var self = new Member(
             identity.Member, _config.Name, [.. _config.InitialAdvertisePeerUrls.Select(Listeners.Text)], [.. _config.AdvertiseClientUrls.Select(Listeners.Text)]);
         LogIdentity(_log, _config.Name, _config.EffectiveDataDirectory, self.IdText, new NodeId(identity.Cluster).ToString());
         var id = new NodeId(identity.Member);
         var history = EventWindow.For(_config.EventWindow, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
-        var machine = new StoreStateMachine(snapshot, history, _time);
+        var machine = new StoreStateMachine(snapshot, history, _time, isSnapshotOfFormat2);
         var metrics = new MemberMetrics();
         var policy = new SnapshotPolicy(_config.SnapshotCount, _config.MaximumSnapshots, _config.MaximumWals)
         {
@@ -257,7 +258,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
         var node = NodeOf(id, snapshot, content);
         var loop = new ConsensusLoop(node, storage, machine, _snapshots, transport, metrics, times, machine.Clock, _log);
         transport.Connect(loop.TryPost);
-        var member = new LocalMember(self, identity.Cluster, new ReplicatedStore(loop, machine.Store, _config.QuotaBytes), transport);
+        var member = new LocalMember(self, identity.Cluster, new ReplicatedStore(loop, machine, _config.QuotaBytes), transport);
         var ports = new MemberPorts(
             _config, member, machine.Watchers, machine.Statistics, metrics, _data.WalPath, _data.SnapshotPath, _log,
             _draining.Token, _stopping.Token);

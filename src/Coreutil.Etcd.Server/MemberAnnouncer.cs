@@ -1,11 +1,14 @@
-using System.Collections.Immutable;
+using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.V2;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Etcd.Server;
 
-/// <summary>Writes this member's name and client URLs to the store once, as soon as there is a leader. The leader also writes the cluster's version.</summary>
+/// <summary>
+/// Writes this member's name, client URLs and formats to the store once, as soon as there is a leader. The leader also writes the cluster's
+/// version.
+/// </summary>
 internal sealed partial class MemberAnnouncer(LocalMember member, ILogger log)
 {
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(100);
@@ -31,15 +34,20 @@ internal sealed partial class MemberAnnouncer(LocalMember member, ILogger log)
             return ClusterRecords.IsRemoved(view, member.Self.Id);
         }
 
-        foreach (var command in ClusterRecords.Announcements(view, member.Self, member.Loop.Status.IsLeader, member.Loop.Time.GetUtcNow()).ToImmutableArray<StoreCommand>())
+        var now = member.Loop.Time.GetUtcNow();
+        foreach (var command in ClusterRecords.Announcements(view, member.Self, LocalMember.Formats, member.Loop.Status.IsLeader, now))
         {
-            var result = await member.Store.ProposeAsync(command, cancel);
-            if (result.Outcome.Refusal is { } refusal)
+            if (!await TryWriteAsync(command, cancel))
             {
-                LogNotAnnounced(log, refusal.Cause);
-                await Task.Delay(_pause, member.Loop.Time, cancel);
                 return false;
             }
+        }
+
+        // The announcement is applied, so all entries of an earlier release are applied too.
+        var migration = AdminConfig.Migration(member.Store.View, member.Store.Format2Index, now);
+        if (migration is not null && !await TryWriteAsync(migration, cancel))
+        {
+            return false;
         }
 
         LogAnnounced(log, member.Self.Name, string.Join(' ', member.Self.ClientUrls), member.ClusterIdText);
@@ -54,6 +62,19 @@ internal sealed partial class MemberAnnouncer(LocalMember member, ILogger log)
         }
 
         return true;
+    }
+
+    private async Task<bool> TryWriteAsync(StoreCommand command, CancellationToken cancel)
+    {
+        var result = await member.Store.ProposeAsync(command, cancel);
+        if (result.Outcome.Refusal is not { } refusal || refusal.Code == EtcdErrorCode.NodeExist)
+        {
+            return true;
+        }
+
+        LogNotAnnounced(log, refusal.Cause);
+        await Task.Delay(_pause, member.Loop.Time, cancel);
+        return false;
     }
 
     [LoggerMessage(EventId = 10, Level = LogLevel.Information, Message = "etcdserver: published {{Name:{Name} ClientURLs:[{Urls}]}} to cluster {Cluster}")]

@@ -41,7 +41,8 @@ internal sealed class MemberPorts
         var status = new StatusHandlers(member, watchers, statistics, Corruption, config.ElectionTimeout, log);
         var streams = new PeerStreamHandler(member, Corruption, config.ProtectedKeys, snapshotDirectory, log, stopping);
         Clients = new ClientHandler(
-            guard, new(member, auth, _access), new(member.Store, _access), Discovery(ClientHandler.DiscoveryPrefix), keys, members, measured, status, draining).HandleAsync;
+            guard, new(member, auth, _access), new(member.Store, _access), Discovery(ClientHandler.DiscoveryPrefix), keys, members,
+            measured, status, new FormatsHandler(member.Store), draining).HandleAsync;
         Peers = new PeerHandler(member, guard, _access, members, status, streams).HandleAsync;
 
         DiscoveryHandler Discovery(string prefix) => new(member.Store, _access, protectedKeys, keys, config.DiscoveryBaseUrl, prefix);

@@ -13,7 +13,7 @@ namespace Coreutil.Etcd.Server.Api;
 /// <summary>The client port. It first does the same as Go's router and CORS, and then calls the handler of the path (etcd.md §1.1).</summary>
 internal sealed class ClientHandler(
     BrowserGuard guard, AuthHandler auth, BackupHandler backup, DiscoveryHandler discovery, KeysHandler keys, MembersHandler members, MetricsHandler metrics,
-    StatusHandlers status, CancellationToken draining)
+    StatusHandlers status, FormatsHandler formats, CancellationToken draining)
 {
     public const string DiscoveryPrefix = "/discovery";
     private const string KeysPrefix = "/v2/keys";
@@ -89,6 +89,7 @@ internal sealed class ClientHandler(
         "/v2/stats/self" => status.SelfStatisticsAsync(context),
         "/v2/stats/leader" => status.LeaderStatisticsAsync(context),
         "/v2/stats/store" => status.StoreStatisticsAsync(context),
+        "/v2/stats/formats" => Reply.ByMethodAsync(context, ("GET", () => formats.SendAsync(context))),
         "/config/local/log" => status.LogLevelAsync(context),
         _ when path.StartsWith(AuthPrefix + "/", StringComparison.Ordinal) => auth.HandleAsync(context, path[AuthPrefix.Length..]),
         DiscoveryPrefix => discovery.HandleAsync(context, "/", query),

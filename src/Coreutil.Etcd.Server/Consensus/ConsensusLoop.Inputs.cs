@@ -36,6 +36,7 @@ internal sealed partial class ConsensusLoop
                 TakeForwarded(forwarded);
                 break;
             case Input.Received(var message):
+                ThrowIfUnreadable(message);
                 node.Step(message);
                 if (message is Message.Heartbeat heartbeat && heartbeat.From == node.Leader && heartbeat.Term == node.Term)
                 {
@@ -73,7 +74,7 @@ internal sealed partial class ConsensusLoop
         node.ShellTime = time.UnmovedTicks;
         node.Tick();
         long now = time.GetTimestamp();
-        if (node.Role == RaftRole.Leader && machine.TakeDueCommand() is { } due)
+        if (node.Role == RaftRole.Leader && machine.TakeDueCommand() is { } due && IsReadableByAll(due.Format))
         {
             byte[] command = CommandEnvelope.Encode(new RequestOrigin(node.Id.Value, 0), time.Now, due);
             int bytes = WalRecord.HeaderSize + command.Length;
@@ -153,6 +154,13 @@ internal sealed partial class ConsensusLoop
 
     private void Propose(Input.Propose proposal)
     {
+        if (!IsReadableByAll(proposal.Proposal))
+        {
+            metrics.CountFailedProposal();
+            proposal.Waiting.TrySetResult(ProposalResult.Failed(RequestFailure.UnreadableFormat));
+            return;
+        }
+
         int bytes = WalRecord.HeaderSize + proposal.Proposal.Payload.Length;
         if (!storage.TryReserve(_batchBytes + bytes))
         {
@@ -190,9 +198,14 @@ internal sealed partial class ConsensusLoop
             var now = time.Now;
             forwarded = forwarded with
             {
-                Proposals = [.. forwarded.Proposals.Select(proposal =>
+                Proposals = [.. forwarded.Proposals.Where(IsReadableByAll).Select(proposal =>
                     proposal.Kind == EntryKind.Command ? proposal with { Payload = CommandEnvelope.Stamp(proposal.Payload, now) } : proposal)],
             };
+            if (forwarded.Proposals.IsEmpty)
+            {
+                return;
+            }
+
             int bytes = forwarded.Proposals.Sum(proposal => WalRecord.HeaderSize + proposal.Payload.Length);
             if (!storage.TryReserve(_batchBytes + bytes))
             {

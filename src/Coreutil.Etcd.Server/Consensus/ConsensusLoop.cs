@@ -9,9 +9,9 @@ using Microsoft.Extensions.Logging;
 namespace Coreutil.Etcd.Server.Consensus;
 
 /// <summary>
-/// The loop that owns the consensus state and the state machine. Its steps have a fixed order: tick, step, send the messages that a leader may send early, persist,
-/// send the other messages, apply. The order makes it safe (README.md of Coreutil.Raft): a peer or client gets an answer only after the data is on the disk.
-/// All waiting inputs form one batch and share one sync.
+/// The loop that owns the consensus state and the state machine. Its steps have a fixed order: tick, step, send the messages that a leader
+/// may send early, persist, send the other messages, apply. The order makes it safe (README.md of Coreutil.Raft): a peer or client gets an
+/// answer only after the data is on the disk. All waiting inputs form one batch and share one sync.
 /// </summary>
 internal sealed partial class ConsensusLoop(
     RaftNode node, LogStorage storage, IStateMachine machine, SnapshotKeeper snapshots, IPeerTransport peers, MemberMetrics metrics,
@@ -88,7 +88,9 @@ internal sealed partial class ConsensusLoop(
         return ProposeAsync(id, new Proposal(EntryKind.MembershipChange, record.ToChange().Encode()), cancel);
     }
 
-    /// <summary>Returns null when this member has applied every write that was acknowledged before the call. Returns a failure after a timeout.</summary>
+    /// <summary>
+    /// Returns null when this member has applied every write that was acknowledged before the call. Returns a failure after a timeout.
+    /// </summary>
     public async Task<RequestFailure?> ReadIndexAsync(CancellationToken cancel)
     {
         long started = time.GetTimestamp();

@@ -6,8 +6,8 @@ using Coreutil.Raft;
 namespace Coreutil.Etcd.Server.Consensus;
 
 /// <summary>
-/// The data that the log replicates. Every member applies the same entries in the same order, so the result of an entry must depend on nothing but the
-/// entries before it. The consensus loop makes one call at a time.
+/// The data that the log replicates. Every member applies the same entries in the same order, so the result of an entry must depend on
+/// nothing but the entries before it. The consensus loop makes one call at a time.
 /// </summary>
 internal interface IStateMachine
 {
@@ -15,6 +15,9 @@ internal interface IStateMachine
     long Bytes { get; }
 
     ImmutableArray<Member> Members { get; }
+
+    /// <summary>The command formats that every member and learner has announced to read.</summary>
+    FormatRange CommonCommandFormats { get; }
 
     /// <summary>Applies a committed command. The loop passes the outcome to the waiting request, and does not look into it.</summary>
     object Apply(ulong raftIndex, CommandEnvelope command);
@@ -28,7 +31,9 @@ internal interface IStateMachine
     /// <summary>Captures the present state. Later entries must not change the result, because another thread writes it.</summary>
     ISnapshot TakeSnapshot(LogPosition position);
 
-    /// <summary>Parses what <see cref="ISnapshot.WriteContent"/> wrote. It does not use the present state, so any thread may call it.</summary>
+    /// <summary>
+    /// Parses what <see cref="ISnapshot.WriteContent"/> wrote. It does not use the present state, so any thread may call it.
+    /// </summary>
     ISnapshot ReadSnapshot(LogPosition position, Stream content);
 
     /// <summary>Replaces the state with a result of <see cref="ReadSnapshot"/>.</summary>

@@ -8,6 +8,9 @@ internal enum RequestFailure
     DiskIsFull,
     TooManyUncommitted,
 
+    /// <summary>A member could not read the command's format.</summary>
+    UnreadableFormat,
+
     /// <summary>A write that has timed out, for this cause or the next two, may still be applied later.</summary>
     TimedOut,
     TimedOutAfterLeaderFailure,

@@ -4,6 +4,7 @@ using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Peers;
 using Coreutil.Etcd.Server.V2;
+using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 
 namespace Coreutil.Etcd.Server.Membership;
@@ -11,6 +12,10 @@ namespace Coreutil.Etcd.Server.Membership;
 /// <summary>This member, and its connections to the other members of the cluster.</summary>
 internal sealed class LocalMember(Member self, ulong clusterId, ReplicatedStore store, PeerTransport transport)
 {
+    /// <summary>The formats that this release reads.</summary>
+    public static ReadableFormats Formats { get; } =
+        new(CommandEnvelope.Formats, SnapshotFile.Formats, Wire: new(MessageCodec.WireVersion, MessageCodec.WireVersion));
+
     public Member Self => self;
 
     public ulong ClusterId => clusterId;

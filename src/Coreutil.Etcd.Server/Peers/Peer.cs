@@ -45,6 +45,7 @@ internal sealed partial class Peer : IAsyncDisposable
     private readonly PeerOutbox _others;
     private ImmutableArray<string> _urls;
     private string _lastTrouble = "";
+    private volatile bool _isOfFirstRelease;
     private int _openReaders;
     private long _activeSince;
     private long _reportedUnreachable;
@@ -77,7 +78,7 @@ internal sealed partial class Peer : IAsyncDisposable
     {
         bool isAppend = message is Message.Append;
         Statistics.OnSend(message);
-        if ((isAppend ? _appends : _others).TrySend(message))
+        if (!_isOfFirstRelease && (isAppend ? _appends : _others).TrySend(message))
         {
             return;
         }
@@ -185,6 +186,14 @@ internal sealed partial class Peer : IAsyncDisposable
             if (!reply.IsSuccessStatusCode)
             {
                 await OnRefusedAsync(url, reply, patience.Token);
+                return StreamEnd.Failed;
+            }
+
+            // No message goes to such a member or comes from it. For both it is a network partition, which loses nothing.
+            _isOfFirstRelease = PeerHeaders.IsOfFirstRelease(reply);
+            if (_isOfFirstRelease)
+            {
+                OnTrouble(url, "it runs release d8eabb7, which cannot work with later ones: upgrade that member too");
                 return StreamEnd.Failed;
             }
 

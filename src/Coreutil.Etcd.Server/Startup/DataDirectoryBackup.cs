@@ -1,7 +1,6 @@
 using Coreutil.Core.Files;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Settings;
-using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 
@@ -27,20 +26,18 @@ public static class DataDirectoryBackup
         {
             Prepare(segmentsCopy);
             Prepare(snapshotsCopy);
-            for (int attempt = 1; !TryCopy(segments, snapshots, segmentsCopy, snapshotsCopy); attempt++)
+            try
             {
-                foreach (string begun in Directory.EnumerateFiles(segmentsCopy))
-                {
-                    File.Delete(begun);
-                }
-
-                if (attempt == Attempts)
-                {
-                    throw new EtcdStartException($"cannot back up {dataDirectory}: the running member deletes log segments faster than they can be copied");
-                }
+                CopyFiles(segments, snapshots, segmentsCopy, snapshotsCopy);
+                GiveNewIds(segmentsCopy, snapshotsCopy);
             }
-
-            GiveNewIds(segmentsCopy, snapshotsCopy);
+            catch (IOException)
+            {
+                // An unfinished copy still has the member's IDs, so it must not stay.
+                DeleteFiles(segmentsCopy);
+                DeleteFiles(snapshotsCopy);
+                throw;
+            }
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
@@ -87,6 +84,20 @@ public static class DataDirectoryBackup
         }
     }
 
+    private static void CopyFiles(string segments, string snapshots, string segmentsCopy, string snapshotsCopy)
+    {
+        for (int attempt = 1; !TryCopy(segments, snapshots, segmentsCopy, snapshotsCopy); attempt++)
+        {
+            DeleteFiles(segmentsCopy);
+            if (attempt == Attempts)
+            {
+                throw new IOException("the running member deletes log segments faster than they can be copied");
+            }
+        }
+    }
+
+    private static void DeleteFiles(string directory) => Array.ForEach(Directory.GetFiles(directory), File.Delete);
+
     /// <summary>False if the member deleted a segment during the copy, because a new snapshot covers it.</summary>
     private static bool TryCopy(string segments, string snapshots, string segmentsCopy, string snapshotsCopy)
     {
@@ -116,10 +127,9 @@ public static class DataDirectoryBackup
 
         foreach (string name in Directory.GetFiles(snapshots, "*" + SnapshotFile.Extension))
         {
-            byte[] bytes = File.ReadAllBytes(name);
-            if (SnapshotFile.IsWhole(bytes))
+            if (SnapshotFile.PositionOf(name) is not null)
             {
-                Write(Path.Combine(snapshotsCopy, Path.GetFileName(name)), bytes);
+                Write(Path.Combine(snapshotsCopy, Path.GetFileName(name)), File.ReadAllBytes(name));
             }
         }
 
@@ -130,12 +140,11 @@ public static class DataDirectoryBackup
 
     private static void GiveNewIds(string segments, string snapshots)
     {
-        var covered = (SnapshotFile.ReadNewest(snapshots, SnapshotCodec.Read) ?? StoreSnapshot.Empty).Position;
         using var copied = new WalDirectory(segments);
-        var (_, content) = WriteAheadLog.Open(copied, "", covered);
+        var files = MemberFiles.Open(snapshots, copied, writer: "");
         string staged = segments + ".new";
         Prepare(staged);
-        WriteLog(staged, covered, content.State, content.Entries);
+        WriteLog(staged, files.Snapshot.Position, files.Content.State, files.Content.Entries);
         Directory.Delete(segments, recursive: true);
         Directory.Move(staged, segments);
     }

@@ -19,11 +19,10 @@ internal static partial class ForcedCluster
 {
     public static void Make(DataDirectory data, EtcdConfig config, ILogger logger)
     {
-        var snapshot = SnapshotFile.ReadNewest(data.SnapshotPath, SnapshotCodec.Read) ?? StoreSnapshot.Empty;
         using var oldDirectory = new WalDirectory(data.WalPath);
-        var (log, content) = WriteAheadLog.Open(oldDirectory, "", snapshot.Position);
+        var (snapshot, log, content, isSnapshotOfFormat2) = MemberFiles.Open(data.SnapshotPath, oldDirectory, writer: "");
         var old = MemberIdentity.Parse(log.Writer);
-        var machine = new StoreStateMachine(snapshot, StoreSnapshot.HistoryWindow, TimeProvider.System);
+        var machine = new StoreStateMachine(snapshot, StoreSnapshot.HistoryWindow, TimeProvider.System, isSnapshotOfFormat2);
         foreach (var entry in content.Entries)
         {
             AppliedEntry.Apply(machine, entry);
@@ -38,6 +37,12 @@ internal static partial class ForcedCluster
         var identity = MemberIdentity.Random();
         ImmutableArray<string> peerUrls = [.. config.InitialAdvertisePeerUrls.Select(Listeners.Text)];
         ReplaceMembers(machine, members, identity.Member, peerUrls);
+        // The new log has no command of format 2, so the next start could not tell where the settings came from.
+        if (AdminConfig.Migration(machine.Store.View, machine.Format2Index, DateTimeOffset.UnixEpoch) is { } migration)
+        {
+            machine.Record(migration);
+        }
+
         var last = content.Entries.Count > 0 ? content.Entries[^1].Position : snapshot.Position;
         SnapshotFile.Write(data.SnapshotPath, machine.TakeSnapshot(last));
         WriteLog(data.WalPath, identity, new HardState(Math.Max(content.State.Term, last.Term), null, last.Index), last);

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
+using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 
 namespace Coreutil.Etcd.Server.V2;
@@ -24,9 +25,10 @@ internal static class ClusterRecords
     /// The records that a started member must still write: its attributes, and the version if it is the leader. Together with the change that added the member,
     /// they bring a new single member to index 3.
     /// </summary>
-    public static IEnumerable<StoreCommand> Announcements(StoreView view, Member self, bool isLeader, DateTimeOffset now)
+    public static IEnumerable<StoreCommand> Announcements(
+        StoreView view, Member self, ReadableFormats formats, bool isLeader, DateTimeOffset now)
     {
-        (string Key, string Value)[] records = [($"{MembersKey}{self.IdText}/attributes", AttributesJson(self)), (VersionKey, Version)];
+        (string Key, string Value)[] records = [(AttributesKey(self), AttributesJson(self, formats)), (VersionKey, Version)];
         return records
             .Where(record => isLeader || record.Key != VersionKey)
             .Where(record => view.Cluster.Find(KeyPath.Parse(record.Key).Components)?.Value != record.Value)
@@ -81,6 +83,20 @@ internal static class ClusterRecords
         return [new(StoreAction.Set, $"{MembersKey}{id}/raftAttributes", now) { Space = StoreSpace.Cluster, Value = attributes }];
     }
 
+    /// <summary>The formats that a member has announced, or null.</summary>
+    public static ReadableFormats? FormatsOf(StoreView view, Member member)
+    {
+        using var attributes = JsonDocument.Parse(view.Cluster.Find(KeyPath.Parse(AttributesKey(member)).Components)?.Value ?? "{}");
+        return ReadableFormats.Read(attributes.RootElement);
+    }
+
+    /// <summary>
+    /// The command formats that all members read. Learners and members that are down count too, because they get every entry.
+    /// </summary>
+    public static FormatRange CommonCommandFormats(StoreView view) => Members(view)
+        .Select(member => (FormatsOf(view, member) ?? ReadableFormats.Unannounced).Command)
+        .Aggregate(new FormatRange(0, int.MaxValue), (common, range) => common.Intersect(range));
+
     public static string? VersionOf(StoreView view) => view.Cluster.Find(KeyPath.Parse(VersionKey).Components)?.Value;
 
     public static bool IsRemoved(StoreView view, ulong id) => view.Cluster.Find(["removed_members", id.ToString("x", CultureInfo.InvariantCulture)]) is not null;
@@ -117,10 +133,13 @@ internal static class ClusterRecords
 
     private static bool IsLearner(ImmutableArray<Member> members, ulong id) => members.Any(member => member.Id == id && member.IsLearner);
 
-    private static string AttributesJson(Member self) => AttributesJson(writer =>
+    private static string AttributesKey(Member member) => $"{MembersKey}{member.IdText}/attributes";
+
+    private static string AttributesJson(Member self, ReadableFormats formats) => AttributesJson(writer =>
     {
         writer.WriteString("name"u8, self.Name);
         Member.WriteUrls(writer, "clientURLs", self.ClientUrls);
+        formats.WriteTo(writer);
     });
 
     private static string AttributesJson(Action<Utf8JsonWriter> write) => Encoding.UTF8.GetString(EtcdJson.Write(writer =>

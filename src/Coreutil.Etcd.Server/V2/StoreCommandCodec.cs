@@ -5,8 +5,8 @@ using Coreutil.Etcd.Server.Wal;
 namespace Coreutil.Etcd.Server.V2;
 
 /// <summary>
-/// Encodes a command as the body of a <see cref="CommandEnvelope"/>. Text is stored as the client's bytes. A deadline is relative to the envelope's
-/// time, so that the leader can put its own time into commands of other members.
+/// Encodes a command as the body of a <see cref="CommandEnvelope"/>. Text is stored as the client's bytes. A deadline is relative to the
+/// envelope's time, so that the leader can put its own time into commands of other members.
 /// </summary>
 internal static class StoreCommandCodec
 {

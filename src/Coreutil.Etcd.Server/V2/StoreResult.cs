@@ -30,6 +30,7 @@ internal sealed record StoreResult(StoreOutcome Outcome, ulong RaftIndex, ulong 
     {
         RequestFailure.DiskIsFull => "no space left on the disk of the log, writes are refused until there is",
         RequestFailure.TooManyUncommitted => "too many requests wait to be committed",
+        RequestFailure.UnreadableFormat => "not all members read the format of this write: upgrade them, see /v2/stats/formats",
         RequestFailure.TimedOut => "request timed out",
         RequestFailure.TimedOutAfterLeaderFailure => "request timed out, possibly due to previous leader failure",
         RequestFailure.TimedOutAfterConnectionLoss => "request timed out, possibly due to connection lost",

@@ -6,13 +6,18 @@ using Coreutil.Raft;
 
 namespace Coreutil.Etcd.Server.V2;
 
-/// <summary>The store as the consensus loop sees it. It applies committed entries, and passes the resulting events to the watchers.</summary>
+/// <summary>
+/// The store as the consensus loop sees it. It applies committed entries, and passes the resulting events to the watchers.
+/// </summary>
 internal sealed class StoreStateMachine : IStateMachine
 {
     private readonly ExpirySchedule _expiry;
+    private (StoreNode? Records, FormatRange Formats) _common;
 
-    public StoreStateMachine(StoreSnapshot start, EventWindow history, TimeProvider time)
+    /// <param name="isStartOfFormat2">The last command that <paramref name="start"/> covers has format 2.</param>
+    public StoreStateMachine(StoreSnapshot start, EventWindow history, TimeProvider time, bool isStartOfFormat2 = false)
     {
+        Format2Index = isStartOfFormat2 ? start.View.Index : 0;
         Store = new KeyStore(start.View);
         Watchers = new WatcherHub(history, start.HistoryStartsAfter, start.History);
         Clock = new ClusterClock(time, Store.TimeShift);
@@ -30,9 +35,28 @@ internal sealed class StoreStateMachine : IStateMachine
     /// <summary>Called for each mark in the log, with its raft index and the store at that position.</summary>
     public Action<ulong, StoreView>? OnMark { get; set; }
 
+    /// <summary>
+    /// The store's index after the last command of format 2, or 0. Release d8eabb7 has made all changes up to this index.
+    /// </summary>
+    public ulong Format2Index { get; private set; }
+
     public long Bytes => Store.View.Bytes;
 
     public ImmutableArray<Member> Members => ClusterRecords.Members(Store.View);
+
+    public FormatRange CommonCommandFormats
+    {
+        get
+        {
+            // Each write asks, so the members' records are parsed only when they have changed.
+            if (!ReferenceEquals(_common.Records, Store.View.Cluster))
+            {
+                _common = (Store.View.Cluster, ClusterRecords.CommonCommandFormats(Store.View));
+            }
+
+            return _common.Formats;
+        }
+    }
 
     public object Apply(ulong raftIndex, CommandEnvelope command)
     {
@@ -46,6 +70,11 @@ internal sealed class StoreStateMachine : IStateMachine
         else if (decoded.Action == StoreAction.Mark)
         {
             OnMark?.Invoke(raftIndex, Store.View);
+        }
+
+        if (command.Format == CommandEnvelope.FormatWithoutShift)
+        {
+            Format2Index = outcome.Index;
         }
 
         Statistics.Count(decoded, outcome);
@@ -70,9 +99,12 @@ internal sealed class StoreStateMachine : IStateMachine
         // These records carry a fixed time, so that all members write the same data.
         foreach (var command in ClusterRecords.Commands(Store.View, change, DateTimeOffset.UnixEpoch))
         {
-            Publish(Store.Apply(command));
+            Record(command);
         }
     }
+
+    /// <summary>Applies a command that is not in the log.</summary>
+    public void Record(StoreCommand command) => Publish(Store.Apply(command));
 
     public ICommand? TakeDueCommand() => _expiry.TryTake();
 

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
 using Coreutil.Raft;
@@ -23,6 +24,9 @@ internal static class SnapshotFile
 
     /// <summary>The file is synced at each multiple of this size. One large sync at its end would hold up the syncs of the log.</summary>
     private const int SyncStep = 2 << 20;
+
+    /// <summary>The snapshot formats that this release reads.</summary>
+    public static FormatRange Formats { get; } = new(2, 2);
 
     public static string NameOf(LogPosition position) =>
         string.Create(CultureInfo.InvariantCulture, $"{position.Term:x16}-{position.Index:x16}{Extension}");
@@ -69,71 +73,66 @@ internal static class SnapshotFile
     /// <summary>The checksum with which the file of this snapshot would end.</summary>
     public static string ChecksumOf(ISnapshot snapshot) => WriteParts(snapshot, _ => { }).ToString("x8", CultureInfo.InvariantCulture);
 
-    /// <summary>The newest undamaged snapshot. Damaged ones are renamed to <c>.broken</c> and skipped, as in upstream etcd.</summary>
-    public static T? ReadNewest<T>(string directory, Func<LogPosition, Stream, T> parse)
+    /// <summary>The newest undamaged snapshot, and the damaged files that are newer. Nothing is changed.</summary>
+    public static (T? Snapshot, ImmutableArray<string> Damaged) ReadNewest<T>(string directory, Func<LogPosition, Stream, T> parse)
         where T : class
+    {
+        ImmutableArray<string> damaged = [];
+        foreach (string path in Files(directory))
+        {
+            if (Read(path, parse) is { } snapshot)
+            {
+                return (snapshot, damaged);
+            }
+
+            damaged = damaged.Add(path);
+        }
+
+        return (null, damaged);
+    }
+
+    /// <summary>Deletes unfinished snapshots. Damaged ones are renamed to <c>.broken</c>, as in upstream etcd.</summary>
+    public static void CleanUp(string directory, ImmutableArray<string> damaged)
     {
         foreach (string staged in Directory.EnumerateFiles(directory, "*" + Extension + StagedExtension))
         {
             File.Delete(staged);
         }
 
-        foreach (string path in Files(directory))
+        foreach (string path in damaged)
         {
-            if (Read(path, parse) is { } snapshot)
-            {
-                return snapshot;
-            }
-
             File.Move(path, path + ".broken", overwrite: true);
         }
-
-        return null;
     }
 
     /// <summary>The snapshot files, newest first.</summary>
     public static IEnumerable<string> Files(string directory) =>
         Directory.EnumerateFiles(directory, "*" + Extension).OrderDescending(StringComparer.Ordinal);
 
-    /// <summary>Whether a copy of a snapshot's bytes is undamaged.</summary>
-    public static bool IsWhole(ReadOnlySpan<byte> bytes) =>
-        bytes.Length >= Magic.Length + sizeof(uint) && Crc32C.Compute(0, bytes[..^sizeof(uint)]) == BinaryPrimitives.ReadUInt32LittleEndian(bytes[^sizeof(uint)..]);
-
     /// <summary>
     /// Null if the file is damaged or is no snapshot. The file is read twice, so that the checksum is verified before the content is used.
     /// </summary>
+    /// <exception cref="WalException">The snapshot has a format that this release does not read.</exception>
     public static T? Read<T>(string path, Func<LogPosition, Stream, T> parse)
         where T : class
     {
         using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read, Buffer);
-        using var reader = new BinaryReader(file);
-        if (file.Length < Magic.Length + sizeof(uint) || !IsWhole(file, reader))
+        try
+        {
+            return ReadPosition(file) is { } position ? parse(position, file) : null;
+        }
+        catch (Exception malformed) when (malformed is InvalidDataException or EndOfStreamException or ArgumentException)
         {
             return null;
         }
-
-        file.Position = 0;
-        string magic = Encoding.ASCII.GetString(reader.ReadBytes(Magic.Length));
-        if (magic != Magic && magic.StartsWith(MagicWord, StringComparison.Ordinal))
-        {
-            throw new WalException($"{path} has snapshot format {magic[MagicWord.Length..].Trim()}, this release reads {Magic[MagicWord.Length..].Trim()}: use the release that wrote it");
-        }
-
-        return magic == Magic ? Parse(reader, parse) : null;
     }
 
     /// <summary>The position of an undamaged snapshot, or null. The content is not loaded into memory.</summary>
+    /// <exception cref="WalException">The snapshot has a format that this release does not read.</exception>
     public static LogPosition? PositionOf(string path)
     {
         using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read, Buffer);
-        using var reader = new BinaryReader(file);
-        if (file.Length < Magic.Length + sizeof(uint) || !IsWhole(file, reader))
-        {
-            return null;
-        }
-
-        file.Position = 0;
-        return Encoding.ASCII.GetString(reader.ReadBytes(Magic.Length)) == Magic ? new LogPosition(reader.ReadUInt64(), reader.ReadUInt64()) : null;
+        return ReadPosition(file);
     }
 
     /// <summary>Passes on the parts of a snapshot file. Returns the checksum, which is also the last part.</summary>
@@ -158,24 +157,44 @@ internal static class SnapshotFile
         }
     }
 
-    private static T? Parse<T>(BinaryReader reader, Func<LogPosition, Stream, T> parse)
-        where T : class
+    /// <summary>Verifies the file, and leaves it at the start of the content. Null if it is damaged.</summary>
+    private static LogPosition? ReadPosition(FileStream file)
     {
-        try
-        {
-            return parse(new LogPosition(reader.ReadUInt64(), reader.ReadUInt64()), reader.BaseStream);
-        }
-        catch (Exception malformed) when (malformed is InvalidDataException or EndOfStreamException or ArgumentException)
+        if (file.Length < Magic.Length + sizeof(uint))
         {
             return null;
         }
+
+        using var reader = new BinaryReader(file, Encoding.ASCII, leaveOpen: true);
+        string magic = Encoding.ASCII.GetString(reader.ReadBytes(Magic.Length));
+        bool isWhole = IsRestWhole(file, reader);
+        if (magic == Magic && isWhole)
+        {
+            file.Position = Magic.Length;
+            return new LogPosition(reader.ReadUInt64(), reader.ReadUInt64());
+        }
+
+        // A newer format may have another checksum. But if the checksum fits this format, damage has changed the number.
+        if (!isWhole && FormatIn(magic) is { } format && !Formats.Contains(format))
+        {
+            throw Formats.Refusal(file.Name, "snapshot", format);
+        }
+
+        return null;
     }
 
-    private static bool IsWhole(FileStream file, BinaryReader reader)
+    private static int? FormatIn(string magic)
+    {
+        bool hasWord = magic.StartsWith(MagicWord, StringComparison.Ordinal);
+        return hasWord && int.TryParse(magic.AsSpan(MagicWord.Length), CultureInfo.InvariantCulture, out int format) ? format : null;
+    }
+
+    /// <summary>Whether the checksum fits this release's magic and the bytes after the present position.</summary>
+    private static bool IsRestWhole(FileStream file, BinaryReader reader)
     {
         byte[] buffer = new byte[Buffer];
-        uint crc = 0;
-        long left = file.Length - sizeof(uint);
+        uint crc = Crc32C.Compute(0, Encoding.ASCII.GetBytes(Magic));
+        long left = file.Length - file.Position - sizeof(uint);
         while (left > 0)
         {
             int count = file.Read(buffer, 0, (int)Math.Min(left, buffer.Length));

@@ -35,10 +35,12 @@ internal sealed class WriteAheadLog
     /// <summary>Opens a log, or creates it. Removes an incomplete batch at its end.</summary>
     /// <param name="writer">The member and cluster id for a new log, as text. Each segment's header contains them.</param>
     /// <param name="after">The position of the newest snapshot. The log may begin after it.</param>
-    public static (WriteAheadLog Log, WalContent Content) Open(IWalDirectory directory, string writer, LogPosition after, int segmentSize = SegmentSize)
+    /// <param name="check">Sees each entry and the name of its segment. If it throws, the log is unchanged.</param>
+    public static (WriteAheadLog Log, WalContent Content) Open(
+        IWalDirectory directory, string writer, LogPosition after, int segmentSize = SegmentSize, Action<string, Entry>? check = null)
     {
         var log = new WriteAheadLog(directory, writer, segmentSize);
-        var content = log.Recover(after);
+        var content = log.Recover(after, check);
         if (log._segments.Count == 0)
         {
             log._lastIndex = after.Index;
@@ -110,7 +112,7 @@ internal sealed class WriteAheadLog
     /// <summary>True for ENOSPC and EDQUOT, which .NET puts unchanged into HResult.</summary>
     private static bool IsDiskFull(IOException failure) => failure.HResult is 28 or 122;
 
-    private WalContent Recover(LogPosition after)
+    private WalContent Recover(LogPosition after, Action<string, Entry>? check)
     {
         var entries = new List<Entry>();
         string? tornFile = null;
@@ -131,7 +133,7 @@ internal sealed class WriteAheadLog
                 switch (WalBatch.Read(bytes, offset, ref _crc))
                 {
                     case BatchReading.Good good:
-                        Accept(name, offset, good.Records, entries);
+                        Accept(name, offset, good.Records, entries, check);
                         lastBatch = offset;
                         offset += good.Size;
                         break;
@@ -204,14 +206,14 @@ internal sealed class WriteAheadLog
         _directory.Sync(name);
     }
 
-    private void Accept(string name, int offset, IReadOnlyList<WalRecord> records, List<Entry> entries)
+    private void Accept(string name, int offset, IReadOnlyList<WalRecord> records, List<Entry> entries, Action<string, Entry>? check)
     {
         foreach (var record in records)
         {
             switch (record.Type)
             {
                 case WalRecordType.Header when record.Payload.Span[0] != FormatNumber:
-                    throw new WalException($"{name} has log format {record.Payload.Span[0]}, this release reads {FormatNumber}: use the release that wrote it");
+                    throw new FormatRange(FormatNumber, FormatNumber).Refusal(name, "log", record.Payload.Span[0]);
                 case WalRecordType.Header when _segments.Count == 0 && offset == 0:
                     _writer = Encoding.ASCII.GetString(record.Payload.Span[1..]);
                     break;
@@ -234,6 +236,7 @@ internal sealed class WriteAheadLog
                     }
 
                     entries.Add(record.ToEntry());
+                    check?.Invoke(name, entries[^1]);
                     break;
                 default:
                     throw new WalException($"{name} has a record of type {(byte)record.Type} at byte {offset}, which this release does not know: use the release that wrote it");

@@ -1,4 +1,3 @@
-using System.Text;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Etcd.Server.Startup;
@@ -36,11 +35,11 @@ public sealed class DataDirectoryBackupTests : IDisposable
 
         DataDirectoryBackup.Copy($"{_directory}/data", "", $"{_directory}/copy", "");
 
-        var snapshot = SnapshotFile.ReadNewest($"{_directory}/copy/member/snap", SnapshotCodec.Read) ?? StoreSnapshot.Empty;
+        var snapshot = SnapshotFile.ReadNewest($"{_directory}/copy/member/snap", SnapshotCodec.Read).Snapshot ?? StoreSnapshot.Empty;
         using var directory = new WalDirectory($"{_directory}/copy/member/wal");
         var (log, content) = WriteAheadLog.Open(directory, "", snapshot.Position);
         Assert.Equal((ulong)covered, snapshot.Position.Index);
-        Assert.Equal(Enumerable.Range(covered + 1, 42 - covered).Select(index => $"{index}"), content.Entries.Select(entry => Encoding.ASCII.GetString(entry.Payload.Span)));
+        Assert.Equal(Enumerable.Range(covered + 1, 42 - covered).Select(Payload), content.Entries.Select(entry => entry.Payload.ToArray()));
         Assert.Equal(new HardState(1, null, 41), content.State);
         Assert.EndsWith(MemberIdentity.OfBackup, log.Writer, StringComparison.Ordinal);
         Assert.DoesNotContain("1/1", log.Writer, StringComparison.Ordinal);
@@ -97,7 +96,7 @@ public sealed class DataDirectoryBackupTests : IDisposable
         var (log, _) = WriteAheadLog.Open(directory, "1/1", after: default, SmallSegment);
         for (int index = 1; index <= entries; index++)
         {
-            log.Append(new HardState(1, null, (ulong)index - 1), [new Entry((ulong)index, 1, EntryKind.Command, Encoding.ASCII.GetBytes($"{index}"))]);
+            log.Append(new HardState(1, null, (ulong)index - 1), [new Entry((ulong)index, 1, EntryKind.Command, Payload(index))]);
         }
 
         if (covered > 0)
@@ -108,4 +107,6 @@ public sealed class DataDirectoryBackupTests : IDisposable
 
         Assert.InRange(directory.List().Count, 2, 9);
     }
+
+    private static byte[] Payload(int index) => [StoreCommandCodec.Format, (byte)index];
 }

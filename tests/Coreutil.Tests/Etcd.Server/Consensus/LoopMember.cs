@@ -29,12 +29,13 @@ internal sealed class LoopMember : IAsyncDisposable
     private readonly long _quotaBytes;
     private ulong _lastId = 1000;
     private bool _isRestarted;
+    private bool _isFailureExpected;
 
     private LoopMember(int members, MemoryWalDirectory disk, string snapshots, ulong snapshotCount, long quotaBytes)
     {
         (Disk, SnapshotDirectory, _members, _snapshotCount, _quotaBytes) = (disk, snapshots, members, snapshotCount, quotaBytes);
         Time.Advance(TimeSpan.FromHours(1));
-        var snapshot = SnapshotFile.ReadNewest(snapshots, SnapshotCodec.Read) ?? new StoreSnapshot(default, Founded(members), []);
+        var snapshot = SnapshotFile.ReadNewest(snapshots, SnapshotCodec.Read).Snapshot ?? new StoreSnapshot(default, Founded(members), []);
         var (log, content) = WriteAheadLog.Open(disk, "1/1", snapshot.Position, SmallSegment);
         var node = new RaftNode(
             new RaftConfig(Self) { EntriesKeptBehindSnapshot = 0 }, new Random(1), content.State,
@@ -46,7 +47,7 @@ internal sealed class LoopMember : IAsyncDisposable
         Loop = new ConsensusLoop(
             node, new LogStorage(log, content.State, NullLogger.Instance, _stop.Token), machine, _keeper, Peers, Metrics,
             Times, Clock, NullLogger.Instance);
-        Replicated = new ReplicatedStore(Loop, Store, quotaBytes);
+        Replicated = new ReplicatedStore(Loop, machine, quotaBytes);
         Peers.Post = Loop.TryPost;
         _running = Loop.RunAsync(_stop.Token);
     }
@@ -96,6 +97,14 @@ internal sealed class LoopMember : IAsyncDisposable
     public static byte[] Encode(RequestOrigin origin, StoreCommand command) =>
         CommandEnvelope.Encode(origin, new ClusterTime(command.Now, default), command);
 
+    /// <summary>Encodes a command as release d8eabb7 did, without the shift of its time.</summary>
+    public static byte[] EncodeInFormat2(RequestOrigin origin, StoreCommand command)
+    {
+        const int ShiftOffset = 1 + RequestOrigin.Size + sizeof(long);
+        byte[] today = Encode(origin, command);
+        return [2, .. today[1..ShiftOffset], .. today[(ShiftOffset + sizeof(long))..]];
+    }
+
     /// <summary>A message from the leader of a term, with entries of that term.</summary>
     public static Message.Append Append(NodeId leader, ulong term, LogPosition previous, ulong commit, params ImmutableArray<StoreCommand> commands) => new(
         leader, Self, term, previous,
@@ -130,11 +139,14 @@ internal sealed class LoopMember : IAsyncDisposable
     public Task<ImmutableArray<Message>> SettleAsync() => SettleAsync(Peers.SentCount);
 
     /// <summary>Begins a request. The task ends when the loop knows the result.</summary>
-    public async Task<StoreResult> Propose(StoreCommand command)
+    public Task<StoreResult> Propose(StoreCommand command) => Propose(origin => Encode(origin, command));
+
+    /// <summary>Begins a request with any payload.</summary>
+    public async Task<StoreResult> Propose(Func<RequestOrigin, byte[]> encode)
     {
         var waiting = new TaskCompletionSource<ProposalResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         ulong id = ++_lastId;
-        var proposal = new Proposal(EntryKind.Command, Encode(new RequestOrigin(Self.Value, id), command));
+        var proposal = new Proposal(EntryKind.Command, encode(new RequestOrigin(Self.Value, id)));
         Assert.True(Loop.TryPost(new Input.Propose(id, proposal, waiting, Time.GetTimestamp() + Times.Request.Ticks)));
         return StoreResult.Of(await waiting.Task.ConfigureAwait(false));
     }
@@ -166,6 +178,13 @@ internal sealed class LoopMember : IAsyncDisposable
         await SettleAsync();
     }
 
+    /// <summary>Ends with the error that stops the loop.</summary>
+    public Task UntilFailure()
+    {
+        _isFailureExpected = true;
+        return _running.Soon();
+    }
+
     public Watcher Watch(string key) => Watchers.Register(key, isRecursive: true, isStream: true, sinceIndex: 0, () => Store.View).Watcher!;
 
     /// <summary>Simulates a power failure. The member starts again with the synced content of its disk.</summary>
@@ -188,7 +207,7 @@ internal sealed class LoopMember : IAsyncDisposable
             Directory.Delete(SnapshotDirectory, recursive: true);
         }
 
-        Assert.True(_running.IsCanceled, _running.Exception?.ToString());
+        Assert.True(_running.IsCanceled || _isFailureExpected, _running.Exception?.ToString());
         Assert.Empty(Peers.BrokenPromises);
     }
 

@@ -1,5 +1,6 @@
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server;
+using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Raft;
 using Coreutil.Tests.Etcd.Server.Http;
@@ -61,8 +62,9 @@ public sealed class MemberAnnouncerTests
     {
         await using var port = await ClientPort.OpenAsync(members: 3);
         var member = port.Member;
-        await member.ReceiveAsync(Append(
-            Second, 1, previous: default, commit: 1, [.. ClusterRecords.Announcements(member.Store.View, port.Local.Self, isLeader: false, member.Time.GetUtcNow())]));
+        var announced = ClusterRecords.Announcements(
+            member.Store.View, port.Local.Self, LocalMember.Formats, isLeader: false, member.Time.GetUtcNow());
+        await member.ReceiveAsync(Append(Second, 1, previous: default, commit: 1, [.. announced]));
         var announcing = new MemberAnnouncer(port.Local, NullLogger.Instance).RunAsync(CancellationToken.None);
         Assert.Null(ClusterRecords.VersionOf(member.Store.View));
 
@@ -71,6 +73,47 @@ public sealed class MemberAnnouncerTests
         await FinishAsync(port, announcing);
 
         Assert.Equal("2.3.0", ClusterRecords.VersionOf(member.Store.View));
+    }
+
+    [Theory]
+    [InlineData(true, 5)]
+    [InlineData(false, 9)]
+    public async Task The_settings_in_the_config_key_are_taken_over_only_if_release_d8eabb7_wrote_them(bool isOld, int activeSize)
+    {
+        await using var port = await ClientPort.OpenAsync(members: 3);
+        var member = port.Member;
+        var settings = Set("/_etcd/config", """{"activeSize":5}""");
+        Entry[] log =
+        [
+            new(1, 1, EntryKind.Command, EncodeInFormat2(default, Set("/k"))),
+            new(2, 1, EntryKind.Command, isOld ? EncodeInFormat2(default, settings) : Encode(default, settings)),
+        ];
+        await member.ReceiveAsync(new Message.Append(Second, Self, 1, default, [.. log], 0));
+        member.Peers.Present = [Second];
+        await member.ReceiveAsync(new Message.TimeoutNow(Second, Self, 1));
+
+        await FinishAsync(port, new MemberAnnouncer(port.Local, NullLogger.Instance).RunAsync(CancellationToken.None));
+
+        Assert.Equal((isOld, activeSize), (AdminConfig.IsSet(member.Store.View), AdminConfig.Of(member.Store.View).ActiveSize));
+    }
+
+    [Fact]
+    public async Task The_announced_formats_are_shown_beside_those_of_a_silent_member()
+    {
+        await using var port = await ClientPort.OpenAsync();
+        await new MemberAnnouncer(port.Local, NullLogger.Instance).RunAsync(CancellationToken.None).Soon();
+        await port.Member.Replicated.ProposeAsync(MembershipChangeKind.AddLearner, new(9, "", ["http://m9:2380"], []), default);
+
+        var answer = await port.SendAsync("GET", "/v2/stats/formats");
+
+        const string Expected = """
+            {"members":[
+            {"id":"1","name":"m1","announced":true,"formats":
+            {"command":{"oldest":2,"newest":3},"snapshot":{"oldest":2,"newest":2},"wire":{"oldest":1,"newest":1}}},
+            {"id":"9","name":"","announced":false,"formats":
+            {"command":{"oldest":3,"newest":3},"snapshot":{"oldest":2,"newest":2},"wire":{"oldest":1,"newest":1}}}]}
+            """;
+        Assert.Equal(Expected.ReplaceLineEndings("") + "\n", answer.Body);
     }
 
     /// <summary>Moves the clock until the member has published everything.</summary>

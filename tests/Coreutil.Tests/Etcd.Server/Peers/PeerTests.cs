@@ -84,6 +84,24 @@ public sealed class PeerTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_member_of_release_d8eabb7_is_named_and_its_messages_are_not_read()
+    {
+        var log = new RecordedLog();
+        _streams.Answer(Others, () =>
+        {
+            var reply = new HttpResponseMessage(HttpStatusCode.OK) { Content = new ByteArrayContent(Frame(_heartbeat)) };
+            reply.Headers.Add(PeerHeaders.Wire, "1");
+            return Task.FromResult(reply);
+        });
+
+        _peer = new Peer(_streams.Context with { Log = log }, Other, ["http://a"]);
+
+        await _streams.AskedAsync(Others);
+        await _streams.AskedAsync(Others);
+        Assert.Equal((1, 0), (log.Count("it runs release d8eabb7"), _streams.ToldCount));
+    }
+
+    [Fact]
     public async Task A_request_to_a_silent_member_times_out()
     {
         _peer = new Peer(_streams.Context with { ReadPatience = TimeSpan.FromMilliseconds(1) }, Other, ["http://a"]);

@@ -1,5 +1,4 @@
 using Coreutil.Core.Linux;
-using Coreutil.Etcd.Server.Sockets;
 using Coreutil.Etcd.Server.Threads;
 
 namespace Coreutil.Tests.Etcd.Server.Threads;

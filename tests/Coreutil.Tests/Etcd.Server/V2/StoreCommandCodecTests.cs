@@ -28,6 +28,24 @@ public sealed class StoreCommandCodecTests
         Assert.Equal(command, StoreCommandCodec.Read(envelope));
     }
 
+    [Fact]
+    public void A_command_of_release_d8eabb7_has_the_same_fields_and_no_shift()
+    {
+        const string Origin = "0500000000000000" + "0600000000000000";
+        const string Time = "0080B5F7F57F9F08";
+        const string SetWithDeadline = "01" + "00" + "08" + "8096980000000000" + "0000000000000000";
+        byte[] payload = Convert.FromHexString("02" + Origin + Time + SetWithDeadline + "022F61" + "0176" + "00");
+
+        var envelope = CommandEnvelope.Decode(payload);
+
+        var expected = new StoreCommand(StoreAction.Set, "/a", DateTimeOffset.UnixEpoch)
+        {
+            Value = "v",
+            Deadline = DateTimeOffset.UnixEpoch.AddSeconds(1),
+        };
+        Assert.Equal((new RequestOrigin(5, 6), expected), (envelope.Origin, StoreCommandCodec.Read(envelope)));
+    }
+
     // The leader's clock determines when a key expires, even if the clock of the member that received the request is wrong.
     [Fact]
     public void The_leaders_time_replaces_the_proposers_and_the_TTL_stays()

@@ -16,7 +16,7 @@ public sealed class SnapshotFileTests : IDisposable
         var written = Snapshot(index: 7, value: "a\uDCFFb");
         SnapshotFile.Write(_path, written);
 
-        var read = SnapshotFile.ReadNewest(_path, SnapshotCodec.Read)!;
+        var read = Start()!;
 
         Assert.Equal(written.Position, read.Position);
         Assert.Equal(written.View.Index, read.View.Index);
@@ -65,7 +65,7 @@ public sealed class SnapshotFileTests : IDisposable
             damaged[position] ^= 0x10;
             File.WriteAllBytes(file, damaged);
 
-            Assert.Equal(older.Position, SnapshotFile.ReadNewest(_path, SnapshotCodec.Read)!.Position);
+            Assert.Equal(older.Position, Start()!.Position);
             Assert.Equal(damaged, File.ReadAllBytes(file + ".broken"));
         }
     }
@@ -81,7 +81,7 @@ public sealed class SnapshotFileTests : IDisposable
         {
             File.WriteAllBytes(file, whole[..length]);
 
-            Assert.Null(SnapshotFile.ReadNewest(_path, SnapshotCodec.Read));
+            Assert.Null(Start());
         }
     }
 
@@ -94,7 +94,7 @@ public sealed class SnapshotFileTests : IDisposable
 
         // The process ended during the write.
         File.WriteAllText(Path.Combine(_path, SnapshotFile.NameOf(snapshot.Position) + ".tmp"), "half");
-        Assert.Null(SnapshotFile.ReadNewest(_path, SnapshotCodec.Read));
+        Assert.Null(Start());
         Assert.Empty(Directory.GetFiles(_path));
     }
 
@@ -104,10 +104,24 @@ public sealed class SnapshotFileTests : IDisposable
         byte[] body = "coreutil snap 9\nwhatever"u8.ToArray();
         File.WriteAllBytes(Path.Combine(_path, "1-1.snap"), [.. body, .. BitConverter.GetBytes(Crc32C.Compute(0, body))]);
 
-        var refusal = Assert.Throws<WalException>(() => SnapshotFile.ReadNewest(_path, SnapshotCodec.Read));
+        var refusal = Assert.Throws<WalException>(() => Start());
 
         Assert.Contains("has snapshot format 9, this release reads 2", refusal.Message, StringComparison.Ordinal);
         Assert.True(File.Exists(Path.Combine(_path, "1-1.snap")));
+    }
+
+    [Fact]
+    public void Damage_that_makes_another_format_number_counts_as_damage()
+    {
+        var snapshot = Snapshot(index: 7, value: "v");
+        SnapshotFile.Write(_path, snapshot);
+        string file = Path.Combine(_path, SnapshotFile.NameOf(snapshot.Position));
+        byte[] bytes = File.ReadAllBytes(file);
+        bytes["coreutil snap ".Length] = (byte)'3';
+        File.WriteAllBytes(file, bytes);
+
+        Assert.Null(Start());
+        Assert.True(File.Exists(file + ".broken"));
     }
 
     [Theory]
@@ -119,10 +133,18 @@ public sealed class SnapshotFileTests : IDisposable
         var written = Snapshot(index: 7, value: new string('v', size));
         SnapshotFile.Write(_path, written);
 
-        var read = SnapshotFile.ReadNewest(_path, SnapshotCodec.Read)!;
+        var read = Start()!;
 
         Assert.Equal(size, read.View.Keys.Find(["d", "k"])!.Content.Length);
         Assert.Equal(StoreSnapshot.ChecksumOf(written.View), StoreSnapshot.ChecksumOf(read.View));
+    }
+
+    /// <summary>Does the same with the snapshots as the start of a member.</summary>
+    private StoreSnapshot? Start()
+    {
+        var (snapshot, damaged) = SnapshotFile.ReadNewest(_path, SnapshotCodec.Read);
+        SnapshotFile.CleanUp(_path, damaged);
+        return snapshot;
     }
 
     private static StoreSnapshot Snapshot(ulong index, string value)
