@@ -246,6 +246,11 @@ public sealed class FleetDaemon : IAsyncDisposable
     {
         try
         {
+            if (DirectoryFormat.Refusal(directory) is { } refusal)
+            {
+                throw new FleetStartException(refusal);
+            }
+
             Directory.CreateDirectory(directory);
             return new(Path.Combine(directory, "lock"), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
         }

@@ -2,10 +2,10 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
 using Coreutil.Core.Files;
-using Coreutil.Core.Linux;
 using Coreutil.Supervisor.Exec;
 using Coreutil.Supervisor.Guard;
 using Coreutil.Supervisor.Journal;
+using Coreutil.Supervisor.Legacy;
 using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Processes;
 using Coreutil.Supervisor.Requests;
@@ -21,12 +21,6 @@ public sealed class UnitdServer : IDisposable
 
     /// <summary>0055: the rights of other users on the directory of the unit files, which may lie outside the state directory.</summary>
     private const uint EverybodyReads = 0x2D;
-
-    /// <summary>
-    /// The names under which the guard keeps the socket of unitd, and the connection of a client that requested an upgrade. No unit has such a name.
-    /// </summary>
-    private const string ListenerKey = "listener";
-    private const string ClientKey = "client";
 
     private static readonly TimeSpan _acceptPause = TimeSpan.FromMilliseconds(200);
 
@@ -52,9 +46,17 @@ public sealed class UnitdServer : IDisposable
         _time = time;
         try
         {
+            if (DirectoryFormat.Refusal(options.StateDirectory) is { } refusal)
+            {
+                throw new UnitdException(refusal);
+            }
+
             StateDirectory.Protect(options.StateDirectory, rightsOfOthers: 0);
             StateDirectory.Protect(options.LoadedUnits, EverybodyReads);
             _lock = new FileStream(Path.Combine(options.StateDirectory, "lock"), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+            var legacy = new LegacyState(options, time, log);
+            LegacyHandover.EndIfHandedOver(legacy);
+            options = options with { HasAbstractNotifySocket = legacy.Convert() };
         }
         catch (Exception unusable) when (unusable is IOException or UnauthorizedAccessException)
         {
@@ -64,8 +66,8 @@ public sealed class UnitdServer : IDisposable
 
         options = options with { OpenFiles = OpenFiles.Raise() };
         _guard = options.GuardDescriptor is { } line ? new GuardLink(line) : null;
-        _listener = _guard?.TryTakeSocket(ListenerKey) ?? Listen();
-        _guard?.KeepDescriptor(ListenerKey, (int)_listener.Handle);
+        _listener = _guard?.TryTakeSocket(GuardLink.ListenerKey) ?? Listen();
+        _guard?.KeepDescriptor(GuardLink.ListenerKey, (int)_listener.Handle);
         _supervisor = new UnitSupervisor(
             options, _guard, watch => new ChildWatch(new Spawner(Self, executorApplet), watch), ControlGroupRoot.TryCreate(options.Identity), HostFacts.Specifiers(), HostFacts.BaseEnvironment(options), time, log);
         _requests = new UnitRequests(_supervisor, time, () => _shutdown.TrySetResult());
@@ -101,7 +103,7 @@ public sealed class UnitdServer : IDisposable
         using var ending = new CancellationTokenSource();
         using var syslog = SyslogSocket.TryOpen("/dev/log", _supervisor.WaitForRoom, _supervisor.OnSyslog);
         var main = _options.MainUnits.IsEmpty ? null : new MainUnits(_supervisor, _options.MainUnits, output, error);
-        int? client = _guard?.TryTakeDescriptor(ClientKey);
+        int? client = _guard?.TryTakeDescriptor(GuardLink.ClientKey);
         Task loop = _supervisor.RunAsync(ending.Token);
         Task serving = ServeAsync(ending.Token);
         if (client is { } asked && !loop.IsCompleted)
@@ -166,7 +168,7 @@ public sealed class UnitdServer : IDisposable
     /// <summary>Answers the client that requested an upgrade from the previous unitd.</summary>
     private async Task AnswerLateAsync(int client)
     {
-        _guard!.DropDescriptor(ClientKey);
+        _guard!.DropDescriptor(GuardLink.ClientKey);
         var reply = _options.Refusal is { } refusal
             ? new UnitdReply { ExitCode = 1, Error = $"Failed to reexecute: {refusal}. The program before it goes on." }
             : new UnitdReply();
@@ -190,8 +192,8 @@ public sealed class UnitdServer : IDisposable
             ? "the guard process, which would start the next unitd, is gone"
             : await _supervisor.AskAsync(supervisor => supervisor.Leave(() =>
             {
-                _guard.KeepDescriptor(ClientKey, (int)client.Handle);
-                LibC.Exit(GuardLink.Succession);
+                _guard.KeepDescriptor(GuardLink.ClientKey, (int)client.Handle);
+                GuardLink.EndForSuccessor();
             }));
         return new UnitdReply { ExitCode = 1, Error = $"Failed to reexecute: {failure}" };
     }

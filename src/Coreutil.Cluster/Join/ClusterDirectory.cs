@@ -10,7 +10,7 @@ namespace Coreutil.Cluster.Join;
 public sealed class ClusterDirectory(string dataDirectory)
 {
     private const int ClaimBytes = 16;
-    private readonly string _path = Path.Combine(dataDirectory, "cluster");
+    private readonly string _path = Readable(Path.Combine(dataDirectory, "cluster"));
 
     /// <summary>The TLS settings for the members' ports, where only members can connect.</summary>
     public TlsSettings Tls => new(MemberFile, MemberFile, TrustedFile, RequiresClientCertificate: true);
@@ -81,6 +81,8 @@ public sealed class ClusterDirectory(string dataDirectory)
 
     /// <summary>Records that this member has begun the cluster. It then counts as one that has joined.</summary>
     public void Begin(ClusterMember member) => Write("joined", $"{member.Name}={member.PeerUrl}");
+
+    private static string Readable(string path) => DirectoryFormat.Refusal(path) is { } refusal ? throw new JoinException(refusal) : path;
 
     private string? Read(string name) => Path.Combine(_path, name) is var path && File.Exists(path) ? File.ReadAllText(path).Trim() : null;
 

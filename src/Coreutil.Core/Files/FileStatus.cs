@@ -3,14 +3,15 @@ using Coreutil.Core.Linux;
 
 namespace Coreutil.Core.Files;
 
-/// <summary>The owner and the type of a file, which .NET does not provide.</summary>
-public readonly record struct FileStatus(uint User, uint Group, int Mode)
+/// <summary>The owner, the type and the inode of a file, which .NET does not provide.</summary>
+public readonly record struct FileStatus(uint User, uint Group, int Mode, ulong Inode)
 {
-    private const int TypeModeAndOwner = 0x1B;
+    private const int TypeModeOwnerAndInode = 0x11B;
     private const int SizeOfStatus = 256;
     private const int UserOffset = 20;
     private const int GroupOffset = 24;
     private const int ModeOffset = 28;
+    private const int InodeOffset = 32;
 
     public bool IsSocket => (Mode & 0xF000) == 0xC000;
 
@@ -24,7 +25,7 @@ public readonly record struct FileStatus(uint User, uint Group, int Mode)
     public static unsafe FileStatus? Of(string path)
     {
         byte* status = stackalloc byte[SizeOfStatus];
-        if (LibC.Status(LibC.WorkingDirectory, path, 0, TypeModeAndOwner, status) != 0)
+        if (LibC.Status(LibC.WorkingDirectory, path, 0, TypeModeOwnerAndInode, status) != 0)
         {
             return null;
         }
@@ -33,6 +34,7 @@ public readonly record struct FileStatus(uint User, uint Group, int Mode)
         return new(
             BinaryPrimitives.ReadUInt32LittleEndian(fields[UserOffset..]),
             BinaryPrimitives.ReadUInt32LittleEndian(fields[GroupOffset..]),
-            BinaryPrimitives.ReadUInt16LittleEndian(fields[ModeOffset..]));
+            BinaryPrimitives.ReadUInt16LittleEndian(fields[ModeOffset..]),
+            BinaryPrimitives.ReadUInt64LittleEndian(fields[InodeOffset..]));
     }
 }

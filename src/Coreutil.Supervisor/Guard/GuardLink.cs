@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Text;
+using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Supervisor.Machine;
 using Coreutil.Supervisor.Processes;
@@ -31,6 +32,13 @@ public sealed class GuardLink
 
     /// <summary>The guard's answer to each <see cref="Drop"/>.</summary>
     public const string Dropped = "dropped";
+
+    /// <summary>
+    /// The keys of unitd's own socket, of the client that requested an upgrade, and of the notification socket. No unit has such a name.
+    /// </summary>
+    public const string ListenerKey = "listener";
+    public const string ClientKey = "client";
+    public const string NotifyKey = "notify";
 
     public const int LargestMessage = 16 * 1024;
 
@@ -148,6 +156,21 @@ public sealed class GuardLink
         }
 
         _kept.Clear();
+    }
+
+    /// <summary>
+    /// Ends this process so that the guard starts the program on disk. A guard that runs another program than this one may be of release
+    /// d8eabb7. That guard never follows an upgrade, and starts another unitd only after a signal has killed the previous one.
+    /// </summary>
+    public static void EndForSuccessor()
+    {
+        var guard = FileStatus.Of($"/proc/{ProcessIdentity.ParentOf(Environment.ProcessId)}/exe");
+        if (guard?.Inode != FileStatus.Of("/proc/self/exe")?.Inode)
+        {
+            LibC.Kill(Environment.ProcessId, Signals.Kill);
+        }
+
+        LibC.Exit(Succession);
     }
 
     public ProcessExit? TryTakeExit(ProcessIdentity process) => _exits.TryRemove(process, out var exit) ? exit : null;

@@ -10,7 +10,9 @@ public static class ControlGroupRoot
     /// <summary>Creates a directory for this supervisor. Returns null if no hierarchy allows it.</summary>
     public static string? TryCreate(string name)
     {
-        foreach (string hierarchy in _hierarchies.Where(hierarchy => File.Exists(Path.Combine(hierarchy, "cgroup.procs"))))
+        // A hierarchy that has the directory comes first, because an earlier release may have chosen another one for the running units.
+        var mounted = _hierarchies.Where(hierarchy => File.Exists(Path.Combine(hierarchy, "cgroup.procs")));
+        foreach (string hierarchy in mounted.OrderByDescending(hierarchy => HasUnits(Path.Combine(hierarchy, name))))
         {
             try
             {
@@ -23,6 +25,13 @@ public static class ControlGroupRoot
         }
 
         return null;
+    }
+
+    /// <summary>The directories that only limit units lie in the hierarchies of controllers, so those do not count.</summary>
+    private static bool HasUnits(string root)
+    {
+        bool isController = GroupLimits.Controllers.Contains(Path.GetFileName(Path.GetDirectoryName(root))!);
+        return !isController && Directory.Exists(root) && Directory.EnumerateDirectories(root).Any();
     }
 
     /// <summary>Removes the directory, and the directories of the same name that limit units. Units that are still running keep theirs.</summary>

@@ -25,9 +25,6 @@ public sealed partial class UnitSupervisor : IDisposable
 {
     private static readonly TimeSpan _savingPause = TimeSpan.FromSeconds(1);
 
-    /// <summary>The name under which the guard keeps the notification socket. No unit has such a name.</summary>
-    private const string NotifyKey = "notify";
-
     private readonly StepLoop _loop = new();
     private readonly DependencyIndex _index = new();
     private readonly Queue<SupervisedUnit> _touched = [];
@@ -99,8 +96,10 @@ public sealed partial class UnitSupervisor : IDisposable
         _guard?.Watch(_descriptors, _loop.Merge(_watch.CheckAdopted));
 
         // Notifications that services send while no supervisor runs wait in the socket for the next one.
-        _notify = new NotifySocket(options.Identity, _guard?.TryTakeSocket(NotifyKey), _loop.WaitForRoom, message => Post(() => OnNotified(message)));
-        _guard?.KeepDescriptor(NotifyKey, _notify.Descriptor);
+        _notify = new NotifySocket(
+            options.Identity, options.HasAbstractNotifySocket, _guard?.TryTakeSocket(GuardLink.NotifyKey), _loop.WaitForRoom,
+            message => Post(() => OnNotified(message)));
+        _guard?.KeepDescriptor(GuardLink.NotifyKey, _notify.Descriptor);
         _host = new ServiceHost
         {
             Children = watchChildren(_descriptors),
