@@ -14,6 +14,9 @@ internal sealed record TreeRecord(string Key, string? Value, TimeSpan? Ttl)
 {
     private const string Base64 = "Base64";
 
+    /// <summary>No dump has a longer TTL, because etcd counts a lifetime in nanoseconds.</summary>
+    private const long MaxTtlSeconds = long.MaxValue / 1_000_000_000;
+
     public bool IsDirectory => Value is null;
 
     /// <summary>Returns the records of a tree, parents before their children.</summary>
@@ -71,7 +74,7 @@ internal sealed record TreeRecord(string Key, string? Value, TimeSpan? Ttl)
             }
 
             long seconds = 0;
-            if (record.TryGetProperty("ttl"u8, out var ttl) && (ttl.ValueKind != JsonValueKind.Number || !ttl.TryGetInt64(out seconds) || seconds <= 0 || seconds > int.MaxValue))
+            if (record.TryGetProperty("ttl"u8, out var ttl) && !TryReadTtl(ttl, out seconds))
             {
                 throw new FormatException(string.Create(CultureInfo.InvariantCulture, $"line {lineNumber} has a ttl that is not a number of seconds"));
             }
@@ -85,6 +88,12 @@ internal sealed record TreeRecord(string Key, string? Value, TimeSpan? Ttl)
     }
 
     /// <summary>Writes a text. JSON has only UTF-8, so other bytes are written as base64 in a field with another name.</summary>
+    private static bool TryReadTtl(JsonElement ttl, out long seconds)
+    {
+        seconds = 0;
+        return ttl.ValueKind == JsonValueKind.Number && ttl.TryGetInt64(out seconds) && seconds is > 0 and <= MaxTtlSeconds;
+    }
+
     private static void WriteText(Utf8JsonWriter writer, string name, string text)
     {
         byte[] bytes = RawText.Encode(text);
