@@ -28,7 +28,7 @@ usage: ./build.sh VERB
   package           make a .tar.gz, a .deb, a container image and an SBOM in out/release
   run [--once] [--etcd URL]
                     run a node, three paas-monitors and nginx; --once checks each step and ends; --etcd uses an existing etcd
-  record            list this commit's flags, routes and JSON fields in tests/releases, so that no later commit can drop one
+  record            save this commit's flags, routes, JSON fields and data in tests/releases, so that later commits keep them (needs root)
   clean             remove everything that was built
 
 Long tests:
@@ -46,6 +46,8 @@ Long tests:
       give unitd random unit files and notifications, and check that it still answers
   soak [--rounds N]
       kill etcd under load many times, and check that no acknowledged write is lost
+  upgrade COMMIT
+      build COMMIT, and upgrade a running cluster of three machines, a node and a unitd from it to this tree (needs root)
   bench [--quick] [--target limits,etcd,cluster,watchers,keys,etcdctl,confd,fleet,fleetctl,units]
       compare the speed with the upstream programs in ORIGINALS, and write docs/performance.md; --quick uses tiny sizes and writes only to out
   bench --target page
@@ -254,6 +256,8 @@ record() {
   run_matching_tests '\.Releases\.(Declaration|Answer)Tests\.'
   mkdir -p "$release"
   cp "$out"/interface/{declarations,answers}.txt "$release"
+  need jq=jq iproute2=ip
+  scripts/record-data.sh "$out/coreutil" "$release/data.tar.gz"
   say "wrote $release"
 }
 
@@ -348,6 +352,27 @@ soak() {
   COREUTIL_CRASH_ROUNDS=$rounds run_long '*EtcdCrashTests'
 }
 
+# The earlier release is built by its own build.sh, once, below the cache directory.
+upgrade() {
+  [ $# = 1 ] || fail "upgrade takes one commit; the releases are the directories in tests/releases"
+  [ "$(id -u)" = 0 ] || fail "upgrade needs root, because it boots hosts with systemd"
+  local commit earlier
+  commit=$(git rev-parse --verify --quiet "$1^{commit}") || fail "this clone has no commit '$1'; if it is shallow: git fetch --unshallow"
+  earlier=${XDG_CACHE_HOME:-$HOME/.cache}/coreutil/releases/$commit
+  if [ ! -d "$earlier/installed" ]; then
+    say "building $1 in $earlier"
+    rm -rf "$earlier"
+    mkdir -p "$earlier/source"
+    git archive "$commit" | tar -x -C "$earlier/source"
+    "$earlier/source/build.sh" install "$earlier/installing"
+    mv "$earlier/installing" "$earlier/installed"
+    rm -rf "$earlier/source"
+  fi
+  need systemd-container=systemd-nspawn debootstrap=debootstrap iproute2=ip dpkg=dpkg-deb jq=jq
+  make_host_root
+  COREUTIL_UPGRADE_FROM=$earlier/installed run_long '*.Upgrades.*'
+}
+
 bench() {
   need_sdk
   if [[ "$*" != *"--target page"* ]]; then
@@ -410,6 +435,7 @@ case $verb in
   simulate) simulate "$@" ;;
   fuzz) fuzz "$@" ;;
   soak) soak "$@" ;;
+  upgrade) upgrade "$@" ;;
   bench) bench "$@" ;;
   '' | help | -h | --help) usage ;;
   *) usage >&2; fail "unknown verb '$verb'" ;;

@@ -216,7 +216,7 @@ public sealed class SetupTests
     }
 
     /// <summary>Each of the other machines runs the line that the first one prints for it.</summary>
-    private static async Task JoinAsync(NspawnHost first, params NspawnHost[] others)
+    internal static async Task JoinAsync(NspawnHost first, params NspawnHost[] others)
     {
         const string Voters = "curl -s 127.0.0.1:2379/v2/members/voters";
         await Task.WhenAll((await InviteAsync(first, others.Length)).Zip(others, (line, host) => host.ShellAsync(

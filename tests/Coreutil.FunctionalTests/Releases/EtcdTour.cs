@@ -130,6 +130,7 @@ internal static partial class EtcdTour
             GET /v2/machines
             HEAD /v2/machines
             GET /v2/backup
+            GET /v2/stats/formats
             GET /v2/stats/leader
             GET /v2/stats/store
             PUT /config/local/log {"Level":"INFO"}

@@ -1,0 +1,29 @@
+using Coreutil.FunctionalTests.Units;
+
+namespace Coreutil.FunctionalTests.Upgrades;
+
+/// <summary>The release from which <c>./build.sh upgrade</c> starts, and hosts with systemd on which it is installed.</summary>
+internal static class EarlierRelease
+{
+    /// <summary>Installs today's files over those of the release. Running programs keep their old file, as with the package.</summary>
+    public const string Upgrade = "tar -C /usr --strip-components=1 -xzf /root/release/*.tar.gz && systemctl daemon-reload";
+
+    private static readonly string? _files = Environment.GetEnvironmentVariable("COREUTIL_UPGRADE_FROM");
+
+    public static Task<HostNetwork> StartNetworkAsync()
+    {
+        Assert.SkipWhen(_files is null, "this test needs the build of an earlier release: run ./build.sh upgrade COMMIT");
+        return HostNetwork.StartAsync();
+    }
+
+    public static async Task<NspawnHost> BootAsync(HostNetwork network, int number)
+    {
+        var host = await network.BootAsync(number, binds: [$"{_files}:/root/earlier", $"{await Published.Release}:/root/release"]);
+        await host.ShellAsync("tar -C /root/earlier -c . | tar -C / --keep-directory-symlink --no-overwrite-dir -x");
+        await host.ShellAsync("systemctl daemon-reload");
+        return host;
+    }
+
+    /// <summary>Prints nothing and succeeds if a process runs the installed program.</summary>
+    public static string RunsInstalled(string processId) => $"cmp /usr/bin/coreutil /proc/{processId}/exe";
+}
