@@ -1,3 +1,4 @@
+using System.Text;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Etcd.Server.Startup;
@@ -108,5 +109,5 @@ public sealed class DataDirectoryBackupTests : IDisposable
         Assert.InRange(directory.List().Count, 2, 9);
     }
 
-    private static byte[] Payload(int index) => [StoreCommandCodec.Format, (byte)index];
+    private static byte[] Payload(int index) => [StoreCommandCodec.Format, .. Encoding.ASCII.GetBytes($"{index}")];
 }
