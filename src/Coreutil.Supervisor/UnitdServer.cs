@@ -188,14 +188,24 @@ public sealed class UnitdServer : IDisposable
     /// </summary>
     private async Task<UnitdReply> LeaveAsync(Socket client)
     {
-        string failure = _guard is not { IsThere: true }
-            ? "the guard process, which would start the next unitd, is gone"
-            : await _supervisor.AskAsync(supervisor => supervisor.Leave(() =>
-            {
-                _guard.KeepDescriptor(GuardLink.ClientKey, (int)client.Handle);
-                GuardLink.EndForSuccessor();
-            }));
-        return new UnitdReply { ExitCode = 1, Error = $"Failed to reexecute: {failure}" };
+        if (_guard is not { IsThere: true })
+        {
+            return Failed("the guard process, which would start the next unitd, is gone");
+        }
+
+        // If the next program refused the directory, the guard would fall back to this one, which would refuse it too.
+        if (DirectoryFormat.Refusal(_options.StateDirectory) is { } refusal)
+        {
+            return Failed(refusal);
+        }
+
+        return Failed(await _supervisor.AskAsync(supervisor => supervisor.Leave(() =>
+        {
+            _guard.KeepDescriptor(GuardLink.ClientKey, (int)client.Handle);
+            GuardLink.EndForSuccessor();
+        })));
+
+        static UnitdReply Failed(string reason) => new() { ExitCode = 1, Error = $"Failed to reexecute: {reason}" };
     }
 
     private async Task AnswerAsync(Socket connection, CancellationToken cancel)

@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Coreutil.Core.Files;
 
 /// <summary>
@@ -17,6 +19,11 @@ public static class DirectoryFormat
         if (format == Readable)
         {
             return null;
+        }
+
+        if (!int.TryParse(format, NumberStyles.None, CultureInfo.InvariantCulture, out int number) || number <= 1)
+        {
+            return $"{file} has no valid format number: restore the file from a backup, or remove it if coreutil did not write it";
         }
 
         return $"{file} names format {format}, this release reads {Readable}: use the release that wrote it; nothing was changed";

@@ -107,12 +107,14 @@ public sealed class ReleasedStateTests
     [Theory]
     [InlineData("unitd", "unitd --state-dir {0}")]
     [InlineData("fleet", "fleetd --state-dir {0} --unit-manager embedded --machine-id 1 --listen unix://{0}/s --etcd-servers unix://{0}/e")]
+    [InlineData("node", "node --data-dir {0}")]
     [InlineData("node/cluster", "node --data-dir {0}/..")]
+    [InlineData("node/unitd", "node --data-dir {0}/..")]
     public async Task A_state_directory_of_a_newer_release_is_refused_and_stays_as_it_is(string directory, string command)
     {
         using var data = await ReleasedData.UnpackAsync("caacb7b");
         await File.WriteAllTextAsync(data[$"{directory}/format"], "2\n");
-        string checksums = $"find {data[directory]} -type f -exec md5sum {{}} + | sort";
+        string checksums = $"find {data["."]} -type f -exec md5sum {{}} + | sort";
         string before = await Published.ShellAsync(checksums);
 
         string[] arguments = command.Replace("{0}", data[directory], StringComparison.Ordinal).Split(' ');
@@ -121,6 +123,22 @@ public sealed class ReleasedStateTests
         Assert.Equal(1, refused.ExitCode);
         Assert.Contains($"{directory}/format names format 2, this release reads 1", refused.Error, StringComparison.Ordinal);
         Assert.Equal(before, await Published.ShellAsync(checksums));
+    }
+
+    [Theory]
+    [InlineData("2", "names format 2")]
+    [InlineData("", "has no valid format number")]
+    public async Task Unitd_stays_if_it_could_not_take_its_own_directory_back_after_an_upgrade(string format, string reason)
+    {
+        using var data = await ReleasedData.UnpackAsync("caacb7b");
+        await using var unitd = await StartUnitdAsync(data);
+        await File.WriteAllTextAsync(data["unitd/format"], format);
+
+        var refused = await Published.RunAsync(Published.Binary, ["unitctl", "--state-dir", data["unitd"], "daemon-reexec"]);
+
+        Assert.Equal(1, refused.ExitCode);
+        Assert.Contains(reason, refused.Error, StringComparison.Ordinal);
+        Assert.Equal("inactive\n", await UnitctlAsync(data, "is-active once"));
     }
 
     /// <summary>

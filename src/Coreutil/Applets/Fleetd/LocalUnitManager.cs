@@ -27,6 +27,9 @@ internal static class LocalUnitManager
             : Embedded(config);
     }
 
+    /// <summary>The state directory of the unitd that belongs to a fleetd or a node.</summary>
+    public static string UnitdDirectoryIn(string stateDirectory) => Path.GetFullPath(Path.Combine(stateDirectory, "unitd"));
+
     public static UnitdClient Embedded(FleetConfig config) => new(Path.Combine(StateDirectoryOf(config), UnitdOptions.SocketName));
 
     /// <summary>Starts unitd if it does not run yet. For systemd, it checks whether systemd answers.</summary>
@@ -67,7 +70,7 @@ internal static class LocalUnitManager
         }
     }
 
-    private static string StateDirectoryOf(FleetConfig config) => Path.GetFullPath(Path.Combine(config.StateDirectory, "unitd"));
+    private static string StateDirectoryOf(FleetConfig config) => UnitdDirectoryIn(config.StateDirectory);
 
     private static async Task<IPEndPoint> ResolveAsync(Uri server, CancellationToken cancel) =>
         new((await Dns.GetHostAddressesAsync(server.Host, cancel))[0], server.Port);

@@ -45,6 +45,13 @@ internal static partial class NodeCommand
     private static async Task RunPartsAsync(AppletContext context, NodeRequest request, ILoggerFactory logs, CancellationToken cancel)
     {
         var log = logs.CreateLogger("node");
+        // fleetd and unitd check their directories too, but the store would have written by then.
+        string unitd = LocalUnitManager.UnitdDirectoryIn(request.DataDirectory);
+        if ((DirectoryFormat.Refusal(request.DataDirectory) ?? DirectoryFormat.Refusal(unitd)) is { } refusal)
+        {
+            throw new FleetStartException(refusal);
+        }
+
         var member = new NodeMember(request);
         await member.PrepareAsync(cancel);
         await using var store = await EtcdServer.StartAsync(member.ReadEtcdConfig(), logs.CreateLogger("etcd"), context.Time, cancel);
