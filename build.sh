@@ -247,17 +247,17 @@ run_matching_tests() {
   summary
 }
 
-# Keeps the lists of this commit's flags, routes and fields (tests/releases/README.md).
+# Keeps the lists of this commit's flags, routes and fields, and data that it has written (tests/releases/README.md).
 record() {
   local release
   release=tests/releases/$(git rev-parse --short=7 HEAD)
   [ ! -e "$release/declarations.txt" ] || fail "$release is already recorded"
   rm -rf "$out/interface"
   run_matching_tests '\.Releases\.(Declaration|Answer)Tests\.'
-  mkdir -p "$release"
-  cp "$out"/interface/{declarations,answers}.txt "$release"
   need jq=jq iproute2=ip
-  scripts/record-data.sh "$out/coreutil" "$release/data.tar.gz"
+  scripts/record-data.sh "$out/coreutil" "$out/interface/data.tar.gz"
+  mkdir -p "$release"
+  cp "$out"/interface/{declarations.txt,answers.txt,data.tar.gz} "$release"
   say "wrote $release"
 }
 

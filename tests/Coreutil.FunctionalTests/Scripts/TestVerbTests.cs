@@ -60,12 +60,14 @@ public sealed class TestVerbTests : IDisposable
     }
 
     [Theory]
-    [InlineData("Pass", 0, "today\ntoday\n")]
+    [InlineData("Pass", 0, "today\ntoday\ntoday\n")]
     [InlineData("Fail", 1, "")]
     public async Task A_release_is_recorded_only_if_it_has_lost_nothing(string result, int exitCode, string recorded)
     {
         const string writeLists = "mkdir -p out/interface; echo today | tee out/interface/declarations.txt >out/interface/answers.txt";
         _repository.Write("bin/dotnet", $"#!/bin/sh\n{writeLists}\n");
+        _repository.Write("scripts/record-data.sh", "#!/bin/sh\necho today >\"$2\"\n");
+        _repository.Write("bin/jq", "#!/bin/sh\n");
         _repository.Write("bin/git", "#!/bin/sh\necho 1234567\n");
         _repository.Plan(Functional, $"Releases.AnswerTests.Nothing_is_lost {result}");
 
