@@ -81,6 +81,11 @@ public sealed class JoiningTests
                 .. voters.Select(member => $"--srv-host=_etcd-server._tcp.cluster.test,{member.Name}.cluster.test,2380"),
             ],
             () => Task.FromResult(true));
+        // dnsmasq opens its sockets before it logs this. A member that asks earlier ends at once.
+        await server.UntilAsync(
+            () => Task.FromResult(server.Log.Contains("started, version", StringComparison.Ordinal)),
+            TimeSpan.FromSeconds(30),
+            "the name server does not start");
         cluster.Network.UseNameServer(gateway);
 
         foreach (var member in voters)
