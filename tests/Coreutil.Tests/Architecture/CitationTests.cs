@@ -31,7 +31,7 @@ public sealed partial class CitationTests
     }
 
     private static IEnumerable<string> Sections() =>
-        Directory.EnumerateFiles(Path.Combine(Repository.Root, "docs", "reference"), "*.md")
+        Directory.EnumerateFiles(Path.Combine(Repository.Root, "docs", "upstream"), "*.md")
             .SelectMany(path => Heading().Matches(File.ReadAllText(path)).Select(heading => $"{Path.GetFileName(path)} §{heading.Groups[1].Value}"));
 
     [GeneratedRegex(@"(?<document>[a-z]+\.md)(?:,? ?(?:and |to )?(?<section>§[0-9]+(?:\.[0-9]+)?))+")]
