@@ -1,0 +1,33 @@
+using Coreutil.Tests.Shared;
+
+namespace Coreutil.Tests.Releases;
+
+/// <summary>Compares docs/fleet-api.md with the serializers. FleetApiPageTests covers the routes and the other bodies.</summary>
+public sealed class FleetApiFieldTests
+{
+    /// <summary>The page's heading for each of fleet's bodies in <see cref="DeclaredFields"/>.</summary>
+    private static readonly (string Body, string Heading)[] _objects =
+    [
+        ("state", "State"),
+        ("why", "Placement"),
+        ("absences", "Absences"),
+        ("deploy-request", "DeployRequest"),
+        ("deployment", "Deployment"),
+        ("deploy-status", "DeployStatus"),
+        ("move-report", "MoveReport"),
+        ("machine-use", "MachineUse"),
+        ("overview", "Overview"),
+        ("overview-change", "OverviewChange"),
+    ];
+
+    [Fact]
+    public void The_page_has_exactly_the_declared_fields_of_each_body()
+    {
+        var page = new ReferencePage(Repository.Root, "fleet-api.md");
+
+        var declared = DeclaredFields.List().Where(entry => !entry.StartsWith("field join-", StringComparison.Ordinal));
+        var documented = _objects.SelectMany(known => page.FieldsOf(known.Heading).Select(path => $"field {known.Body} {path}"));
+
+        ReferencePage.AssertSame(declared, documented);
+    }
+}
