@@ -34,6 +34,8 @@ public sealed partial class PageTests
     [InlineData("a  b", "a\tb\n", true)]
     [InlineData("a", "a\nwarning\n", false)]
     [InlineData("", "warning\n", false)]
+    [InlineData("a", "Still waiting for unit a\n  0123456789abcdef0123456789abcdef: a conflict\na\n", true)]
+    [InlineData("a", "Still waiting for unit a\n  warning\na\n", false)]
     [InlineData("a.b", "axb\n", false)]
     [InlineData("a…d", "ab\ncd\n", false)]
     [InlineData("a\n…\nd", "a\nb\nc\nd\n", true)]

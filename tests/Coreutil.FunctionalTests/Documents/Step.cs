@@ -10,9 +10,6 @@ internal sealed partial record Step(int Line, string Section, string User, strin
     private const string Id = @"\b[0-9a-f]{12,}\b";
     private const string Time = @"[A-Z][a-z]{2} \d\d \d\d:\d\d:\d\d";
 
-    /// <summary>fleetctl prints such lines only if the machines are slow.</summary>
-    private const string Progress = "Still waiting";
-
     public bool NeedsInternet => Command.EndsWith("# needs the internet", StringComparison.Ordinal);
 
     /// <summary>The command continues while the reader types in other terminals.</summary>
@@ -37,8 +34,13 @@ internal sealed partial record Step(int Line, string Section, string User, strin
     private static string PatternOf(string part, int index) => index % 2 == 0 ? Regex.Escape(part) : part == Gap ? ".*" : Ids().IsMatch(part) ? $"({Id})" : Time;
 
     private static IEnumerable<string> Lines(string text) =>
-        text.Split('\n').Select(line => string.Join(' ', line.Split([' ', '\t', '\r'], StringSplitOptions.RemoveEmptyEntries)))
-            .Where(line => line.Length > 0 && !line.StartsWith(Progress, StringComparison.Ordinal));
+        Progress().Replace(text, "").Split('\n')
+            .Select(line => string.Join(' ', line.Split([' ', '\t', '\r'], StringSplitOptions.RemoveEmptyEntries)))
+            .Where(line => line.Length > 0);
+
+    /// <summary>fleetctl prints these lines only if the machines are slow. The obstacle of each machine can follow, indented.</summary>
+    [GeneratedRegex(@"^Still waiting.*(\n  [0-9a-f]{32}: .*)*", RegexOptions.Multiline)]
+    private static partial Regex Progress();
 
     [GeneratedRegex($"({Gap}|{Id}|{Time})")]
     private static partial Regex Varying();
