@@ -100,8 +100,8 @@ internal sealed class NspawnHost : IAsyncDisposable
     /// <summary>The path of a file of the host, for access from this machine.</summary>
     public string Inside(string path) => $"/proc/{_leader}/root{path}";
 
-    /// <summary>Simulates a power failure.</summary>
-    public Task CrashAsync() => Published.RunAsync("kill", ["-KILL", _leader]);
+    /// <summary>Simulates a power failure. A host that is already off gets no signal, because another process may have its ID.</summary>
+    public Task CrashAsync() => _process.HasExited ? Task.CompletedTask : Published.RunAsync("kill", ["-KILL", _leader]);
 
     /// <summary>Simulates a power failure, and boots the host again.</summary>
     public async Task RestartAsync()
