@@ -69,7 +69,8 @@ within() {
 
 free_port() { ! (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
 node_answers() { fleetctl list-machines --no-legend 2>/dev/null | grep -q .; }
-active() { [ "$(fleetctl list-units --no-legend --fields=unit,active 2>/dev/null | grep -cE "^paas-monitor(-discovery)?@.*[[:space:]]active$" || true)" -ge "$1" ]; }
+states() { fleetctl list-units --no-legend --fields=unit,active 2>/dev/null; }
+active() { [ "$(states | grep -cE "^paas-monitor(-presence)?@.*[[:space:]]active$" || true)" -ge "$1" ]; }
 upstreams() { grep -c '^ *server [0-9]' "$state/nginx/nginx.conf" 2>/dev/null || true; }
 rendered() { [ "$(upstreams)" = "$1" ]; }
 # Prints the names of the instances that answer thirty requests through nginx, one per line.
@@ -109,7 +110,7 @@ if [ -n "$etcd" ]; then
   # The sidekicks must write to the same etcd.
   rm -rf "$state/units"; mkdir "$state/units"
   cp -a instances ./*.service "$state/units/"
-  sed -i "s|^\[Service\]|&\nEnvironment=ETCDCTL_ENDPOINTS=$etcd|" "$state/units/paas-monitor-discovery@.service"
+  sed -i "s|^\[Service\]|&\nEnvironment=ETCDCTL_ENDPOINTS=$etcd|" "$state/units/paas-monitor-presence@.service"
   cd "$state/units"
 fi
 fleetctl start --no-block instances/* >/dev/null
