@@ -269,7 +269,7 @@ public sealed class ConfdTests : IDisposable
         await UntilAsync(confd, "t", "123");
     }
 
-    // Issue 6, part 3: the nginx example of the seeds, with a real nginx. A file that fails its check is never installed.
+    // A file that fails its check is never installed.
     [Fact]
     public async Task Nginx_uses_the_rendered_file_and_never_an_invalid_one()
     {

@@ -49,7 +49,7 @@ public sealed class JoiningTests
         await JoinAllAsync(cluster, token);
     }
 
-    // The seeds use this way: every member provides tokens for the next cluster.
+    // Every member provides tokens for the next cluster.
     [Fact]
     public async Task A_member_provides_discovery_tokens()
     {

@@ -25,7 +25,7 @@ public sealed class EtcdSettingsTests
         Assert.StartsWith(start, settings.Failure, StringComparison.Ordinal);
     }
 
-    // The containers in the seeds connect to the host at 172.17.42.1:4001, independent of the address that etcd advertises.
+    // Containers of the CoreOS era connect to the host at 172.17.42.1:4001, independent of the address that etcd advertises.
     [Fact]
     public void An_address_of_0_4_listens_on_every_interface()
     {

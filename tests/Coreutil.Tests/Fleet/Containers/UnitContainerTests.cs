@@ -7,9 +7,9 @@ namespace Coreutil.Tests.Fleet.Containers;
 public sealed class UnitContainerTests
 {
     [Theory]
-    [InlineData("/usr/bin/docker run --name %p-%i -P mvanholsteijn/paas-monitor:latest", "app-80")]
-    [InlineData("/usr/bin/docker run --rm --name app%i -p ${COREOS_PRIVATE_IPV4}:%i:80 tutum/hello-world", "app80")] // the first seed's
-    [InlineData("/usr/bin/docker run -P mvanholsteijn/paas-monitor:latest", null)] // Docker makes a name up
+    [InlineData("/usr/bin/docker run --name %p-%i -P team/shop:latest", "app-80")]
+    [InlineData("/usr/bin/docker run --rm --name app%i -p ${COREOS_PRIVATE_IPV4}:%i:80 team/shop", "app80")]
+    [InlineData("/usr/bin/docker run -P team/shop:latest", null)] // Docker makes a name up
     [InlineData("/usr/bin/docker run --name=app-%i image", "app-80")]
     [InlineData("docker run --name one --name two image", "two")] // the last one counts
     [InlineData("docker run image --name mine", null)] // flags after the image belong to the program
@@ -36,7 +36,7 @@ public sealed class UnitContainerTests
     [InlineData("docker pull app", null)]
     [InlineData("docker", null)]
     [InlineData("-/opt/bin/docker run --name app image", "app")]
-    [InlineData("- /opt/bin/docker run --name app image", "app")] // the blank that the seeds have
+    [InlineData("- /opt/bin/docker run --name app image", "app")] // many fleet units have this blank
     [InlineData("/usr/bin/dockerd --name app", null)]
     [InlineData("/bin/echo docker run --name app image", null)]
     [InlineData("/usr/bin/env FOO=docker /usr/bin/docker run --name app image", "app")]
@@ -84,7 +84,7 @@ public sealed class UnitContainerTests
         Assert.Equal(container, NameOf($"[Service]\n{lines}"));
     }
 
-    // The sidekick of the first seed asks docker and etcd about the container of another unit.
+    // A sidekick asks docker and etcd about the container of another unit.
     [Fact]
     public void A_sidekick_has_no_container() =>
         Assert.Null(NameOf("[Service]\nExecStart=/bin/sh -c 'while true; do etcdctl set /services/app \"$(docker port app80 80)\" --ttl 60; sleep 45; done'\n"));
