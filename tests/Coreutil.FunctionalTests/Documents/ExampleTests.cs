@@ -10,6 +10,8 @@ public sealed class ExampleTests
     private const string Machines = "examples/vagrant/README.md";
     private const string Ignition = "/usr/lib/dracut/modules.d/30ignition/ignition";
     private const string Registry = "172.17.8.1:5000";
+    private const string Nginx = "nginx:1.28-alpine";
+    private const string ImportNginx = """docker import -c 'EXPOSE 80' -c 'CMD ["nginx", "-g", "daemon off;"]' /nginx.tar""";
 
     private static readonly string _files = Path.Combine(Published.Root, "tests", "Coreutil.FunctionalTests", "Documents");
 
@@ -31,11 +33,13 @@ public sealed class ExampleTests
     }
 
     [Fact]
-    public async Task The_first_text_works_on_machines_from_the_Vagrantfile()
+    public async Task The_web_application_works_on_machines_from_the_Vagrantfile()
     {
+        const string Example = "examples/web-app/README.md";
+        const string PowerFailure = "Lose a machine";
         await using var network = await HostNetwork.StartAsync("172.17.8.254");
         using var reader = new Reader(network);
-        var hosts = await BootAsync(network, reader);
+        var hosts = await BootAsync(network, reader, await PackImageAsync(network, "node"));
 
         // The test takes the place of VirtualBox, and runs the provisioners on one machine after the other.
         foreach (var host in hosts)
@@ -45,15 +49,20 @@ public sealed class ExampleTests
         }
 
         await reader.FollowAsync(Machines, "Look at the cluster");
-        await hosts[0].ShellAsync($"/test/push-image hello-world {Registry}");
-        await reader.FollowAsync("examples/seed-cluster/README.md");
+        await PushNginxAsync(hosts[0]);
 
-        await hosts[2].RestartAsync();
-        await hosts[2].UntilAsync("/usr/bin/etcdctl set /after/reboot 1 && /opt/bin/fleetctl list-machines");
+        // The image of Node.js is large, and the registry would have to compress it.
+        await Task.WhenAll(hosts.Select(host => host.ShellAsync("docker import /node.tar node:24-alpine")));
+        await reader.FollowAsync(Example, [.. Page.Steps(Page.Read(Example)).Select(step => step.Section).Except([PowerFailure])]);
+        await hosts[1].CrashAsync();
+        await reader.FollowAsync(Example, PowerFailure);
+
+        await hosts[1].RestartAsync();
+        await hosts[1].UntilAsync("/usr/bin/etcdctl set /after/reboot 1 && /opt/bin/fleetctl list-machines");
     }
 
     [Fact]
-    public async Task The_workshop_works_on_machines_from_the_Ignition_file()
+    public async Task The_workshop_and_the_forms_of_the_CoreOS_era_work_on_machines_from_the_Ignition_file()
     {
         Assert.SkipUnless(File.Exists(Ignition), "ignition is not installed");
         await using var network = await HostNetwork.StartAsync("172.17.8.254");
@@ -69,18 +78,19 @@ public sealed class ExampleTests
         }));
 
         await reader.FollowAsync(Machines, "Look at the cluster");
-        await hosts[0].ShellAsync($"/test/push-image paas-monitor {Registry}");
+        await PushNginxAsync(hosts[0]);
         await reader.FollowAsync("examples/workshop/README.md");
+        await reader.FollowAsync("tests/Coreutil.FunctionalTests/Documents/Forms/commands.md");
     }
 
     [Fact]
     public async Task Announced_containers_lose_no_request_during_deployments_and_a_drain()
     {
         const string Example = "examples/announce/README.md";
-        Assert.SkipUnless(File.Exists("/bin/busybox"), "busybox is missing: install busybox-static");
         await using var network = await HostNetwork.StartAsync();
-        var hosts = await SetupTests.StartClusterAsync(network, $"{_files}:/test", $"{Published.Root}/examples:/examples", "/bin/busybox:/usr/bin/busybox");
-        await Task.WhenAll(hosts.Select(host => host.ShellAsync("systemctl start docker && /test/push-image hello-world docker.io")));
+        string image = await PackImageAsync(network, "nginx");
+        var hosts = await SetupTests.StartClusterAsync(network, $"{Published.Root}/examples:/examples", image);
+        await Task.WhenAll(hosts.Select(host => host.ShellAsync($"systemctl start docker && {ImportNginx} {Nginx}")));
         await hosts[0].ShellAsync("cp /examples/announce/* /root/ && echo 'proxy_next_upstream off;' >/etc/nginx/conf.d/strict.conf");
         using var reader = new Reader(network);
         await reader.FollowAsync(Example, "Start");
@@ -96,6 +106,23 @@ public sealed class ExampleTests
         Assert.Matches(@"\A *\d{3,} 200\n\z", answers);
     }
 
+    /// <summary>Packs a program of this machine as an image, and returns the bind that shows it to a host as <c>/PROGRAM.tar</c>.</summary>
+    private static async Task<string> PackImageAsync(HostNetwork network, string program)
+    {
+        var search = await Published.RunAsync("/bin/bash", ["-c", $"PATH=$PATH:/usr/sbin command -v {program}"]);
+        Assert.SkipUnless(search.ExitCode == 0, $"{program} is not installed");
+        string archive = network.Directory[$"{program}.tar"];
+        await Published.ShellAsync($"{_files}/pack-image {program} >{archive}", TimeSpan.FromMinutes(3));
+        return $"{archive}:/{program}.tar";
+    }
+
+    /// <summary>Leaves the image only in the mirror, so the units have to pull it.</summary>
+    private static Task<string> PushNginxAsync(NspawnHost host)
+    {
+        const string Image = $"{Registry}/library/{Nginx}";
+        return host.ShellAsync($"{ImportNginx} {Image} && docker push {Image} && docker rmi {Image}");
+    }
+
     /// <summary>Prepares the workstation, and returns three new machines.</summary>
     private static async Task<NspawnHost[]> BootAsync(HostNetwork network, Reader reader, params string[] binds)
     {
@@ -103,7 +130,7 @@ public sealed class ExampleTests
         string release = await Published.Release;
         string key = network.Directory["key"];
         await Published.ShellAsync($"ssh-keygen -q -t ed25519 -N '' -C you -f {key}");
-        binds = [.. binds, $"{_files}:/test", $"{key}:/key", "/bin/busybox:/usr/bin/busybox"];
+        binds = [.. binds, $"{_files}:/test", $"{key}:/key", "/bin/busybox:/usr/bin/busybox", await PackImageAsync(network, "nginx")];
 
         var laptop = await network.BootAsync(1, "laptop", [.. binds, $"{release}:/release", $"{Published.Root}/examples:/examples", $"{Published.Binary}:/usr/bin/coreutil"]);
         await laptop.ShellAsync("/test/like-workstation");
