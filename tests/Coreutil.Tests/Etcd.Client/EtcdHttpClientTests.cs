@@ -97,13 +97,14 @@ public sealed class EtcdHttpClientTests
     {
         await using var server = await LoopbackServer.StartAsync(async http =>
         {
-            await Task.Delay(500, http.RequestAborted);
+            // A busy machine may notice the short limit late, so the first request never gets an answer.
+            await Task.Delay(http.Request.Path == "/slow" ? 500 : Timeout.Infinite, http.RequestAborted);
             await http.Response.WriteAsync("yes", http.RequestAborted);
         });
         using var client = new EtcdHttpClient(new() { Endpoints = [server.Url], EndpointTimeout = TimeSpan.FromMilliseconds(50) });
 
         await Assert.ThrowsAsync<EtcdUnavailableException>(() => client.SendAsync(new(HttpMethod.Get, "/"), CancellationToken.None));
-        var reply = await client.SendAsync(new(HttpMethod.Get, "/") { Patience = TimeSpan.FromMinutes(1) }, CancellationToken.None);
+        var reply = await client.SendAsync(new(HttpMethod.Get, "/slow") { Patience = TimeSpan.FromMinutes(1) }, CancellationToken.None);
         Assert.Equal("yes", Encoding.UTF8.GetString(reply.Body));
     }
 

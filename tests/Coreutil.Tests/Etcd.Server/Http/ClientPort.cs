@@ -20,9 +20,11 @@ internal sealed record Answer(int Status, IHeaderDictionary Headers, string Body
     public string Index => Headers["X-Etcd-Index"].ToString();
 
     /// <summary>Sends a request to a handler.</summary>
-    public static async Task<Answer> OfAsync(RequestDelegate handler, string method, string target, IHeaderDictionary headers, byte[] body)
+    /// <param name="received">Shows the body while the handler still writes it.</param>
+    public static async Task<Answer> OfAsync(
+        RequestDelegate handler, string method, string target, IHeaderDictionary headers, byte[] body, MemoryStream? received = null)
     {
-        using var answer = new MemoryStream();
+        using var answer = received ?? new MemoryStream();
         var context = new DefaultHttpContext();
         context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget = target;
         context.Request.Method = method;

@@ -181,9 +181,13 @@ public sealed class ClientPortTests
         await using var port = await ClientPort.OpenAsync();
         await port.Member.Propose(LoopMember.User("root"));
         await port.SendAsync("PUT", "/v2/auth/enable");
-        var stream = port.SendAsync("GET", "/v2/keys/k?wait=true&stream=true");
+        using var received = new MemoryStream();
+        const string watch = "/v2/keys/k?wait=true&stream=true";
+        var stream = Answer.OfAsync(port.Ports.Clients, "GET", watch, new HeaderDictionary(), [], received).Soon();
         await port.SendAsync("PUT", "/v2/keys/k", "value=1");
 
+        // The right is checked when an event is sent, so an event that still waits would be withheld too.
+        await Eventually.IsTrueAsync(() => received.Length > 0, "the first event is not sent");
         var revoked = await port.SendAsync("PUT", "/v2/auth/roles/guest", """{"role":"guest","revoke":{"kv":{"read":["/*"],"write":["/*"]}}}""", user: "root:root");
         await port.SendAsync("PUT", "/v2/keys/k", "value=2", user: "root:root");
 
