@@ -3,12 +3,16 @@
 
 repeatable_tests=tests/repeatable-tests.txt
 slowest_classes_shown=15
+failure_lines_shown=6
 
 passed=0 failed=0 skipped=0
 
 # One line for each test or fixture of the last run, and of all runs: RESULT SECONDS CLASS METHOD.
 last_results=''
 all_results=''
+
+# The beginning of each failure's report. CI shows only the end of the output, and the report may lie thousands of lines before it.
+failure_reports=''
 
 test_program() { find "tests/$1/bin/${configuration:?}" -name "$1" -type f -perm -u+x -print -quit; }
 
@@ -38,7 +42,7 @@ count_results() {
 
 # run_tests ASSEMBLY [XUNIT_OPTION …]: runs tests once, and adds their results to the totals.
 run_tests() {
-  local name=$1 directory code=0 line total failures errors skips
+  local name=$1 directory code=0 line reports total failures errors skips
   shift
   directory=$(mktemp -d)
   touch "$directory/results.xml" "$directory/fixtures"
@@ -46,6 +50,7 @@ run_tests() {
     tee "$directory/log" || code=$?
   line=$(grep -aE 'Total: [0-9]+' "$directory/log" | tail -n 1) || true
   last_results=$(read_results "$directory/results.xml"; cat "$directory/fixtures")
+  reports=$(grep -a -A "$failure_lines_shown" '\[FAIL\]' "$directory/log") && failure_reports+=$reports$'\n'
   rm -r "$directory"
   [ -n "$line" ] || fail "$name ended without a summary"
 
@@ -117,6 +122,9 @@ print_durations() {
 }
 
 summary() {
+  if [ "$failed" != 0 ]; then
+    printf 'Failures:\n%s' "$failure_reports"
+  fi
   echo "$passed passed, $failed failed, $skipped skipped"
   [ "$failed" = 0 ]
 }

@@ -37,6 +37,18 @@ public sealed class TestVerbTests : IDisposable
         Assert.Single(_repository.Calls, Publish);
     }
 
+    [Fact]
+    public async Task The_end_of_the_output_names_a_failed_unit_test_although_the_functional_tests_ran_later()
+    {
+        _repository.Plan(Unit, "Raft.Elects Fail");
+
+        var outcome = await _repository.BuildAsync("test", "Elects");
+
+        string end = outcome.Output[outcome.Output.LastIndexOf($"{Functional}  Total", StringComparison.Ordinal)..];
+        Assert.Contains($"Failures:\n    {Unit}.Raft.Elects [FAIL]\n      its plan says so\n", end, StringComparison.Ordinal);
+        Assert.EndsWith("1 passed, 1 failed, 0 skipped\n", end, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("Nonesuch")]
     [InlineData("Elects(")]

@@ -20,6 +20,7 @@ while read -r -a plan; do
   echo "$test" >>calls
   result=${plan[$(grep -cxF "$test" calls)]}
   counts[$result]=$((counts[$result] + 1))
+  [ "$result" != Fail ] || printf '    %s [FAIL]\n      its plan says so\n' "$test"
   printf '<test name="%s" result="%s" time="2.5" time-rtf="0" type="%s" method="%s" />' \
     "$test" "$result" "${test%.*}" "${test##*.}" >>"$report"
 done <"$assembly.plan"
