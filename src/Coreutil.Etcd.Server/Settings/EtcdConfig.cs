@@ -34,9 +34,6 @@ public sealed record EtcdConfig
     /// <summary>Removes all other members from the cluster in the data directory. This member continues alone, as a new cluster.</summary>
     public bool ForcesNewCluster { get; init; }
 
-    /// <summary>Whether the user set <see cref="InitialAdvertisePeerUrls"/>. Only then does a forced new cluster take them over.</summary>
-    public bool HasGivenPeerUrls { get; init; }
-
     /// <summary>Refuses a membership change after which the running members would be no quorum.</summary>
     public bool IsReconfigurationStrict { get; init; } = true;
 

@@ -167,7 +167,6 @@ internal sealed record EtcdSettings(EtcdConfig Config, Joining Joining, bool IsD
             InitialClusterToken = Text(given, "initial-cluster-token"),
             JoinsExistingCluster = OneOf(given, "initial-cluster-state", "new", "existing") == "existing",
             ForcesNewCluster = Flag(given, "force-new-cluster"),
-            HasGivenPeerUrls = given.ContainsKey("initial-advertise-peer-urls"),
             IsReconfigurationStrict = Flag(given, "strict-reconfig-check"),
             SnapshotCount = Math.Max(1, Number(given, "snapshot-count")),
             SnapshotsFollowStoreSize = !given.ContainsKey("snapshot-count"),

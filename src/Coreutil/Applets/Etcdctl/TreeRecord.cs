@@ -87,13 +87,13 @@ internal sealed record TreeRecord(string Key, string? Value, TimeSpan? Ttl)
         }
     }
 
-    /// <summary>Writes a text. JSON has only UTF-8, so other bytes are written as base64 in a field with another name.</summary>
     private static bool TryReadTtl(JsonElement ttl, out long seconds)
     {
         seconds = 0;
         return ttl.ValueKind == JsonValueKind.Number && ttl.TryGetInt64(out seconds) && seconds is > 0 and <= MaxTtlSeconds;
     }
 
+    /// <summary>Writes a text. JSON has only UTF-8, so other bytes are written as base64 in a field with another name.</summary>
     private static void WriteText(Utf8JsonWriter writer, string name, string text)
     {
         byte[] bytes = RawText.Encode(text);

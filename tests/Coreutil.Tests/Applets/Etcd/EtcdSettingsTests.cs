@@ -92,7 +92,7 @@ public sealed class EtcdSettingsTests
         Assert.Equal(["c", "d"], config.HostWhitelist);
         Assert.Equal(["/e", "/f"], config.ProtectedKeys);
         Assert.Equal(26, config.CorruptionCheckInterval.TotalMilliseconds);
-        Assert.Equal(("n=http://n:3", "t", true, true), (config.InitialCluster, config.InitialClusterToken, config.JoinsExistingCluster, config.HasGivenPeerUrls));
+        Assert.Equal(("n=http://n:3", "t", true), (config.InitialCluster, config.InitialClusterToken, config.JoinsExistingCluster));
         Assert.Equal(["a", "b"], config.Cors);
         Assert.Equal([1, 2, 3, 4], ((Uri[])[config.ListenPeerUrls[0], config.ListenClientUrls[0], config.InitialAdvertisePeerUrls[0], config.AdvertiseClientUrls[0]]).Select(url => url.Port));
         Assert.Equal((true, 21, 22), (config.Proxy.IsReadOnly, config.Proxy.FailureWait.TotalMilliseconds, config.Proxy.RefreshInterval.TotalMilliseconds));
