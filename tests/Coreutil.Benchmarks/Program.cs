@@ -14,8 +14,8 @@ OrderedDictionary<string, Action<Bench>> groups = new()
     ["keys"] = Keys.Measure,
     ["etcdctl"] = Etcdctl.Measure,
     ["confd"] = Confd.Measure,
-    ["fleet"] = Fleet.MeasureSimulation,
-    ["fleetctl"] = Fleet.MeasureCommand,
+    ["fleet"] = Fleet.Measure,
+    ["fleetctl"] = Fleetctl.Measure,
     ["units"] = Units.Measure,
 };
 string[]? targets = args.Where(argument => argument != "--quick").ToArray() switch
@@ -58,7 +58,7 @@ if (results.Length < groups.Count && scale == Scale.Full)
     return targets.Length == 0 ? 1 : 0;
 }
 
-foreach (var (name, text) in Page.Files(File.ReadAllText(Bench.Source("page.md")), File.ReadAllLines(Bench.Source("reasons.txt")), results))
+foreach (var (name, text) in Page.Files(File.ReadAllText(Bench.Source("page.md")), results))
 {
     File.WriteAllText(Path.Combine(scale.PageDirectory, name), text);
 }

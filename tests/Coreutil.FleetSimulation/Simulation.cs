@@ -53,7 +53,7 @@ internal sealed class Simulation : IAsyncDisposable
 
         // A former leader keeps its mirror for a while, and would cost as much as a page.
         await Task.Delay(hasPage ? RegistryMirror.Patience : TimeSpan.Zero, cancel);
-        await MeasureIdleAsync(idle, cancel);
+        await MeasureRequestsAsync("while idle", idle, cancel);
         if (hasPage)
         {
             await MeasurePageAsync(idle, cancel);
@@ -113,7 +113,7 @@ internal sealed class Simulation : IAsyncDisposable
         Write("requests of the machines for it, per unit", (double)(_counter.Total - before) / _units);
     }
 
-    private async Task MeasureIdleAsync(TimeSpan idle, CancellationToken cancel)
+    private async Task MeasureRequestsAsync(string when, TimeSpan idle, CancellationToken cancel)
     {
         _mirror.Want();
         await Task.Delay(TimeSpan.FromSeconds(10), cancel);
@@ -123,8 +123,8 @@ internal sealed class Simulation : IAsyncDisposable
         await Task.Delay(idle, cancel);
         double seconds = watch.Elapsed.TotalSeconds;
         var after = _counter.Read();
-        Write("percent of one core for all machines while idle", (Environment.CpuUsage.TotalTime - used).TotalSeconds / seconds * 100);
-        Write("requests a second while idle", (after.Values.Sum() - before.Values.Sum()) / seconds);
+        Write($"percent of one core for all machines {when}", (Environment.CpuUsage.TotalTime - used).TotalSeconds / seconds * 100);
+        Write($"requests a second {when}", (after.Values.Sum() - before.Values.Sum()) / seconds);
         foreach (var (kind, count) in after.Where(kind => kind.Value != before.GetValueOrDefault(kind.Key)))
         {
             Write($"  {kind}", (count - before.GetValueOrDefault(kind)) / seconds);
@@ -138,8 +138,7 @@ internal sealed class Simulation : IAsyncDisposable
         using var body = new MemoryStream();
         var http = new DefaultHttpContext { Request = { Method = "GET", Path = "/fleet/v1/x-overview/stream" }, Response = { Body = body }, RequestAborted = close.Token };
         var streaming = _servers[^1].AnswerAsync(http);
-        Write("open pages", 1);
-        await MeasureIdleAsync(idle, cancel);
+        await MeasureRequestsAsync("with a page", idle, cancel);
         if (streaming.IsCompleted)
         {
             throw new InvalidOperationException($"the stream of the page ended early with status {http.Response.StatusCode}");
@@ -148,7 +147,7 @@ internal sealed class Simulation : IAsyncDisposable
         await close.CancelAsync();
         await streaming;
         int first = body.ToArray().AsSpan().IndexOf("\n\n"u8) + 2;
-        Write("bytes of the first message to the page", first);
+        Write("kB of the first message to the page", first / 1e3);
         Write("bytes of all later messages", body.Length - first);
     }
 

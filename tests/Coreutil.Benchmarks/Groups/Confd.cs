@@ -13,7 +13,7 @@ internal sealed class Confd(Bench bench, Contender confd, Member store, int temp
 
     public static void Measure(Bench bench)
     {
-        foreach (var confd in bench.Turns(Contender.Find(bench, "confd", "0.16.0")))
+        foreach (var confd in bench.Turns(Contender.Find(bench, "confd")))
         {
             using var cluster = new Cluster(bench, Contender.Ours("etcd"));
             new Confd(bench, confd, cluster.Leader, 1).MeasureOneTime();

@@ -10,7 +10,7 @@ internal static class Etcdctl
         using var cluster = new Cluster(bench, Contender.Ours("etcd"));
         Connection.Put(cluster.Leader, "/key", "value");
         string[] get = ["--endpoints", cluster.Leader.Url, "get", "/key"];
-        foreach (var etcdctl in bench.Turns(Contender.Find(bench, "etcdctl", "2.3.8")))
+        foreach (var etcdctl in bench.Turns(Contender.Find(bench, "etcdctl")))
         {
             string output = bench.Run([.. etcdctl.Command, .. get]);
             Bench.Require(output == "value\n", $"{etcdctl.Name} printed a wrong value: {output}");

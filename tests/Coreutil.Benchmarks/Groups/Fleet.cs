@@ -1,53 +1,62 @@
-using System.Diagnostics;
 using System.Text.RegularExpressions;
+using Coreutil.Benchmarks.Report;
 using Coreutil.Benchmarks.Tools;
 
 namespace Coreutil.Benchmarks.Groups;
 
-/// <summary>The start of many units on simulated machines, and the start of one unit on a real systemd.</summary>
+/// <summary>Many simulated machines with their registry in the built-in etcd, and in Debian's etcd 3.</summary>
 internal static class Fleet
 {
     private const string Simulation = "tests/Coreutil.FleetSimulation/bin/Release/net10.0/Coreutil.FleetSimulation.dll";
+    private const string DebiansEtcd = "/usr/bin/etcd";
+    private const int UnitsPerMachine = 10;
 
-    public static void MeasureSimulation(Bench bench)
+    public static void Measure(Bench bench)
     {
-        var fleet = Contender.Ours("fleetd");
         foreach (int machines in bench.Scale.Machines)
         {
-            using var simulation = new Child(bench, "dotnet", Simulation, Bench.Binary, $"{machines}", $"{10 * machines}");
-            double Figure(string name)
+            foreach (var store in bench.Turns(Stores(bench), mostRounds: 1))
             {
-                var line = new Regex($"{name}: (.+)\n");
-                bench.Until($"the line '{name}'", simulation, () => line.IsMatch(simulation.Output), Child.LongestRun);
-                return double.Parse(line.Match(simulation.Output).Groups[1].Value);
+                Measure(bench, store, machines);
             }
-
-            bench.Record(fleet, $"{machines:N0} machines: 10 units each are active", Figure("until all are active"), "s");
-            bench.Record(fleet, $"{machines:N0} machines: requests per unit", Figure("for it, per unit"), "");
         }
     }
 
-    public static void MeasureCommand(Bench bench)
+    private static Contender[] Stores(Bench bench)
     {
-        static string Unit(int number) => $"unit{number}.service";
-
-        foreach (var fleetctl in bench.Turns([Contender.Ours("fleetctl")]))
+        var builtIn = new Contender("on the built-in etcd", Role.Ours, Bench.Binary);
+        if (Contender.VersionOf(bench, DebiansEtcd) is not { } version)
         {
-            using var host = new Container(bench, Enumerable.Range(0, bench.Scale.Repeats).Select(number => $"/units/{Unit(number)}"));
-            host.Run("systemd-run", "--service-type=notify", "coreutil", "etcd", "--data-dir", "/var/lib/etcd");
-            host.Run("systemd-run", "--setenv=FLEET_PUBLIC_IP=127.0.0.1", "coreutil", "fleetd");
-            host.Until("coreutil fleetctl list-machines | grep 127.0.0.1");
-            double Start(int number)
-            {
-                bench.Pause(200);
-                var watch = Stopwatch.StartNew();
-                host.Run("coreutil", "fleetctl", "start", $"/units/{Unit(number)}");
-                watch.Stop();
-                host.Run("systemctl", "is-active", Unit(number));
-                return watch.Elapsed.TotalMilliseconds;
-            }
-
-            bench.Record(fleetctl, "fleetctl start from nothing", bench.Median(Start), "ms");
+            return [builtIn];
         }
+
+        return [builtIn, new($"on etcd {version}", Role.Peer, DebiansEtcd)];
+    }
+
+    private static void Measure(Bench bench, Contender store, int machines)
+    {
+        string[] size = [$"{machines}", $"{UnitsPerMachine * machines}"];
+        using var simulation = new Child(bench, ["dotnet", Simulation, .. store.Command, .. size, $"{bench.Scale.IdleSeconds}", "page"]);
+        void Record(string row, string lineEnd, string unit)
+        {
+            var line = new Regex($"{lineEnd}: (.+)\n");
+            bench.Until($"the line '{lineEnd}'", simulation, () => line.IsMatch(simulation.Output), Child.LongestRun);
+            bench.Record(store, $"{machines:N0} machines: {row}", double.Parse(line.Match(simulation.Output).Groups[1].Value), unit);
+        }
+
+        Record($"{UnitsPerMachine} units each are active", "until all are active", "s");
+        Record("requests per unit", "for it, per unit", "");
+
+        // The rest takes minutes, so the smaller fleets end here.
+        if (machines != bench.Scale.Machines[^1])
+        {
+            return;
+        }
+
+        Record("requests while idle", "requests a second while idle", "/s");
+        Record("requests with an open page", "requests a second with a page", "/s");
+        Record("first message to the page", "kB of the first message to the page", "kB");
+        Record("from a stop to its state", "from a stop to its state", "ms");
+        Record("requests for a stop", "requests of the machines for one stop", "");
     }
 }

@@ -8,7 +8,7 @@ namespace Coreutil.Benchmarks.Groups;
 internal static class Units
 {
     private static readonly Contender _unitd = new("unitd", Role.Ours, "coreutil", "unitctl", "--state-dir", "/run/unitd");
-    private static readonly Contender _systemd = new("systemd", Role.Reference, "systemctl");
+    private static readonly Contender _systemd = new("systemd", Role.Peer, "systemctl");
 
     public static void Measure(Bench bench)
     {
@@ -27,10 +27,24 @@ internal static class Units
                 bench.Record(manager, $"{count:N0} units: {verb}, CPU of the manager", processes.Sum(process => process.CpuSeconds) - cpu, "s");
             }
 
+            void RecordIdleTime(int count)
+            {
+                int seconds = bench.Scale.IdleSeconds;
+                double cpu = processes.Sum(process => process.CpuSeconds);
+                bench.Pause(seconds * 1000);
+                double used = processes.Sum(process => process.CpuSeconds) - cpu;
+                bench.Record(manager, $"{count:N0} units: {seconds} s without work, CPU of the manager", used, "s");
+            }
+
             foreach (int count in bench.Scale.Units)
             {
                 Record("start", count, running: count);
                 bench.Record(manager, $"{count:N0} units: memory of the manager", processes.Sum(process => process.ResidentBytes) / 1e6, "MB");
+                if (count == bench.Scale.Units[^1])
+                {
+                    RecordIdleTime(count);
+                }
+
                 Record("stop", count, running: 0);
             }
         }

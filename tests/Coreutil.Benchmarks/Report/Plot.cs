@@ -55,10 +55,5 @@ internal sealed record Plot(string Noun, string Work, string Title)
 
     private static Series[] SeriesOf(Row row) => row.Peer is null ? [row.Ours] : [row.Peer, row.Ours];
 
-    private static string Colour(Series series) => series.Role switch
-    {
-        Role.Ours => "#0b62c4",
-        Role.Reference => "#777",
-        _ => "#b36b00",
-    };
+    private static string Colour(Series series) => series.Role == Role.Ours ? "#0b62c4" : "#777";
 }

@@ -6,12 +6,7 @@ namespace Coreutil.Benchmarks.Report;
 public enum Role
 {
     Ours,
-
-    /// <summary>The program and version that the goals refer to.</summary>
-    Reference,
-
-    /// <summary>Another version. A ratio to it decides no goal.</summary>
-    Substitute,
+    Peer,
 }
 
 /// <summary>The figure of one program in one round.</summary>

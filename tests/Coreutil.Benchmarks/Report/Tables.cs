@@ -3,29 +3,28 @@ namespace Coreutil.Benchmarks.Report;
 /// <summary>Markdown tables. Their columns are aligned, so a terminal can show them, too.</summary>
 internal static class Tables
 {
-    public static string OfGroup(Row[] rows) => Write(
-        ["work", rows[0].Peer?.Program ?? "", rows[0].Ours.Program, "ratio", "range", "goal", "result"],
-        rows.Select(row => (string[])[row.Name, .. Figures(row), .. Judgement(row.Name, row)]));
-
-    public static string OfGoals(Dictionary<string, Row> rows) => Write(
-        ["work", "peer", "its figure", "coreutil", "ratio", "range", "goal", "result"],
-        from name in Goal.ByRow.Keys
-        let row = rows.GetValueOrDefault(name)
-        select (string[])[name, row?.Peer?.Program ?? "", .. Figures(row), .. Judgement(name, row)]);
+    public static string OfGroup(Row[] rows) =>
+        Write(["work", rows[0].Peer?.Program ?? "", rows[0].Ours.Program, "ratio", "range"], rows.Select(Cells));
 
     public static string OfOrigins(Result[] results) => Write(
         ["machine", "date", "SHA-256 of the binary", "groups"],
         results.GroupBy(result => result.Origin, result => result.Group)
             .Select(groups => (string[])[groups.Key.Machine, $"{groups.Key.Date:O}", $"{groups.Key.BinaryHash}…", string.Join(", ", groups)]));
 
-    private static string[] Judgement(string name, Row? row) => Goal.ByRow.TryGetValue(name, out var goal) ? [$"{goal}", goal.Verdict(row)] : ["", ""];
+    private static string[] Cells(Row row) =>
+        [row.Name, Figure(row.Peer?.Median, row.Unit), Figure(row.Ours.Median, row.Unit), Figure(row.Ratio), Range(row)];
 
-    private static string[] Figures(Row? row) => row is null
-        ? ["", "", "", ""]
-        : [Figure(row.Peer?.Median, row.Unit), Figure(row.Ours.Median, row.Unit), Figure(row.Ratio), Range(row)];
+    /// <summary>A single round has no range.</summary>
+    private static string Range(Row row)
+    {
+        if (row.Rounds.Length == 1)
+        {
+            return "";
+        }
 
-    private static string Range(Row row) =>
-        row.Rounds.Length == 1 ? "one round" : $"{Figure(row.Rounds.Min())} to {Figure(row.Rounds.Max(), row.Ratio is null ? row.Unit : "")}";
+        string unit = row.Ratio is null ? row.Unit : "";
+        return $"{Figure(row.Rounds.Min())} to {Figure(row.Rounds.Max(), unit)}";
+    }
 
     private static string Figure(double? value, string unit = "") =>
         value is null ? "" : Statistics.Round(value.Value) + (unit is "" or "/s" ? unit : $" {unit}");

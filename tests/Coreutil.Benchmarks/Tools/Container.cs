@@ -23,7 +23,7 @@ internal sealed class Container : IDisposable
     private readonly Child _nspawn;
     private readonly Process? _init;
 
-    public Container(Bench bench, IEnumerable<string> sleepingUnits)
+    public Container(Bench bench, IEnumerable<string> sleepingUnits, params IEnumerable<string> programs)
     {
         string cache = Environment.GetEnvironmentVariable("XDG_CACHE_HOME") ?? $"{Environment.GetEnvironmentVariable("HOME")}/.cache";
         string lower = $"{cache}/coreutil/bookworm-systemd";
@@ -33,7 +33,7 @@ internal sealed class Container : IDisposable
         }
 
         string directory = bench.NewPath("container");
-        bench.Run("install", "-D", Bench.Binary, $"{directory}/upper/usr/bin/coreutil");
+        bench.Run(["install", "-D", "-t", $"{directory}/upper/usr/bin", Bench.Binary, .. programs]);
         foreach (string file in sleepingUnits.Select(path => $"{directory}/upper{path}"))
         {
             Directory.CreateDirectory(Path.GetDirectoryName(file)!);

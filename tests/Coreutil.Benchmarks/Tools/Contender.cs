@@ -6,25 +6,39 @@ namespace Coreutil.Benchmarks.Tools;
 /// <summary>A measured program.</summary>
 internal sealed record Contender(string Name, Role Role, params string[] Command)
 {
+    /// <summary>The directory with the upstream programs, if the caller has named one.</summary>
+    public static string? Originals =>
+        Environment.GetEnvironmentVariable("ORIGINALS") is { Length: > 0 } directory ? Path.GetFullPath(directory) : null;
+
     public static Contender Ours(string applet) => new("coreutil", Role.Ours, Bench.Binary, applet);
 
-    public static Contender[] Etcds(Bench bench) => Find(bench, "etcd", "2.3.8");
+    public static Contender[] Etcds(Bench bench) => Find(bench, "etcd");
 
     /// <summary>Returns our applet, and the program with its name from ORIGINALS. Without ORIGINALS the peer is Debian's program, if it is installed.</summary>
-    public static Contender[] Find(Bench bench, string name, string referenceVersion)
+    public static Contender[] Find(Bench bench, string name)
     {
-        string? original = Environment.GetEnvironmentVariable("ORIGINALS") is { Length: > 0 } originals
+        string? original = Originals is { } originals
             ? Directory.GetFiles(originals, name).Concat(Directory.GetFiles(originals, $"{name}-*")).FirstOrDefault()
             : null;
-        var file = new FileInfo(original ?? $"/usr/bin/{name}");
-        if (!file.Exists || Path.GetFileName(file.LinkTarget) == "coreutil")
+        string program = original ?? $"/usr/bin/{name}";
+        if (VersionOf(bench, program) is not { } version)
         {
             return [Ours(name)];
         }
 
-        string version = Regex.Match(bench.Run(file.FullName, "--version"), @"\d+\.\d+\.\d+").Value;
         string[] flags = name == "etcd" && version.StartsWith('3') ? ["--enable-v2"] : [];
-        var role = version == referenceVersion ? Role.Reference : Role.Substitute;
-        return [Ours(name), new($"{(original is null ? "Debian's " : "")}{name} {version}", role, [file.FullName, .. flags])];
+        return [Ours(name), new($"{(original is null ? "Debian's " : "")}{name} {version}", Role.Peer, [program, .. flags])];
+    }
+
+    /// <summary>Returns null if the program is missing, or is only a link to coreutil.</summary>
+    public static string? VersionOf(Bench bench, string program)
+    {
+        var file = new FileInfo(program);
+        if (!file.Exists || Path.GetFileName(file.LinkTarget) == "coreutil")
+        {
+            return null;
+        }
+
+        return Regex.Match(bench.Run(program, "--version"), @"\d+\.\d+\.\d+").Value;
     }
 }

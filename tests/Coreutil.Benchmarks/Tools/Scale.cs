@@ -13,6 +13,7 @@ internal sealed record Scale
         Rounds = 1,
         MemberSeconds = 1,
         ClusterSeconds = 1,
+        IdleSeconds = 1,
         Repeats = 2,
         Watchers = [10, 50],
         Keys = [500, 2_000],
@@ -30,6 +31,9 @@ internal sealed record Scale
     public int MemberSeconds { get; init; } = 5;
 
     public int ClusterSeconds { get; init; } = 3;
+
+    /// <summary>Machines send their heartbeats in waves every 15 seconds, so this is a multiple of 15.</summary>
+    public int IdleSeconds { get; init; } = 30;
 
     /// <summary>A round repeats a short action this often, and takes the median.</summary>
     public int Repeats { get; init; } = 7;

@@ -7,8 +7,6 @@ namespace Coreutil.FunctionalTests.Benchmarks;
 public sealed class ReportTests
 {
     private const string Rate = "1 member: PUT, 64 connections";
-    private const string Start = "etcdctl get";
-    private const string Fleetctl = "fleetctl start from nothing";
 
     [Fact]
     public void The_ratio_compares_the_medians_and_the_range_compares_each_round()
@@ -29,27 +27,31 @@ public sealed class ReportTests
     public void A_percentile_is_the_nearest_rank(int count, int percent, double expected) =>
         Assert.Equal(expected, Statistics.Percentile([.. Enumerable.Range(0, count).Select(number => (double)count - number)], percent));
 
-    [Theory]
-    [InlineData(Rate, 200, 100, Role.Reference, "reached")]
-    [InlineData(Rate, 199.99, 100, Role.Reference, Goal.Missed)]
-    [InlineData(Rate, 900, 100, Role.Substitute, "no verdict")]
-    [InlineData(Rate, 900, 0, Role.Reference, "no verdict")]
-    [InlineData(Start, 50, 100, Role.Reference, "reached")]
-    [InlineData(Start, 51, 100, Role.Reference, Goal.Missed)]
-    [InlineData(Fleetctl, 300, 1, Role.Substitute, "reached")]
-    [InlineData(Fleetctl, 301, 9000, Role.Reference, Goal.Missed)]
-    public void The_verdict_uses_exact_figures_and_a_ratio_needs_the_reference(string row, double ours, double peer, Role role, string verdict) =>
-        Assert.Equal(verdict, Goal.ByRow[row].Verdict(new(Round(row, ours, peer, role))));
+    [Fact]
+    public void The_page_shows_each_figure_once_beside_its_peer()
+    {
+        var result = new Result("etcd", new("machine", default, "hash"), [.. Round(Rate, 300, 100), .. Round(Rate, 500, 100)]);
+
+        string page = Page.Files("{etcd}\n{confd}", [result])["performance.md"];
+
+        Assert.Equal(
+            """
+            | work                          | peer | coreutil | ratio | range  |
+            | ---                           | ---  | ---      | ---   | ---    |
+            | 1 member: PUT, 64 connections | 100  | 400      | 4     | 3 to 5 |
+            This group was not measured.
+            """,
+            page);
+    }
 
     [Fact]
-    public void The_page_keeps_every_goal_and_gives_reasons_only_for_missed_ones()
+    public void A_group_of_one_round_has_no_range()
     {
-        var result = new Result("etcd", new("machine", default, "hash"), [.. Round(Rate, 1, 1), .. Round(Start, 1, 9)]);
+        var result = new Result("etcd", new("machine", default, "hash"), Round(Rate, 300, 100));
 
-        string page = Page.Files("{goals}\n{reasons}", [$"{Rate} = The disk is slow.", $"{Start} = Outdated."], [result])["performance.md"];
+        string page = Page.Files("{etcd}", [result])["performance.md"];
 
-        Assert.Matches($"{Fleetctl} .* not measured", page);
-        Assert.EndsWith($"|\n- **{Rate}.** The disk is slow.", page, StringComparison.Ordinal);
+        Assert.EndsWith($"| {Rate} | 100  | 300      | 3     |", page, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -58,6 +60,6 @@ public sealed class ReportTests
     [InlineData("load.lua: syntax error\nRequests/sec: 1000")]
     public void A_load_with_an_error_or_without_answers_has_no_figures(string output) => Assert.Throws<InvalidOperationException>(() => Load.Parse(output));
 
-    private static Sample[] Round(string row, double ours, double peer, Role role = Role.Reference) =>
-        [new(row, "coreutil", Role.Ours, ours, ""), new(row, "peer", role, peer, "")];
+    private static Sample[] Round(string row, double ours, double peer) =>
+        [new(row, "coreutil", Role.Ours, ours, ""), new(row, "peer", Role.Peer, peer, "")];
 }
