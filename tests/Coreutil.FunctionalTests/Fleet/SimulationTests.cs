@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Coreutil.FunctionalTests.Fleet;
 
-/// <summary>A small run of the simulation of large fleets. It checks the number of requests, not the time (docs/fleet-scale.md).</summary>
+/// <summary>A small run of the simulation of large fleets. It checks the numbers of requests in Coreutil.Fleet/README.md.</summary>
 public sealed class SimulationTests
 {
     [Fact]

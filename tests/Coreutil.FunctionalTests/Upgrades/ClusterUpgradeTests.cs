@@ -3,7 +3,7 @@ using Coreutil.FunctionalTests.Units;
 
 namespace Coreutil.FunctionalTests.Upgrades;
 
-/// <summary>Three machines with systemd go from an earlier release to this tree, by the steps of docs/operation.md.</summary>
+/// <summary>Three machines with systemd go from an earlier release to this tree, by the steps of docs/compatibility.md.</summary>
 public sealed class ClusterUpgradeTests
 {
     private const string Units = "coreutil fleetctl list-units --no-legend --full";

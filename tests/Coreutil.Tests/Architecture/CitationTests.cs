@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Coreutil.Tests.Architecture;
 
-// A comment names the source of a rule as "etcd.md §1.2": a file below docs/reference, and a section in it.
+// A comment names the source of a rule as "etcd.md §1.2": a file below docs/upstream, and a section in it.
 public sealed partial class CitationTests
 {
     [Theory]

@@ -22,7 +22,7 @@ internal sealed class OperationsHandler(IOperationsApi operations)
                 ("GET", ["x-moves"]) => await operations.PlanMovesAsync([.. query["machineID"].OfType<string>()], Number(query["max"]), cancel),
                 ("POST", ["x-moves"]) => await operations.RebalanceAsync(cancel),
                 ("PUT" or "DELETE", ["x-drained", var id]) => await operations.SetDrainedAsync(id, http.Request.Method == "PUT", cancel),
-                _ => new Refusal(StatusCodes.Status405MethodNotAllowed, "this resource has no such method: see fleetd(8)"),
+                _ => new Refusal(StatusCodes.Status405MethodNotAllowed, "this resource has no such method: see docs/fleet-api.md"),
             };
             await (answer is Refusal refusal
                 ? ApiReply.RefuseAsync(http, refusal.Status, refusal.Message)
