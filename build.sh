@@ -48,7 +48,7 @@ Long tests:
       kill etcd under load many times, and check that no acknowledged write is lost
   upgrade COMMIT
       build COMMIT, and upgrade a running cluster of three machines, a node and a unitd from it to this tree (needs root)
-  bench [--quick] [--target limits,etcd,cluster,watchers,keys,etcdctl,confd,fleet,fleetctl,units]
+  bench [--quick] [--target limits,etcd,cluster,watchers,keys,etcdctl,confd,fleet,fleet-idle,fleetctl,units]
       compare the speed with the upstream programs in ORIGINALS, and write docs/performance.md; --quick uses tiny sizes and writes only to out
   bench --target page
       write docs/performance.md again from the samples in out/bench
@@ -381,8 +381,8 @@ bench() {
     [ -n "${ORIGINALS:-}" ] || want etcd-server=etcd || true
     publish_if_stale
   fi
-  # Only the group "fleet" needs the simulation, which takes long to compile.
-  if [[ "$*" != *--target* || "$* " = *fleet[\ ,]* ]]; then
+  # Only the groups "fleet" and "fleet-idle" need the simulation, which takes long to compile.
+  if [[ "$*" != *--target* || "$* " = *fleet[-\ ,]* ]]; then
     dotnet build tests/Coreutil.FleetSimulation -c $configuration -nodeReuse:false -v quiet
   fi
   dotnet build tests/Coreutil.Benchmarks -c $configuration -nodeReuse:false -v quiet

@@ -14,7 +14,8 @@ OrderedDictionary<string, Action<Bench>> groups = new()
     ["keys"] = Keys.Measure,
     ["etcdctl"] = Etcdctl.Measure,
     ["confd"] = Confd.Measure,
-    ["fleet"] = Fleet.Measure,
+    ["fleet"] = Fleet.MeasureStart,
+    ["fleet-idle"] = Fleet.MeasureIdle,
     ["fleetctl"] = Fleetctl.Measure,
     ["units"] = Units.Measure,
 };

@@ -11,16 +11,24 @@ internal static class Fleet
     private const string DebiansEtcd = "/usr/bin/etcd";
     private const int UnitsPerMachine = 10;
 
-    public static void Measure(Bench bench)
+    public static void MeasureStart(Bench bench)
     {
         foreach (int machines in bench.Scale.Machines)
         {
-            foreach (var store in bench.Turns(Stores(bench), mostRounds: 1))
-            {
-                Measure(bench, store, machines);
-            }
+            Record(
+                bench,
+                machines,
+                new($"{UnitsPerMachine} units each are active", "until all are active", "s"),
+                new("requests per unit", "for it, per unit", ""));
         }
     }
+
+    public static void MeasureIdle(Bench bench) => Record(
+        bench,
+        bench.Scale.Machines[^1],
+        new("requests while idle", "requests a second while idle", "/s"),
+        new("requests with an open page", "requests a second with a page", "/s"),
+        new("first message to the page", "kB of the first message to the page", "kB"));
 
     private static Contender[] Stores(Bench bench)
     {
@@ -33,30 +41,22 @@ internal static class Fleet
         return [builtIn, new($"on etcd {version}", Role.Peer, DebiansEtcd)];
     }
 
-    private static void Measure(Bench bench, Contender store, int machines)
+    /// <summary>Runs the simulation on each store until it has printed the figures.</summary>
+    private static void Record(Bench bench, int machines, params Figure[] figures)
     {
-        string[] size = [$"{machines}", $"{UnitsPerMachine * machines}"];
-        using var simulation = new Child(bench, ["dotnet", Simulation, .. store.Command, .. size, $"{bench.Scale.IdleSeconds}", "page"]);
-        void Record(string row, string lineEnd, string unit)
+        string[] arguments = [$"{machines}", $"{UnitsPerMachine * machines}", $"{bench.Scale.IdleSeconds}", "page"];
+        foreach (var store in bench.Turns(Stores(bench), mostRounds: 1))
         {
-            var line = new Regex($"{lineEnd}: (.+)\n");
-            bench.Until($"the line '{lineEnd}'", simulation, () => line.IsMatch(simulation.Output), Child.LongestRun);
-            bench.Record(store, $"{machines:N0} machines: {row}", double.Parse(line.Match(simulation.Output).Groups[1].Value), unit);
+            using var simulation = new Child(bench, ["dotnet", Simulation, .. store.Command, .. arguments]);
+            foreach (var (row, label, unit) in figures)
+            {
+                var line = new Regex($"{label}: (.+)\n");
+                bench.Until($"the line '{label}'", simulation, () => line.IsMatch(simulation.Output), Child.LongestRun);
+                bench.Record(store, $"{machines:N0} machines: {row}", double.Parse(line.Match(simulation.Output).Groups[1].Value), unit);
+            }
         }
-
-        Record($"{UnitsPerMachine} units each are active", "until all are active", "s");
-        Record("requests per unit", "for it, per unit", "");
-
-        // The rest takes minutes, so the smaller fleets end here.
-        if (machines != bench.Scale.Machines[^1])
-        {
-            return;
-        }
-
-        Record("requests while idle", "requests a second while idle", "/s");
-        Record("requests with an open page", "requests a second with a page", "/s");
-        Record("first message to the page", "kB of the first message to the page", "kB");
-        Record("from a stop to its state", "from a stop to its state", "ms");
-        Record("requests for a stop", "requests of the machines for one stop", "");
     }
+
+    /// <param name="Label">The end of the text before the figure in the simulation's output.</param>
+    private sealed record Figure(string Row, string Label, string Unit);
 }

@@ -7,6 +7,7 @@ namespace Coreutil.Benchmarks.Groups;
 /// <summary>unitd and systemd start and stop the same services, each in a new container.</summary>
 internal static class Units
 {
+    private const int IdleSeconds = 5;
     private static readonly Contender _unitd = new("unitd", Role.Ours, "coreutil", "unitctl", "--state-dir", "/run/unitd");
     private static readonly Contender _systemd = new("systemd", Role.Peer, "systemctl");
 
@@ -29,11 +30,10 @@ internal static class Units
 
             void RecordIdleTime(int count)
             {
-                int seconds = bench.Scale.IdleSeconds;
                 double cpu = processes.Sum(process => process.CpuSeconds);
-                bench.Pause(seconds * 1000);
+                bench.Pause(IdleSeconds * 1000);
                 double used = processes.Sum(process => process.CpuSeconds) - cpu;
-                bench.Record(manager, $"{count:N0} units: {seconds} s without work, CPU of the manager", used, "s");
+                bench.Record(manager, $"{count:N0} units: {IdleSeconds} s without work, CPU of the manager", used, "s");
             }
 
             foreach (int count in bench.Scale.Units)
