@@ -30,6 +30,20 @@ public sealed partial class PageTests
         LocalLink().Matches(Page.Read(path)),
         link => Assert.True(Path.Exists(Path.Combine(Published.Root, Path.GetDirectoryName(path)!, link.Groups[1].Value)), link.Value));
 
+    [Fact]
+    public void The_figures_of_the_README_are_those_of_the_last_measurement()
+    {
+        string speed = Page.Read("README.md").Split("## Speed")[1].Split("\n## ")[0];
+        var measured = Figures().Matches(Page.Read("docs/performance.md")).Select(PairOf).ToHashSet();
+
+        var headlines = Figures().Matches(speed).Select(PairOf).ToHashSet();
+
+        Assert.Equal(speed.Split('\n').Count(line => line.StartsWith('|')) - 2, headlines.Count);
+        Assert.Subset(measured, headlines);
+
+        static (string Peer, string Ours) PairOf(Match row) => (row.Groups["peer"].Value, row.Groups["ours"].Value);
+    }
+
     [Theory]
     [InlineData("a  b", "a\tb\n", true)]
     [InlineData("a", "a\nwarning\n", false)]
@@ -46,4 +60,7 @@ public sealed partial class PageTests
 
     [GeneratedRegex(@"\]\(([\w./@-]+)(#[\w-]+)?\)")]
     private static partial Regex LocalLink();
+
+    [GeneratedRegex(@"^\|[^|]+\| (?<peer>\d[^|]*?) +\| (?<ours>\d[^|]*?) +\|", RegexOptions.Multiline)]
+    private static partial Regex Figures();
 }
