@@ -15,7 +15,8 @@ public static class Page
         parts["plots"] = string.Join('\n', plots.Select(plot => $"![{plot.Title}, by the number of {plot.Noun}s]({plot.FileName})"));
 
         var files = plots.ToDictionary(plot => plot.FileName, plot => plot.Draw([.. rows.Where(plot.Shows)]));
-        files["performance.md"] = Regex.Replace(template, @"(?m)^\{(\w+)\}$", match => parts.GetValueOrDefault(match.Groups[1].Value, "This group was not measured."));
+        files["performance.md"] = Regex.Replace(
+            template, @"(?m)^\{(.+)\}$", match => parts.GetValueOrDefault(match.Groups[1].Value, "This group was not measured."));
         return files;
     }
 }

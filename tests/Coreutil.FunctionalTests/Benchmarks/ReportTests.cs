@@ -32,7 +32,7 @@ public sealed class ReportTests
     {
         var result = new Result("etcd", new("machine", default, "hash"), [.. Round(Rate, 300, 100), .. Round(Rate, 500, 100)]);
 
-        string page = Page.Files("{etcd}\n{confd}", [result])["performance.md"];
+        string page = Page.Files("{etcd}\n{fleet-idle}", [result])["performance.md"];
 
         Assert.Equal(
             """
