@@ -38,6 +38,9 @@ internal sealed record MemberGround(IKeysApi Keys, IUnitManager Manager, DockerC
     public string? Boot { get; init; }
 
     public Random Random { get; init; } = Random.Shared;
+
+    /// <summary>Answers a <c>Check=</c> with its failure or null. Null: request the URL.</summary>
+    public Func<Uri, string?>? Check { get; init; }
 }
 
 /// <summary>One machine of the fleet, on any store: presence, agent and engine.</summary>
@@ -81,7 +84,7 @@ internal sealed class FleetMember
         var specifiers = new SpecifierContext { HostName = Environment.MachineName, MachineId = _id };
         Units = new(ground.Manager, new(Path.Combine(config.StateDirectory, "launched"), ground.Boot), specifiers);
         Presence = new(Registry, Watch, readMachine, config.AgentTtl, _time, _log) { Beats = beats };
-        _checks = new(_time);
+        _checks = new(_time, ground.Check);
         var health = new UnitHealth(_checks, new(ground.Keys, paths, _id, config.AgentTtl, _time), _id, () => Presence.PublicIp, _time, _log);
         _publisher = new(Registry, Watch, ground.Manager, Units, ground.Containers, health, _id, config.AgentTtl, _time, _log);
         _promise = config.Fence ? new(Registry, Units, _id, config.FenceMargin) : null;

@@ -25,6 +25,19 @@ public enum LoadStatus
     Masked,
 }
 
+/// <summary>The result of the start that a unit manager was last asked for.</summary>
+public enum StartResult
+{
+    /// <summary>The start was not requested, or has not ended.</summary>
+    Pending,
+
+    /// <summary>The unit became active, or its oneshot command ended well.</summary>
+    Done,
+
+    /// <summary>The start failed, or did not happen because a unit that this one needs has failed.</summary>
+    Failed,
+}
+
 /// <summary>
 /// The three states of a unit, with systemd's names, such as <c>loaded</c>, <c>active</c> and <c>running</c>. The names are for output. Decisions use
 /// <see cref="Activity"/> and <see cref="Loading"/>.
@@ -33,6 +46,9 @@ public readonly record struct UnitState(string LoadState, string ActiveState, st
 {
     /// <summary>How often the manager restarted the unit automatically since its last requested start.</summary>
     public int Restarts { get; init; }
+
+    /// <summary>Tells an inactive unit that has run from one that never did. The three states are the same for both.</summary>
+    public StartResult LastStart { get; init; }
 
     public static UnitState NotFound { get; } = new("not-found", "inactive", "dead");
 

@@ -5,7 +5,8 @@ using Coreutil.Core.Tasks;
 namespace Coreutil.Fleet.Health;
 
 /// <summary>Requests the <c>Check=</c> URLs of this machine's units once per second. It rests while no unit has one.</summary>
-public sealed class HttpChecks(TimeProvider time)
+/// <param name="simulated">Answers in place of the network, with the failure or null.</param>
+public sealed class HttpChecks(TimeProvider time, Func<Uri, string?>? simulated = null)
 {
     private const int MostAtOnce = 64;
 
@@ -47,8 +48,13 @@ public sealed class HttpChecks(TimeProvider time)
     }
 
     /// <summary>Returns the failure or null. No text of the service gets into the result, because the result is published.</summary>
-    private static async Task<string?> RequestAsync(HttpClient http, Uri url, CancellationToken cancel)
+    private async Task<string?> RequestAsync(HttpClient http, Uri url, CancellationToken cancel)
     {
+        if (simulated is not null)
+        {
+            return simulated(url);
+        }
+
         try
         {
             using var reply = await http.GetAsync(url, HttpCompletionOption.ResponseHeadersRead, cancel);

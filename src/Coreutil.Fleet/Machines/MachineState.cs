@@ -5,6 +5,8 @@ namespace Coreutil.Fleet.Machines;
 /// <summary>A machine in the cluster. Metadata set through the API overrides the configured metadata.</summary>
 public sealed record MachineState
 {
+    public const int CurrentRevision = 2;
+
     public required string Id { get; init; }
 
     public string PublicIp { get; init; } = "";
@@ -25,6 +27,15 @@ public sealed record MachineState
 
     /// <summary>True if the machine runs coreutil. Upstream fleetd needs its own layout of the registry.</summary>
     public bool IsNative { get; init; }
+
+    /// <summary>
+    /// The additions of coreutil that the machine's fleetd knows. Revision 1 is that of d8eabb7 and caacb7b. Revision 2 publishes the
+    /// results of starts, and its engine carries out restarts.
+    /// </summary>
+    public int Revision { get; init; } = CurrentRevision;
+
+    /// <summary>Null while fleetd runs. An ending fleetd names the units that it may have started, because it will start no others.</summary>
+    public ImmutableArray<string>? LeavesWith { get; init; }
 
     /// <summary>The address where other machines reach its API, or null.</summary>
     public string? ApiAddress { get; init; }

@@ -6,6 +6,7 @@ using Coreutil.Etcd.Api;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Units;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -19,6 +20,9 @@ internal static class RegistryJson
     private const string MemoryMember = "x-memory";
     private const string CpusMember = "x-cpus";
     private const string ExceptionsMember = "x-hashes";
+    private const string RevisionMember = "x-revision";
+    private const string LeavingMember = "x-leaving";
+    private const string StartMember = "x-start";
     private static readonly JsonWriterOptions _options = new() { Encoder = GoJsonEncoder.Instance };
 
     public static string WriteMachine(MachineState machine) => Write(json =>
@@ -34,6 +38,12 @@ internal static class RegistryJson
         if (machine.IsNative)
         {
             json.WriteString(InstanceMember, machine.Instance);
+            json.WriteNumber(RevisionMember, machine.Revision);
+        }
+
+        if (machine.LeavesWith is { } kept)
+        {
+            WriteNames(json, LeavingMember, kept);
         }
 
         if (machine.Cpus > 0)
@@ -55,6 +65,8 @@ internal static class RegistryJson
         Memory = root.TryGetProperty(MemoryMember, out var memory) ? memory.GetUInt64() : 0,
         Cpus = root.TryGetProperty(CpusMember, out var cpus) ? cpus.GetInt32() : 0,
         IsNative = root.TryGetProperty(InstanceMember, out _),
+        Revision = root.TryGetProperty(RevisionMember, out var revision) ? revision.GetInt32() : 1,
+        LeavesWith = ReadNames(root, LeavingMember),
     });
 
     public static string WriteUnit(StoredUnit unit) => Write(json => json.WriteString("Raw", unit.Text));
@@ -99,6 +111,10 @@ internal static class RegistryJson
         RestartsJson.Write(json, state.State.Restarts);
         TroubleJson.Write(json, state.Trouble);
         ContainerJson.Write(json, state.Container);
+        if (state.Start is { } start)
+        {
+            json.WriteString(StartMember, start.ToString());
+        }
     });
 
     public static PublishedState? ReadState(string unitName, string machineId, string text) => Read(text, root => new PublishedState(
@@ -109,6 +125,7 @@ internal static class RegistryJson
     {
         Trouble = TroubleJson.Read(root),
         Container = ContainerJson.Read(root),
+        Start = Enum.TryParse(Text(root, StartMember), out StartResult start) ? start : null,
     });
 
     public static string WriteLastSight(LastSight sight) => Write(json =>
@@ -161,13 +178,7 @@ internal static class RegistryJson
         json.WriteEndArray();
         if (!assignment.Leaving.IsEmpty)
         {
-            json.WriteStartArray("leaving");
-            foreach (string unit in assignment.Leaving)
-            {
-                json.WriteStringValue(unit);
-            }
-
-            json.WriteEndArray();
+            WriteNames(json, "leaving", assignment.Leaving);
         }
 
         if (assignment.Epoch is { } epoch)
@@ -183,9 +194,23 @@ internal static class RegistryJson
             Text(unit, "hash") ?? throw new FormatException("a unit without a hash"),
             TargetStateNames.Parse(Text(unit, "state")) ?? throw new FormatException("a unit without a state")))])
     {
-        Leaving = root.TryGetProperty("leaving", out var leaving) ? [.. leaving.EnumerateArray().Select(unit => unit.GetString() ?? "")] : [],
+        Leaving = ReadNames(root, "leaving") ?? [],
         Epoch = Text(root, "epoch"),
     });
+
+    private static void WriteNames(Utf8JsonWriter json, string member, ImmutableArray<string> names)
+    {
+        json.WriteStartArray(member);
+        foreach (string name in names)
+        {
+            json.WriteStringValue(name);
+        }
+
+        json.WriteEndArray();
+    }
+
+    private static ImmutableArray<string>? ReadNames(JsonElement root, string member) =>
+        root.TryGetProperty(member, out var names) ? [.. names.EnumerateArray().Select(name => name.GetString() ?? "")] : null;
 
     private static void WritePairs(Utf8JsonWriter json, string name, ImmutableSortedDictionary<string, string> pairs)
     {

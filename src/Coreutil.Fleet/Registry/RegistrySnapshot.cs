@@ -97,6 +97,12 @@ public sealed record PublishedState(string UnitName, string MachineId, UnitState
 
     /// <summary>The reason why the unit is active but not healthy, or null. It continues a sentence that begins with the unit's name.</summary>
     public string? Trouble { get; init; }
+
+    /// <summary>
+    /// What became of the agent's start of a unit that is down. It is null while the unit is not down, while the agent does not want it to
+    /// run, and if the machine's <see cref="MachineState.Revision"/> is 1.
+    /// </summary>
+    public StartResult? Start { get; init; }
 }
 
 /// <param name="UnitHash">The unit file of the job, or null if it is unknown.</param>
