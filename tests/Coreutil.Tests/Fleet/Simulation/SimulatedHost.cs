@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using Coreutil.Core.Tasks;
 using Coreutil.Tests.Raft.Simulation;
 using Coreutil.Units;
@@ -7,8 +6,8 @@ using Coreutil.Units;
 namespace Coreutil.Tests.Fleet.Simulation;
 
 /// <summary>
-/// The units of one host. They keep running when fleetd ends, and stop with the host. The text of a unit determines how long it takes to stop. An unload waits
-/// for the stop like unitd, or times out after two seconds like the client of systemd.
+/// The units of one host. They keep running when fleetd ends, and stop with the host. Starts and stops spread along dependencies as in
+/// systemd.unit(5). An unload waits for the stop like unitd, or times out after two seconds like the client of systemd.
 /// </summary>
 /// <param name="isPatient">True if an unload waits for the stop.</param>
 /// <param name="isCutOff">True if the host is cut off from the store.</param>
@@ -16,7 +15,7 @@ namespace Coreutil.Tests.Fleet.Simulation;
 internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool isPatient, Mistake mistake, Func<bool> isCutOff, Action<string> onStop) : IUnitManager
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(2);
-    private readonly Dictionary<string, Unit> _units = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, SimulatedUnit> _units = new(StringComparer.Ordinal);
     private TaskCompletionSource _changed = new();
 
     /// <summary>The percentage of starts that are refused.</summary>
@@ -25,24 +24,82 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
     /// <summary>The start of a unit fails if its text contains this.</summary>
     public string Poison { get; set; } = "/bin/false";
 
+    /// <summary>A unit fails its check while its text contains this.</summary>
+    public string? Sick { get; set; }
+
+    /// <summary>Called before a unit stops because fleetd has asked for its stop, or for that of a unit that it stops with.</summary>
+    public Action<SimulatedUnit>? OnRequestedStop { get; set; }
+
+    /// <summary>Called after each change of a unit.</summary>
+    public Action? OnChange { get; set; }
+
     public bool IsHostStopping { get; set; }
 
     /// <summary>The description of a call that no unit manager should receive.</summary>
     public string? Fault { get; private set; }
 
     /// <summary>Units with a process, including those that are being stopped.</summary>
-    public IEnumerable<(string Name, string Text)> Running => _units.Where(unit => unit.Value.Activity != Activity.Dead).Select(unit => (unit.Key, unit.Value.Text));
+    public IEnumerable<(string Name, string Text)> Running => Units.Where(unit => unit.HasProcess).Select(unit => (unit.Name, unit.Text));
 
-    public bool IsRunning(string name) => _units.TryGetValue(name, out var unit) && unit.Activity != Activity.Dead;
+    public Dictionary<string, SimulatedUnit>.ValueCollection Units => _units.Values;
+
+    public SimulatedUnit? Find(string name) => _units.GetValueOrDefault(name);
+
+    public bool IsRunning(string name) => Find(name) is { HasProcess: true };
+
+    /// <summary>True if the unit is active and would pass its check.</summary>
+    public bool IsServing(SimulatedUnit unit) => unit.Phase == UnitPhase.Running && !unit.ProgramIs("sick") && !unit.Contains(Sick);
+
+    /// <summary>Answers a <c>Check=</c> with its failure or null. The port and the path select the unit.</summary>
+    public string? Check(Uri url)
+    {
+        SimulatedUnit[] listening = [.. Units.Where(unit => unit.Phase == UnitPhase.Running && IsSamePlace(unit.Service.Check, url))];
+        if (listening.Length == 0)
+        {
+            return "connection refused";
+        }
+
+        return listening.Any(IsServing) ? null : "status 500";
+    }
+
+    /// <summary>Lets the process of a unit die. With <c>Restart=</c> the unit starts again after a few seconds.</summary>
+    public void Crash(string name)
+    {
+        if (Find(name) is not { Phase: UnitPhase.Running } unit)
+        {
+            return;
+        }
+
+        if (!unit.Values("Restart").Any())
+        {
+            End(unit, hasFailed: true);
+            return;
+        }
+
+        unit.Restarts++;
+        unit.Enter(UnitPhase.Starting);
+        StopBoundTo(unit);
+        After(TimeSpan.FromSeconds(random.Next(1, 10)), unit, () => FinishStart(unit));
+        Change();
+    }
 
     /// <summary>Simulates a power failure of the host.</summary>
-    public void LoseEverything() => _units.Clear();
+    public void LoseEverything()
+    {
+        foreach (var unit in Units)
+        {
+            unit.Enter(UnitPhase.Dead);
+        }
+
+        _units.Clear();
+        OnChange?.Invoke();
+    }
 
     public async Task LoadAsync(string name, string normalisedText, CancellationToken cancel)
     {
         await WorkAsync(cancel);
         Fault ??= IsRunning(name) ? $"{name} is replaced while it runs" : null;
-        _units[name] = new(normalisedText);
+        _units[name] = new(name, normalisedText);
         Change();
     }
 
@@ -55,7 +112,7 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
         }
 
         long begun = time.GetTimestamp();
-        while (unit.Activity != Activity.Dead && mistake != Mistake.LetGoBeforeStopped)
+        while (unit.HasProcess && mistake != Mistake.LetGoBeforeStopped)
         {
             if (!isPatient && time.GetElapsedTime(begun) > _patience)
             {
@@ -68,7 +125,7 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
         if (_units.GetValueOrDefault(name) == unit)
         {
             // The planted mistake forgets the unit file, but not the process.
-            unit.IsForgotten = unit.Activity != Activity.Dead;
+            unit.IsForgotten = unit.HasProcess;
             if (!unit.IsForgotten)
             {
                 _units.Remove(name);
@@ -93,38 +150,27 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
             return;
         }
 
-        var unit = _units[name];
-        unit.HasFailed = unit.Text.Contains(Poison, StringComparison.Ordinal);
-        unit.IsStartQueued = unit.Activity == Activity.Stopping;
-        unit.Activity = unit.IsStartQueued ? Activity.Stopping : unit.HasFailed ? Activity.Dead : Activity.Running;
+        var unit = Find(name) ?? throw new IOException($"Unit {name} not found.");
+        if (unit.Needs.FirstOrDefault(needed => Find(needed) is null) is { } missing)
+        {
+            throw new IOException($"Unit {missing} not found.");
+        }
+
+        Start(unit);
         Change();
     }
 
     public async Task StopAsync(string name, CancellationToken cancel)
     {
         await WorkAsync(cancel);
-        if (!_units.TryGetValue(name, out var unit))
+        if (Find(name) is { } unit && !(mistake == Mistake.FenceTooLate && isCutOff()))
         {
-            return;
-        }
-
-        foreach (var dependent in _units.Values.Where(other => other.Text.Contains($"Requires={name}", StringComparison.Ordinal)))
-        {
-            dependent.Activity = Activity.Dead;
-        }
-
-        unit.IsStartQueued = false;
-        if (unit.Activity == Activity.Running && !(mistake == Mistake.FenceTooLate && isCutOff()))
-        {
-            onStop(name);
-            unit.Activity = Activity.Stopping;
-            _ = EndAsync(name, unit);
-            Change();
+            Stop(unit, isRequested: true);
         }
     }
 
     public Task<ImmutableDictionary<string, UnitState>> ReadStatesAsync(ImmutableArray<string> names, CancellationToken cancel) =>
-        Task.FromResult(names.ToImmutableDictionary(name => name, name => _units.TryGetValue(name, out var unit) ? StateOf(unit) : UnitState.NotFound));
+        Task.FromResult(names.ToImmutableDictionary(name => name, name => Find(name)?.State ?? UnitState.NotFound));
 
     public Task<ImmutableDictionary<string, string>> ReadLoadedUnitsAsync(CancellationToken cancel) =>
         Task.FromResult(_units.Where(unit => !unit.Value.IsForgotten).ToImmutableDictionary(unit => unit.Key, unit => FileOf(unit.Value)));
@@ -138,23 +184,171 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
     public Task WaitForChangeAsync(TimeSpan atMost, CancellationToken cancel) => Waiting.AnyAsync(time, atMost, cancel, _changed.Task);
 
     /// <summary>The time that a unit with this text takes to stop.</summary>
-    public static TimeSpan StopTimeOf(string text) =>
-        TimeSpan.FromSeconds(int.Parse(text.Split("TimeoutStopSec=")[1].Split('\n')[0], CultureInfo.InvariantCulture));
+    public static TimeSpan StopTimeOf(string text) => SimulatedUnit.StopTimeOf(text);
 
-    private async Task EndAsync(string name, Unit unit)
+    private static bool IsSamePlace(Uri? one, Uri other) => one?.Port == other.Port && one.AbsolutePath == other.AbsolutePath;
+
+    /// <summary>Queues the start of the unit, and of the units that it needs.</summary>
+    private void Start(SimulatedUnit unit)
     {
-        await Task.Delay(StopTimeOf(unit.Text) * random.NextDouble(), time, CancellationToken.None);
-        unit.Activity = unit.IsStartQueued ? Activity.Running : Activity.Dead;
-        unit.IsStartQueued = false;
-        if (unit.IsForgotten && _units.GetValueOrDefault(name) == unit)
+        if (unit.Phase == UnitPhase.Stopping)
         {
-            _units.Remove(name);
+            (unit.IsStartQueued, unit.LastStart) = (true, StartResult.Pending);
+        }
+        else if (unit.Phase == UnitPhase.Dead)
+        {
+            (unit.LastStart, unit.Restarts) = (StartResult.Pending, 0);
+            unit.Enter(UnitPhase.Waiting);
+            foreach (var needed in unit.Needs.Select(Find).OfType<SimulatedUnit>())
+            {
+                Start(needed);
+            }
+
+            ContinueStart(unit);
+        }
+    }
+
+    /// <summary>Runs the program of a waiting unit once the starts of the units that it needs have ended well.</summary>
+    private void ContinueStart(SimulatedUnit unit)
+    {
+        if (unit.Phase != UnitPhase.Waiting)
+        {
+            return;
         }
 
+        StartResult[] needed = [.. unit.Needs.Select(name => Find(name)?.LastStart ?? StartResult.Failed)];
+        if (needed.Contains(StartResult.Failed))
+        {
+            unit.Enter(UnitPhase.Dead);
+            Report(unit, StartResult.Failed);
+        }
+        else if (!needed.Contains(StartResult.Pending))
+        {
+            Execute(unit);
+        }
+    }
+
+    private void Execute(SimulatedUnit unit)
+    {
+        unit.HasFailed = false;
+        unit.Enter(UnitPhase.Starting);
+        if (unit.ProgramIs("slow"))
+        {
+            After(TimeSpan.FromSeconds(random.Next(5, 21)), unit, () => FinishStart(unit));
+        }
+        else if (unit.IsOneshot)
+        {
+            After(TimeSpan.FromSeconds(random.Next(2, 5)), unit, () => FinishStart(unit));
+        }
+        else
+        {
+            FinishStart(unit);
+        }
+    }
+
+    private void FinishStart(SimulatedUnit unit)
+    {
+        bool hasFailed = unit.Program == "/bin/false" || unit.Contains(Poison);
+        if (hasFailed || unit.IsOneshot)
+        {
+            End(unit, hasFailed);
+            Report(unit, hasFailed ? StartResult.Failed : StartResult.Done);
+            return;
+        }
+
+        unit.Enter(UnitPhase.Running);
+        if (unit.ProgramIs("exits"))
+        {
+            After(TimeSpan.FromMilliseconds(random.Next(5, 1500)), unit, () => End(unit, hasFailed: false));
+        }
+
+        Report(unit, StartResult.Done);
+    }
+
+    /// <summary>Ends the start of a unit. The starts that wait for it go on.</summary>
+    private void Report(SimulatedUnit unit, StartResult result)
+    {
+        unit.LastStart = result;
+        foreach (var waiting in Units.Where(other => other.Needs.Contains(unit.Name)))
+        {
+            ContinueStart(waiting);
+        }
+    }
+
+    /// <summary>The program of the unit ends by itself.</summary>
+    private void End(SimulatedUnit unit, bool hasFailed)
+    {
+        unit.HasFailed = hasFailed;
+        unit.Enter(UnitPhase.Dead);
+        StopBoundTo(unit);
         Change();
     }
 
-    private string FileOf(Unit unit) => mistake == Mistake.MisreadAUnitFile ? $"{unit.Text}\n[Unit]\nDescription=other\n" : unit.Text;
+    private void StopBoundTo(SimulatedUnit unit)
+    {
+        foreach (var bound in Units.Where(other => other.BindsTo.Contains(unit.Name) && other.Phase != UnitPhase.Waiting))
+        {
+            Stop(bound, isRequested: false);
+        }
+    }
+
+    private void Stop(SimulatedUnit unit, bool isRequested)
+    {
+        foreach (var dependent in Units.Where(other => other.StopsWith.Contains(unit.Name)))
+        {
+            Stop(dependent, isRequested);
+        }
+
+        bool isStartCancelled = unit.LastStart == StartResult.Pending && (unit.IsStartQueued || unit.Phase != UnitPhase.Dead);
+        unit.LastStart = isStartCancelled ? StartResult.Failed : unit.LastStart;
+        unit.IsStartQueued = false;
+        if (unit.Phase == UnitPhase.Waiting)
+        {
+            unit.Enter(UnitPhase.Dead);
+        }
+        else if (unit.Phase is UnitPhase.Starting or UnitPhase.Running)
+        {
+            if (isRequested)
+            {
+                OnRequestedStop?.Invoke(unit);
+            }
+
+            onStop(unit.Name);
+            unit.Enter(UnitPhase.Stopping);
+            After(StopTimeOf(unit.Text) * random.NextDouble(), unit, () => FinishStop(unit));
+            Change();
+        }
+    }
+
+    private void FinishStop(SimulatedUnit unit)
+    {
+        unit.Enter(UnitPhase.Dead);
+        if (unit.IsStartQueued)
+        {
+            unit.IsStartQueued = false;
+            Start(unit);
+        }
+
+        if (unit.IsForgotten && Find(unit.Name) == unit)
+        {
+            _units.Remove(unit.Name);
+        }
+    }
+
+    /// <summary>Ends the present phase of a unit after a pause, unless something else has ended it by then.</summary>
+    private void After(TimeSpan pause, SimulatedUnit unit, Action finish) => _ = AfterAsync(pause, unit, unit.Changes, finish);
+
+    private async Task AfterAsync(TimeSpan pause, SimulatedUnit unit, int changes, Action finish)
+    {
+        await Task.Delay(pause, time, CancellationToken.None);
+        if (unit.Changes == changes)
+        {
+            finish();
+            Change();
+        }
+    }
+
+    private string FileOf(SimulatedUnit unit) => mistake == Mistake.MisreadAUnitFile ? $"{unit.Text}\n[Unit]\nDescription=other\n" : unit.Text;
 
     private async Task WorkAsync(CancellationToken cancel) => await Task.Delay(TimeSpan.FromMilliseconds(random.Next(1, random.Chance(2) ? 2000 : 20)), time, cancel);
 
@@ -163,33 +357,6 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
         var changed = _changed;
         _changed = Waiting.NewSignal();
         changed.TrySetResult();
-    }
-
-    private static UnitState StateOf(Unit unit) => unit.Activity switch
-    {
-        Activity.Running => new("loaded", "active", "running"),
-        Activity.Stopping => new("loaded", "deactivating", "stop-sigterm"),
-        _ when unit.HasFailed => new("loaded", "failed", "failed"),
-        _ => new("loaded", "inactive", "dead"),
-    };
-
-    private enum Activity
-    {
-        Dead,
-        Running,
-        Stopping,
-    }
-
-    private sealed class Unit(string text)
-    {
-        public string Text => text;
-
-        public Activity Activity { get; set; }
-
-        public bool IsStartQueued { get; set; }
-
-        public bool HasFailed { get; set; }
-
-        public bool IsForgotten { get; set; }
+        OnChange?.Invoke();
     }
 }

@@ -68,7 +68,12 @@ internal sealed class SimulatedMachine
         _fleetd = new(
             _config,
             () => new MachineState { Id = Id, PublicIp = Id, Memory = 1 << 30, Cpus = 2, IsNative = true, Instance = boot, Version = FleetVersion.Current },
-            new(Link, Host, new(new("unix:///nowhere/docker.sock"), _clock, _log), _clock, _log) { Boot = boot, Random = _random });
+            new(Link, Host, new(new("unix:///nowhere/docker.sock"), _clock, _log), _clock, _log)
+            {
+                Boot = boot,
+                Random = _random,
+                Check = Host.Check,
+            });
         _watching = _fleetd.WatchAsync(_stopWatches.Token);
         _parts = _fleetd.Run(_stopLoops.Token);
     }

@@ -1,0 +1,99 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Units;
+
+namespace Coreutil.Tests.Fleet.Simulation;
+
+internal enum UnitPhase
+{
+    Dead,
+
+    /// <summary>The start waits for the units that this one needs. The unit is still inactive.</summary>
+    Waiting,
+    Starting,
+    Running,
+    Stopping,
+}
+
+/// <summary>One loaded unit of a <see cref="SimulatedHost"/>. Its text decides how it behaves, as README.md describes.</summary>
+internal sealed class SimulatedUnit
+{
+    public SimulatedUnit(string name, string text)
+    {
+        (Name, Text) = (name, text);
+        Program = Values("ExecStart").FirstOrDefault()?.Split(' ')[0] ?? "";
+        IsOneshot = Values("Type").Contains("oneshot");
+        BindsTo = Names("BindsTo");
+        Needs = [.. Names("Requires"), .. BindsTo];
+        StopsWith = [.. Needs, .. Names("PartOf")];
+        Service = ServiceSettings.Read(setting => Values(setting).LastOrDefault()).Settings;
+    }
+
+    public string Name { get; }
+
+    public string Text { get; }
+
+    public string Program { get; }
+
+    public bool IsOneshot { get; }
+
+    public ServiceSettings Service { get; }
+
+    /// <summary>The units that start with this one, and before it.</summary>
+    public ImmutableArray<string> Needs { get; }
+
+    /// <summary>The units whose requested stop also stops this one.</summary>
+    public ImmutableArray<string> StopsWith { get; }
+
+    /// <summary>The units that take this one down also when they end by themselves.</summary>
+    public ImmutableArray<string> BindsTo { get; }
+
+    public UnitPhase Phase { get; private set; }
+
+    /// <summary>Counts the changes of <see cref="Phase"/>, so that a timer can tell whether its phase is over.</summary>
+    public int Changes { get; private set; }
+
+    public bool HasProcess => Phase is UnitPhase.Starting or UnitPhase.Running or UnitPhase.Stopping;
+
+    public bool IsStartQueued { get; set; }
+
+    public bool HasFailed { get; set; }
+
+    public bool IsForgotten { get; set; }
+
+    public StartResult LastStart { get; set; }
+
+    public int Restarts { get; set; }
+
+    public UnitState State => BareState with { LastStart = LastStart, Restarts = Restarts };
+
+    private UnitState BareState => Phase switch
+    {
+        UnitPhase.Starting => new("loaded", "activating", "start"),
+        UnitPhase.Running => new("loaded", "active", "running"),
+        UnitPhase.Stopping => new("loaded", "deactivating", "stop-sigterm"),
+        _ when HasFailed => new("loaded", "failed", "failed"),
+        _ => new("loaded", "inactive", "dead"),
+    };
+
+    /// <summary>The longest time that a unit with this text takes to stop.</summary>
+    public static TimeSpan StopTimeOf(string text) =>
+        TimeSpan.FromSeconds(int.Parse(ValuesOf(text, "TimeoutStopSec").LastOrDefault("1"), CultureInfo.InvariantCulture));
+
+    public void Enter(UnitPhase phase) => (Phase, Changes) = (phase, Changes + 1);
+
+    public bool ProgramIs(string word) => Program.Contains(word, StringComparison.Ordinal);
+
+    public bool Contains(string? words) => words is not null && Text.Contains(words, StringComparison.Ordinal);
+
+    public IEnumerable<string> Values(string setting) => ValuesOf(Text, setting).Select(value => XFleetSpecifiers.Expand(value, Name));
+
+    private ImmutableArray<string> Names(string setting) => [.. Values(setting).SelectMany(value => value.Split(' '))];
+
+    private static IEnumerable<string> ValuesOf(string text, string setting)
+    {
+        string start = $"{setting}=";
+        return text.Split('\n').Where(line => line.StartsWith(start, StringComparison.Ordinal)).Select(line => line[start.Length..]);
+    }
+}
