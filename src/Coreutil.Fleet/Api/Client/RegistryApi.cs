@@ -14,10 +14,12 @@ namespace Coreutil.Fleet.Api.Client;
 /// <summary>Implements the API directly on the registry (fleetctl --driver=etcd), for clusters whose fleetd cannot be reached.</summary>
 public sealed class RegistryApi : IFleetApi, IDisposable
 {
-    private readonly EtcdHttpClient _http;
+    private readonly EtcdHttpClient? _http;
     private readonly IKeysApi _keys;
     private readonly RegistryKeys _layout;
     private readonly EtcdRegistry _registry;
+    private readonly TimeProvider _time = TimeProvider.System;
+    private readonly Func<CancellationToken, Task<RegistrySnapshot>>? _read;
 
     /// <exception cref="FleetApiException">The TLS files cannot be used.</exception>
     public RegistryApi(EtcdClientOptions options, ApiVersion api, string prefix)
@@ -38,9 +40,17 @@ public sealed class RegistryApi : IFleetApi, IDisposable
         _registry = new(_keys, _layout, new(_keys, _layout, TimeProvider.System, NullLogger.Instance));
     }
 
-    public IOperationsApi Operations => new RegistryOperations(_registry, ReadAsync, TimeProvider.System);
+    /// <summary>Works on a simulated store.</summary>
+    /// <param name="read">Returns the present registry.</param>
+    internal RegistryApi(IKeysApi keys, RegistryKeys layout, TimeProvider time, Func<CancellationToken, Task<RegistrySnapshot>> read)
+    {
+        (_keys, _layout, _time, _read) = (keys, layout, time, read);
+        _registry = new(keys, layout, new(keys, layout, time, NullLogger.Instance));
+    }
 
-    public void Dispose() => _http.Dispose();
+    public IOperationsApi Operations => new RegistryOperations(_registry, ReadAsync, _time);
+
+    public void Dispose() => _http?.Dispose();
 
     /// <summary>Returns the newest fleet version among the machines. fleetctl compares it with its own version.</summary>
     public async Task<Version?> FindNewestVersionAsync(CancellationToken cancel) =>
@@ -137,7 +147,10 @@ public sealed class RegistryApi : IFleetApi, IDisposable
     private async Task<FleetApiClient?> FindMachineAsync(string machineId, CancellationToken cancel) =>
         (await ReadAsync(cancel)).Machines.GetValueOrDefault(machineId)?.ApiAddress is { } address ? new(new(address)) : null;
 
-    private async Task<RegistrySnapshot> ReadAsync(CancellationToken cancel)
+    private Task<RegistrySnapshot> ReadAsync(CancellationToken cancel) =>
+        _read is null ? ListAsync(cancel) : RegistryCall.RunAsync(_read(cancel));
+
+    private async Task<RegistrySnapshot> ListAsync(CancellationToken cancel)
     {
         var view = new RegistryView();
         await RegistryCall.RunAsync(async () =>

@@ -13,15 +13,14 @@ internal static class FleetctlApplet
         Name = "fleetctl",
         Summary = "submit, start and watch units over a cluster",
         ManSection = 1,
-        CreateCommand = CreateCommand,
+        CreateCommand = context => CreateCommand(new(context)),
         Style = new FleetctlStyle("fleetctl", FleetVersion.Current),
         IsInstalled = true,
         WrapsMessages = true,
     };
 
-    private static RootCommand CreateCommand(AppletContext context)
+    internal static RootCommand CreateCommand(FleetctlSession session)
     {
-        var session = new FleetctlSession(context);
         var root = new RootCommand("fleetctl is a command-line interface to fleet, the cluster-wide CoreOS init system.")
         {
             TargetCommand.CreateSubmit(session),

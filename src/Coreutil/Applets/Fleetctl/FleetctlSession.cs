@@ -63,6 +63,9 @@ internal sealed class FleetctlSession
 
     public IReadOnlyList<Option> Options { get; }
 
+    /// <summary>The API of a simulated cluster. Null: connect as the options say.</summary>
+    public IFleetApi? Api { get; init; }
+
     /// <summary>Runs a command that needs only the API.</summary>
     public Task<int> RunAsync(ParseResult parsed, Func<IFleetApi, Task<int>> run, Func<string, string> describe, CancellationToken cancel) =>
         RunConnectedAsync(parsed, connection => run(connection.Api), describe, cancel);
@@ -79,7 +82,7 @@ internal sealed class FleetctlSession
         IFleetApi api;
         try
         {
-            api = await ConnectAsync(parsed, ssh, cancel);
+            api = Api ?? await ConnectAsync(parsed, ssh, cancel);
         }
         catch (Exception refused) when (refused is FleetApiException or SshException)
         {

@@ -64,6 +64,9 @@ internal sealed class FakeKeys(TimeProvider? time = null) : IKeysApi
     /// </summary>
     public Func<string, Task>? Written { get; set; }
 
+    /// <summary>Called with each event, at the moment when it happens.</summary>
+    public Action<KeyEvent>? Happened { get; set; }
+
     /// <summary>Called with the key before each read.</summary>
     public Action<string>? Read { get; set; }
 
@@ -305,6 +308,7 @@ internal sealed class FakeKeys(TimeProvider? time = null) : IKeysApi
     private Task<KeyResponse> Happen(KeyEvent happened)
     {
         _events.Add(happened);
+        Happened?.Invoke(happened);
         Wake();
         return Answer(happened);
     }
