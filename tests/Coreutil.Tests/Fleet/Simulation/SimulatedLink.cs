@@ -9,17 +9,36 @@ namespace Coreutil.Tests.Fleet.Simulation;
 /// <summary>
 /// The connection of one machine to the store. Each request and each response takes a moment. While the link is cut, both are lost. The machine cannot know
 /// whether the store carried out the request. Watches stay open until their connection times out.
+/// The store has several members. A frozen one answers nothing, so a request continues at the next member, and a watch stays silent.
 /// </summary>
 internal sealed class SimulatedLink(FakeKeys store, RegistryKeys paths, string machineId, SteppedTime time, SeededRandom random, Mistake mistake) : IKeysApi
 {
+    private const int Members = 3;
     private static readonly TimeSpan _requestTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _connectionTimeout = TimeSpan.FromSeconds(30);
     private TaskCompletionSource _open = Completed();
     private CancellationTokenSource _connection = new();
 
+    // The times since when the frozen member holds back an event, one for each watch that waits there.
+    private readonly List<TimeSpan> _heldSince = [];
+    private (int Member, Task Thawed) _frozen = (0, Task.CompletedTask);
+    private int _member;
+
     public bool ReportsExpiry => store.ReportsExpiry;
 
     public bool IsCut => !_open.Task.IsCompleted;
+
+    /// <summary>The longest time for which an open watch has been missing an event, because its member is frozen.</summary>
+    public TimeSpan Blindness => _heldSince.Count == 0 ? TimeSpan.Zero : time.Now - _heldSince.Min();
+
+    /// <summary>Freezes the member that this machine uses. Only one member is frozen at a time, so the store keeps its quorum.</summary>
+    public void FreezeMember(TimeSpan duration)
+    {
+        if (_frozen.Thawed.IsCompleted)
+        {
+            _frozen = (_member, Task.Delay(duration, time));
+        }
+    }
 
     public void Cut()
     {
@@ -59,11 +78,13 @@ internal sealed class SimulatedLink(FakeKeys store, RegistryKeys paths, string m
 
     private async Task<KeyResponse> WaitAsync(string key, bool isRecursive, ulong waitIndex, CancellationToken cancel)
     {
+        int member = _member;
         await PassAsync(cancel);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancel, _connection.Token);
         try
         {
             var response = await store.WaitAsync(key, isRecursive, waitIndex, ended.Token);
+            await HoldBackAsync(member, ended.Token);
             await _open.Task.WaitAsync(ended.Token);
             await PassAsync(cancel);
             return response;
@@ -71,6 +92,27 @@ internal sealed class SimulatedLink(FakeKeys store, RegistryKeys paths, string m
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
             throw new EtcdUnavailableException(["connection timed out"]);
+        }
+    }
+
+    private bool IsFrozen(int member) => _frozen.Member == member && !_frozen.Thawed.IsCompleted;
+
+    private async Task HoldBackAsync(int member, CancellationToken cancel)
+    {
+        if (!IsFrozen(member))
+        {
+            return;
+        }
+
+        var since = time.Now;
+        _heldSince.Add(since);
+        try
+        {
+            await _frozen.Thawed.WaitAsync(cancel);
+        }
+        finally
+        {
+            _heldSince.Remove(since);
         }
     }
 
@@ -85,6 +127,13 @@ internal sealed class SimulatedLink(FakeKeys store, RegistryKeys paths, string m
 
     private async Task<KeyResponse> SendAsync(Func<Task<KeyResponse>> ask, CancellationToken cancel)
     {
+        int member = _member;
+        if (IsFrozen(member))
+        {
+            await Task.Delay(_requestTimeout, time, cancel);
+            _member = (member + 1) % Members;
+        }
+
         await PassAsync(cancel);
         var answer = ask();
         await answer.EndAsync();
