@@ -19,6 +19,11 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
 
     private long _generation;
 
+    // True if the last states came from a unitd that reports no results of starts.
+    private bool _isOlder;
+
+    private WaitedStarts Waited => LazyInitializer.EnsureInitialized(ref field, () => new(CallAsync));
+
     /// <summary>Starts unitd in its own session if none answers, and waits until it answers.</summary>
     /// <exception cref="UnitdException">unitd did not start. The message names its log.</exception>
     public static async Task EnsureRunningAsync(UnitdOptions options, string executable, string daemonApplet, TimeProvider time, CancellationToken cancel)
@@ -57,13 +62,22 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
     public Task LoadAsync(string name, string normalisedText, CancellationToken cancel) =>
         DemandAsync(new UnitdRequest { Verb = "load", Names = [name], Text = normalisedText }, cancel);
 
-    public Task UnloadAsync(string name, CancellationToken cancel) => DemandAsync(new UnitdRequest { Verb = "unload", Names = [name] }, cancel);
+    public Task UnloadAsync(string name, CancellationToken cancel)
+    {
+        Waited.Forget(name);
+        return DemandAsync(new UnitdRequest { Verb = "unload", Names = [name] }, cancel);
+    }
 
     public Task ReloadAsync(CancellationToken cancel) => DemandAsync(new UnitdRequest { Verb = "daemon-reload" }, cancel);
 
-    public Task StartAsync(string name, CancellationToken cancel) => DemandAsync(new UnitdRequest { Verb = "start", Names = [name] }, cancel);
+    public Task StartAsync(string name, CancellationToken cancel) =>
+        _isOlder ? Waited.StartAsync(name, cancel) : DemandAsync(new UnitdRequest { Verb = "start", Names = [name] }, cancel);
 
-    public Task StopAsync(string name, CancellationToken cancel) => DemandAsync(new UnitdRequest { Verb = "stop", Names = [name] }, cancel);
+    public Task StopAsync(string name, CancellationToken cancel)
+    {
+        Waited.Forget(name);
+        return DemandAsync(new UnitdRequest { Verb = "stop", Names = [name], IsForgettingStart = true }, cancel);
+    }
 
     public async Task<ImmutableDictionary<string, UnitState>> ReadStatesAsync(ImmutableArray<string> names, CancellationToken cancel)
     {
@@ -72,9 +86,19 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
             return ImmutableDictionary<string, UnitState>.Empty;
         }
 
+        // These results are taken first, so that none of them is newer than its state.
+        var waited = names.ToLookup(name => name, Waited.ResultOf, StringComparer.Ordinal);
         var reply = await CallAsync(new UnitdRequest { Verb = "states", Names = names }, cancel);
         _generation = reply.Generation;
-        return reply.Units.ToImmutableDictionary(row => row.Name, row => new UnitState(row.LoadState, row.ActiveState, row.SubState) { Restarts = row.Restarts }, StringComparer.Ordinal);
+        _isOlder = reply.Units.Any(row => row.LastStart is null);
+        return reply.Units.ToImmutableDictionary(
+            row => row.Name,
+            row => new UnitState(row.LoadState, row.ActiveState, row.SubState)
+            {
+                Restarts = row.Restarts,
+                LastStart = row.LastStart ?? waited[row.Name].FirstOrDefault(StartResult.Pending),
+            },
+            StringComparer.Ordinal);
     }
 
     public async Task<ImmutableDictionary<string, string>> ReadLoadedUnitsAsync(CancellationToken cancel) =>

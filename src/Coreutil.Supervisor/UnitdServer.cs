@@ -254,7 +254,8 @@ public sealed class UnitdServer : IDisposable
     private async Task WriteJournalAsync(UnitdRequest request, StreamWriter writer, CancellationToken cancel)
     {
         var filter = new JournalFilter(request.HighestPriority, request.LowestPriority, request.IsThisBoot ? HostFacts.Boot : null, request.Since, request.Until);
-        var journals = await _supervisor.AskAsync(supervisor => request.Names.Distinct().Select(name => (Name: name, Journal: supervisor.JournalOf(supervisor.Units.Find(name)!))).ToArray());
+        var journals = await _supervisor.AskAsync(
+            supervisor => request.Names.Distinct().Select(name => (Name: name, Journal: supervisor.JournalOf(name))).ToArray());
         var read = journals.Select(unit => unit.Journal.ReadLast(request.Lines, filter)).ToArray();
         for (var (boot, most) = ((string?)null, request.Lines); ; most = int.MaxValue)
         {

@@ -21,9 +21,13 @@ public interface IUnitManager
     /// <summary>Makes the manager read its unit files again. It is called once after all loads and unloads.</summary>
     Task ReloadAsync(CancellationToken cancel);
 
-    /// <summary>Queues the start job (mode replace) and returns. The result appears in the unit's state.</summary>
+    /// <summary>
+    /// Queues the start job (mode replace) and returns. From then on, <see cref="UnitState.LastStart"/> is pending until the job has ended.
+    /// A result is never paired with a state from before the end of its job.
+    /// </summary>
     Task StartAsync(string name, CancellationToken cancel);
 
+    /// <summary>Queues the stop job (mode replace) and returns. The manager forgets the result of the unit's last start.</summary>
     Task StopAsync(string name, CancellationToken cancel);
 
     /// <summary>Returns the states of the units with one call. The state of an unknown unit is <c>not-found</c>.</summary>

@@ -47,6 +47,11 @@ public sealed class JobQueue(
     /// <summary>Adds a job. A job of the same kind is shared, and a start and a restart merge. Any other job of the unit is cancelled (mode replace).</summary>
     public Job Add(SupervisedUnit unit, JobKind kind)
     {
+        if (kind is JobKind.Start or JobKind.Restart)
+        {
+            unit.LastStart = StartResult.Pending;
+        }
+
         if (_jobs.TryGetValue(unit.Name, out var present))
         {
             if (present.Kind == kind || (present.Kind == JobKind.Restart && kind == JobKind.Start) || (kind == JobKind.VerifyActive && present.Kind == JobKind.Start))
@@ -60,6 +65,7 @@ public sealed class JobQueue(
                 return present;
             }
 
+            NoteResult(present, JobResult.Canceled);
             SetRunning(present, false);
             present.Complete(JobResult.Canceled);
         }
@@ -286,6 +292,7 @@ public sealed class JobQueue(
 
     private void End(Job job, JobResult result)
     {
+        NoteResult(job, result);
         SetRunning(job, false);
         if (IsCurrent(job))
         {
@@ -311,6 +318,14 @@ public sealed class JobQueue(
         if (job.Kind is JobKind.Start or JobKind.VerifyActive && result is not (JobResult.Done or JobResult.Canceled))
         {
             FailDependents(job.Unit.Name);
+        }
+    }
+
+    private static void NoteResult(Job job, JobResult result)
+    {
+        if (job.Kind is JobKind.Start or JobKind.Restart)
+        {
+            job.Unit.LastStart = result == JobResult.Done ? StartResult.Done : StartResult.Failed;
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Coreutil.Supervisor.Machine;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Supervisor.Journal;
 
@@ -26,6 +27,11 @@ public sealed class UnitJournals(string directory, string boot, TimeProvider tim
     private long _room;
 
     public UnitJournal Of(string unit) => _journals.GetOrAdd(unit, name => new(Path.Combine(directory, name)));
+
+    /// <summary>True if lines of the unit are stored. The name may be any text, so it is checked before it becomes a path.</summary>
+    public bool Has(string unit) =>
+        !unit.Contains('/', StringComparison.Ordinal) && UnitName.AgentTypes.Contains(UnitName.Suffix(unit))
+        && File.Exists(Path.Combine(directory, unit));
 
     /// <summary>Deletes the journal of a unit. Does nothing if there is none.</summary>
     public void Delete(string unit)

@@ -20,7 +20,7 @@ internal sealed class JobRequests(UnitSupervisor supervisor)
         var jobs = new List<Job>();
         foreach (string name in await supervisor.AskAsync(_ => UnitPatterns.Expand(supervisor, request.Names, request.IsAll)))
         {
-            var (job, refusal, code) = await supervisor.AskAsync(_ => Queue(request.Verb, name));
+            var (job, refusal, code) = await supervisor.AskAsync(_ => Queue(request, name));
             if (job is not null && await supervisor.AskAsync(_ => supervisor.IsStale(job.Unit.Definition)))
             {
                 errors.Add(StatusPage.StaleWarning(name));
@@ -68,6 +68,17 @@ internal sealed class JobRequests(UnitSupervisor supervisor)
             supervisor.Unload(name);
             return new UnitdReply();
         });
+    }
+
+    private (Job? Job, string? Refusal, int ExitCode) Queue(UnitdRequest request, string name)
+    {
+        var queued = Queue(request.Verb, name);
+        if (request.IsForgettingStart && queued.Job is { } job)
+        {
+            job.Unit.LastStart = StartResult.Pending;
+        }
+
+        return queued;
     }
 
     private (Job? Job, string? Refusal, int ExitCode) Queue(string verb, string name)

@@ -69,7 +69,7 @@ internal sealed class UnitRequests(UnitSupervisor supervisor, TimeProvider time,
             case "cat":
                 return await supervisor.AskAsync(_ => Cat(supervisor, request));
             case "journal":
-                return await supervisor.AskAsync(_ => request.Names.FirstOrDefault(name => supervisor.Units.Find(name) is null) is { } missing
+                return await supervisor.AskAsync(_ => request.Names.FirstOrDefault(name => !supervisor.HasJournal(name)) is { } missing
                     ? new UnitdReply { ExitCode = 1, Error = $"Unit {missing} could not be found." }
                     : new UnitdReply());
             case "wait":

@@ -35,6 +35,9 @@ public sealed record UnitdRequest
     /// <summary>For <c>start</c> and <c>stop</c>: the answer comes when the jobs have ended, not when they are queued.</summary>
     public bool IsWaiting { get; init; }
 
+    /// <summary>For <c>stop</c>: the result of the unit's last start is forgotten.</summary>
+    public bool IsForgettingStart { get; init; }
+
     public long Generation { get; init; }
 
     public int Signal { get; init; } = Machine.Signals.Terminate;

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using Coreutil.Supervisor.Machine;
 using Coreutil.Supervisor.Processes;
+using Coreutil.Units;
 
 namespace Coreutil.Supervisor.State;
 
@@ -20,6 +21,9 @@ public sealed record UnitMemory
     public DateTimeOffset? LastInactive { get; init; }
 
     public UnitTimes? Times { get; init; }
+
+    /// <summary>Null in the files of d8eabb7 and caacb7b.</summary>
+    public StartResult? LastStart { get; init; }
 
     public bool? ConditionResult { get; init; }
 

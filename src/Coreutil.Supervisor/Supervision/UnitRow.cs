@@ -15,6 +15,9 @@ public sealed record UnitRow(string Name, string LoadState, string ActiveState, 
     /// <summary>The number of automatic restarts of a service. Zero for other units.</summary>
     public int Restarts { get; init; }
 
+    /// <summary>Null in the answers of d8eabb7 and caacb7b.</summary>
+    public StartResult? LastStart { get; init; }
+
     /// <summary>Returns the row of a unit. If <paramref name="unit"/> is null, the row says that the name has no unit.</summary>
     public static UnitRow Of(SupervisedUnit? unit, string name, Job? job = null)
     {
@@ -22,6 +25,7 @@ public sealed record UnitRow(string Name, string LoadState, string ActiveState, 
         return new(name, state.LoadState, state.ActiveState, state.SubState, unit?.Definition.Description ?? name, job?.Kind.ToString().ToLowerInvariant() ?? "")
         {
             Restarts = (unit as ProcessUnit)?.RestartCount ?? 0,
+            LastStart = unit?.LastStart ?? StartResult.Pending,
         };
     }
 }

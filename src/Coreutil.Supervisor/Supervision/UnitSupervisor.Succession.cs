@@ -4,6 +4,7 @@ using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Machine;
 using Coreutil.Supervisor.State;
 using Coreutil.Supervisor.Units;
+using Coreutil.Units;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Supervisor.Supervision;
@@ -132,10 +133,22 @@ public sealed partial class UnitSupervisor
         _booting.Write(_triggers.Startup);
     }
 
-    /// <summary>Returns what to save of a unit. Returns null if systemd would not have it in memory. A unit of the host is saved only for its job.</summary>
-    private UnitMemory? MemoryOf(SupervisedUnit unit) => _jobs.JobOf(unit.Name) is { } job ? unit.Remember() with { Job = new(job.Kind, job.IsRunning) }
-        : !unit.BelongsToHost && Units.IsInMemory(unit) ? unit.Remember()
-        : null;
+    /// <summary>
+    /// Returns what to save of a unit. Returns null if systemd would not have it in memory, unless a client has loaded it and may ask for
+    /// the result of its start. A unit of the host is saved only for its job.
+    /// </summary>
+    private UnitMemory? MemoryOf(SupervisedUnit unit)
+    {
+        if (_jobs.JobOf(unit.Name) is { } job)
+        {
+            return unit.Remember() with { Job = new(job.Kind, job.IsRunning) };
+        }
+
+        return !unit.BelongsToHost && (Units.IsInMemory(unit) || HasResultForClient(unit)) ? unit.Remember() : null;
+    }
+
+    private bool HasResultForClient(SupervisedUnit unit) =>
+        unit.LastStart != StartResult.Pending && File.Exists(Path.Combine(_options.LoadedUnits, unit.Name));
 
     private void NoteJob(SupervisedUnit unit)
     {

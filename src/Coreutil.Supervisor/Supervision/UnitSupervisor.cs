@@ -258,6 +258,9 @@ public sealed partial class UnitSupervisor : IDisposable
 
     public UnitJournal JournalOf(string name) => _journals.Of(name);
 
+    /// <summary>True for every unit that exists, and for a removed unit whose journal is still there.</summary>
+    public bool HasJournal(string name) => Units.Find(name) is not null || _journals.Has(name);
+
     /// <summary>Returns when the loop keeps up with outside events. A thread that posts events for all services calls it first.</summary>
     public void WaitForRoom() => _loop.WaitForRoom();
 

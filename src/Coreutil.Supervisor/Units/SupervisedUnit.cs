@@ -74,6 +74,9 @@ public abstract class SupervisedUnit(UnitDefinition definition)
     /// <summary>The result of a start job that finds the unit inactive afterwards. Null means that the job still waits for the unit.</summary>
     public virtual JobResult? StartedWhileDown => JobResult.Done;
 
+    /// <summary>The result of the last start job. It outlasts <see cref="Collect"/>, because fleetd asks for it later.</summary>
+    public StartResult LastStart { get; set; }
+
     /// <summary>True if the last start was refused because of too many starts.</summary>
     public bool IsStartLimitHit { get; private set; }
 
@@ -227,6 +230,7 @@ public abstract class SupervisedUnit(UnitDefinition definition)
         LastActive = LastActive,
         LastInactive = LastInactive,
         Times = Times,
+        LastStart = LastStart,
         ConditionResult = ConditionResult,
         AssertResult = AssertResult,
         IsStartLimitHit = IsStartLimitHit,
@@ -239,6 +243,7 @@ public abstract class SupervisedUnit(UnitDefinition definition)
     {
         (LastActive, LastInactive, Times) = (memory.LastActive, memory.LastInactive, memory.Times ?? new());
         (ConditionResult, AssertResult, IsStartLimitHit) = (memory.ConditionResult, memory.AssertResult, memory.IsStartLimitHit);
+        LastStart = memory.LastStart ?? (memory.IsActive ? StartResult.Done : StartResult.Pending);
         _limit.Recall(memory.StartLimitBegin, memory.StartLimitCount);
         Touched(this);
     }

@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using System.Text;
 using Tmds.DBus.Protocol;
 
 namespace Coreutil.Units.Systemd;
 
 /// <summary>A unit in the answer of ListUnits.</summary>
-public sealed record SystemdUnitRow(string Name, string Description, UnitState State, string Path, uint JobId);
+public sealed record SystemdUnitRow(string Name, string Description, UnitState State, string Path, uint JobId, string JobType = "");
 
 /// <summary>The methods of org.freedesktop.systemd1.Manager that fleet uses, with typed arguments.</summary>
 public sealed class SystemdManagerCalls(SystemdBus bus)
@@ -37,7 +38,12 @@ public sealed class SystemdManagerCalls(SystemdBus bus)
 
     public Task ReloadAsync(CancellationToken cancel) => bus.CallManagerAsync("Reload", [], cancel);
 
-    public Task StartAsync(string name, CancellationToken cancel) => bus.CallManagerAsync("StartUnit", [name, "replace"], cancel);
+    /// <summary>Returns the number of the job, which is the last part of its object path.</summary>
+    public Task<uint> StartAsync(string name, CancellationToken cancel) => bus.CallManagerAsync(
+        "StartUnit",
+        [name, "replace"],
+        static (reply, _) => uint.Parse(reply.GetBodyReader().ReadObjectPathAsString().Split('/')[^1], CultureInfo.InvariantCulture),
+        cancel);
 
     public Task StopAsync(string name, CancellationToken cancel) => bus.CallManagerAsync("StopUnit", [name, "replace"], cancel);
 
@@ -87,9 +93,9 @@ public sealed class SystemdManagerCalls(SystemdBus bus)
             reader.ReadString();
             string path = reader.ReadObjectPathAsString();
             uint job = reader.ReadUInt32();
-            reader.ReadString();
+            string jobType = reader.ReadString();
             reader.ReadObjectPathAsString();
-            rows.Add(new(name, description, unit, path, job));
+            rows.Add(new(name, description, unit, path, job, jobType));
         }
 
         return rows.ToImmutable();

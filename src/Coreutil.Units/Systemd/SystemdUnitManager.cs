@@ -30,6 +30,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
     private readonly TimeProvider _time;
     private readonly SystemdBus _bus;
     private readonly SystemdManagerCalls _calls;
+    private readonly StartResults _starts;
     private TaskCompletionSource _changed = NewSignal();
 
     // The watched units by object path, with the last count that systemd reported. A unit is watched from the first read of its state until it is unloaded.
@@ -39,6 +40,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
     {
         _options = options;
         _time = time;
+        _starts = new(Path.Combine(options.UnitsDirectory, ".starts"), options.IsUser);
         _bus = new SystemdBus(SystemdSocket.Candidates(options.IsUser, options.Variable), OnSignal, time);
         _calls = new SystemdManagerCalls(_bus);
     }
@@ -81,15 +83,24 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
 
         await CallAsync("unlink", name, () => _calls.DisableRuntimeAsync(name, cancel));
         await IgnoreUnknownAsync(() => _calls.ResetFailedAsync(name, cancel), "reset", name);
+        _starts.Jobs.Remove(name);
         File.Delete(PathOf(name));
         _restarts.TryRemove(SystemdManagerCalls.ObjectPath(name), out _);
     }
 
     public Task ReloadAsync(CancellationToken cancel) => CallAsync("reload unit files", "", () => _calls.ReloadAsync(cancel));
 
-    public Task StartAsync(string name, CancellationToken cancel) => CallAsync("start", name, () => _calls.StartAsync(name, cancel));
+    public async Task StartAsync(string name, CancellationToken cancel)
+    {
+        _starts.Jobs.Reset(name);
+        _starts.Jobs.Follow(name, await CallAsync("start", name, () => _calls.StartAsync(name, cancel)));
+    }
 
-    public Task StopAsync(string name, CancellationToken cancel) => CallAsync("stop", name, () => _calls.StopAsync(name, cancel));
+    public Task StopAsync(string name, CancellationToken cancel)
+    {
+        _starts.Jobs.Reset(name);
+        return CallAsync("stop", name, () => _calls.StopAsync(name, cancel));
+    }
 
     public async Task<ImmutableDictionary<string, UnitState>> ReadStatesAsync(ImmutableArray<string> names, CancellationToken cancel)
     {
@@ -103,11 +114,20 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
             _restarts.TryAdd(SystemdManagerCalls.ObjectPath(name), 0);
         }
 
-        var rows = await CallAsync("read states", "", () => _calls.ListAsync(names, cancel));
-        var states = rows.GroupBy(row => row.Name, StringComparer.Ordinal).ToDictionary(group => group.Key, group => group.First().State, StringComparer.Ordinal);
-        return names.Distinct(StringComparer.Ordinal).ToImmutableDictionary(name => name, StateOf, StringComparer.Ordinal);
+        var known = names.Distinct(StringComparer.Ordinal).ToDictionary(name => name, _starts.Jobs.Of, StringComparer.Ordinal);
+        var rows = (await CallAsync("read states", "", () => _calls.ListAsync(names, cancel))).ToLookup(row => row.Name);
+        var states = ImmutableDictionary.CreateBuilder<string, UnitState>(StringComparer.Ordinal);
+        foreach (var (name, start) in known)
+        {
+            var row = rows[name].FirstOrDefault();
+            states[name] = (row?.State ?? UnitState.NotFound) with
+            {
+                Restarts = _restarts.GetValueOrDefault(SystemdManagerCalls.ObjectPath(name)),
+                LastStart = row is null ? StartResult.Pending : await _starts.FindAsync(row, start, cancel),
+            };
+        }
 
-        UnitState StateOf(string name) => states.GetValueOrDefault(name, UnitState.NotFound) with { Restarts = _restarts.GetValueOrDefault(SystemdManagerCalls.ObjectPath(name)) };
+        return states.ToImmutable();
     }
 
     public async Task<ImmutableDictionary<string, string>> ReadLoadedUnitsAsync(CancellationToken cancel)
@@ -202,11 +222,10 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
     /// <summary>Returns after a change of a watched unit, or after systemd has restarted itself.</summary>
     private void OnSignal(Message signal)
     {
-        string path = signal.PathAsString!;
+        string path = signal.MemberAsString == "JobRemoved" ? OnJobRemoved(signal) : signal.PathAsString!;
         bool isNews = signal.MemberAsString switch
         {
-            "PropertiesChanged" => _restarts.ContainsKey(path),
-            "JobRemoved" => _restarts.ContainsKey(SystemdManagerCalls.ObjectPath(ReadJobUnit(signal))),
+            "PropertiesChanged" or "JobRemoved" => _restarts.ContainsKey(path),
             "Reloading" or "NameOwnerChanged" => true,
             _ => false,
         };
@@ -230,12 +249,15 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
             : null;
     }
 
-    private static string ReadJobUnit(Message signal)
+    /// <summary>Returns the object path of the job's unit.</summary>
+    private string OnJobRemoved(Message signal)
     {
         var reader = signal.GetBodyReader();
-        reader.ReadUInt32();
+        uint job = reader.ReadUInt32();
         reader.ReadObjectPathAsString();
-        return reader.ReadString();
+        string unit = reader.ReadString();
+        _starts.Jobs.OnRemoved(unit, job, reader.ReadString());
+        return SystemdManagerCalls.ObjectPath(unit);
     }
 
     private static async Task IgnoreUnknownAsync(Func<Task> call, string what, string name)

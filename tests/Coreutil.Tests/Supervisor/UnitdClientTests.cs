@@ -71,6 +71,44 @@ public sealed class UnitdClientTests : IDisposable
         Assert.Equal(["a.service"], Assert.Single(await asked).Names.AsEnumerable());
     }
 
+    [Theory]
+    [InlineData(0, "", StartResult.Done)]
+    [InlineData(1, "A dependency job for a.service failed.", StartResult.Failed)]
+    public async Task The_result_of_a_start_comes_from_an_older_unitd_as_the_answer_to_a_waiting_request(int code, string error, StartResult result)
+    {
+        var older = new UnitdReply { Units = [new("a.service", "loaded", "inactive", "dead", "A", Job: "start")] };
+        var asked = AnswerAsync(older);
+        await _client.ReadStatesAsync(["a.service"], Cancel);
+        await asked;
+
+        // The start and the list of jobs have a connection each, in this order.
+        var starting = _client.StartAsync("a.service", Cancel);
+        await using var start = new NetworkStream(await _listener.AcceptAsync(Cancel), ownsSocket: true);
+        using var reader = new StreamReader(start);
+        Assert.True(JsonSerializer.Deserialize((await reader.ReadLineAsync(Cancel))!, UnitdJson.Default.UnitdRequest)!.IsWaiting);
+        await AnswerAsync(older);
+        await starting.Soon();
+        Assert.Equal(StartResult.Pending, await ReadAsync());
+
+        await start.WriteAsync(JsonSerializer.SerializeToUtf8Bytes(new() { ExitCode = code, Error = error }, UnitdJson.Default.UnitdReply), Cancel);
+        await start.WriteAsync("\n"u8.ToArray(), Cancel);
+        StartResult seen;
+        do
+        {
+            seen = await ReadAsync();
+        }
+        while (seen == StartResult.Pending);
+        Assert.Equal(result, seen);
+
+        async Task<StartResult> ReadAsync()
+        {
+            var answering = AnswerAsync(older);
+            var states = await _client.ReadStatesAsync(["a.service"], Cancel);
+            await answering;
+            return states["a.service"].LastStart;
+        }
+    }
+
     [Fact]
     public async Task An_unreachable_unitd_is_reported_in_one_line()
     {

@@ -24,11 +24,20 @@ internal sealed class MemoryUnitManager(TimeProvider time) : IUnitManager
     /// <summary>If true, a stop only begins, and the test completes it with <see cref="Become"/>.</summary>
     public bool IsStoppingSlowly { get; set; }
 
+    /// <summary>If true, a start is only queued, and the test completes it with <see cref="EndStart"/>.</summary>
+    public bool IsStartingSlowly { get; set; }
+
+    /// <summary>Called just before the states are read.</summary>
+    public Action? OnReadingStates { get; set; }
+
     public bool IsActive(string name) => _units.TryGetValue(name, out var unit) && unit.State.ActiveState == "active";
 
     /// <summary>Changes the state of a unit, as if the unit had done this by itself.</summary>
     public void Become(string name, string activeState, string subState) =>
         Change(() => _units[name] = _units[name] with { State = new("loaded", activeState, subState) });
+
+    /// <summary>Ends the start job of a unit, which keeps its state.</summary>
+    public void EndStart(string name, StartResult result) => Change(() => _units[name] = _units[name] with { LastStart = result });
 
     public Task LoadAsync(string name, string normalisedText, CancellationToken cancel) =>
         CallAsync($"Load {name}", () => _units[name] = new(normalisedText, new("loaded", "inactive", "dead")));
@@ -37,15 +46,23 @@ internal sealed class MemoryUnitManager(TimeProvider time) : IUnitManager
 
     public Task ReloadAsync(CancellationToken cancel) => CallAsync("Reload", () => { });
 
-    public Task StartAsync(string name, CancellationToken cancel) => CallAsync($"Start {name}", () => Become(name, "active", "running"));
+    public Task StartAsync(string name, CancellationToken cancel) => CallAsync($"Start {name}", () => _units[name] = IsStartingSlowly
+        ? _units[name] with { LastStart = StartResult.Pending }
+        : _units[name] with { State = new("loaded", "active", "running"), LastStart = StartResult.Done });
 
-    public Task StopAsync(string name, CancellationToken cancel) =>
-        CallAsync($"Stop {name}", () => Become(name, IsStoppingSlowly ? "deactivating" : "inactive", IsStoppingSlowly ? "stop-sigterm" : "dead"));
+    public Task StopAsync(string name, CancellationToken cancel) => CallAsync($"Stop {name}", () => _units[name] = _units[name] with
+    {
+        State = IsStoppingSlowly ? new("loaded", "deactivating", "stop-sigterm") : new("loaded", "inactive", "dead"),
+        LastStart = StartResult.Pending,
+    });
 
     public Task<ImmutableDictionary<string, UnitState>> ReadStatesAsync(ImmutableArray<string> names, CancellationToken cancel)
     {
         ThrowIfFailing("ReadStates");
-        return Task.FromResult(names.ToImmutableDictionary(name => name, name => _units.TryGetValue(name, out var unit) ? unit.State : UnitState.NotFound));
+        OnReadingStates?.Invoke();
+        return Task.FromResult(names.ToImmutableDictionary(
+            name => name,
+            name => _units.TryGetValue(name, out var unit) ? unit.State with { LastStart = unit.LastStart } : UnitState.NotFound));
     }
 
     public Task<ImmutableDictionary<string, string>> ReadLoadedUnitsAsync(CancellationToken cancel)
@@ -105,5 +122,5 @@ internal sealed class MemoryUnitManager(TimeProvider time) : IUnitManager
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private sealed record MemoryUnit(string Text, UnitState State);
+    private sealed record MemoryUnit(string Text, UnitState State, StartResult LastStart = StartResult.Pending);
 }

@@ -4,6 +4,7 @@ using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Requests;
 using Coreutil.Supervisor.Supervision;
 using Coreutil.Tests.Shared.Fleet;
+using Coreutil.Units;
 
 namespace Coreutil.Tests.Applets.Fleetd;
 
@@ -35,6 +36,9 @@ internal sealed class MemoryUnitd : IAsyncDisposable
         _listener.Dispose();
         _stop.Dispose();
     }
+
+    private static UnitRow RowOf(string name, UnitState state) =>
+        new(name, state.LoadState, state.ActiveState, state.SubState, "") { LastStart = state.LastStart };
 
     private async Task AcceptAsync()
     {
@@ -85,7 +89,7 @@ internal sealed class MemoryUnitd : IAsyncDisposable
             case "states":
                 return new()
                 {
-                    Units = [.. (await Manager.ReadStatesAsync(request.Names, _stop.Token)).Select(unit => new UnitRow(unit.Key, unit.Value.LoadState, unit.Value.ActiveState, unit.Value.SubState, ""))],
+                    Units = [.. (await Manager.ReadStatesAsync(request.Names, _stop.Token)).Select(unit => RowOf(unit.Key, unit.Value))],
                 };
             case "wait":
                 await Manager.WaitForChangeAsync(TimeSpan.FromMinutes(1), _stop.Token);

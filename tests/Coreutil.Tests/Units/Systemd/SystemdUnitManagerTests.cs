@@ -59,6 +59,81 @@ public sealed class SystemdUnitManagerTests
         Assert.Equal(UnitState.NotFound, await StateOfAsync(manager, "bad.service"));
     }
 
+    // systemd forgets an inactive unit at once, so its properties are the same whether it has run or not.
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task The_result_of_a_start_tells_whether_a_unit_has_run_and_the_next_process_knows_it(bool hasBus)
+    {
+        const string Oneshot = "[Service]\nType=oneshot\nExecStart=";
+        (string Name, string Text, (string, StartResult) End)[] units =
+        [
+            ("good.service", $"{Oneshot}/bin/true\n", ("inactive", StartResult.Done)),
+            ("bad.service", $"{Oneshot}/bin/false\n", ("failed", StartResult.Failed)),
+            ("needs.service", $"[Unit]\nRequires=bad.service\nAfter=bad.service\n{Oneshot}/bin/true\n", ("inactive", StartResult.Failed)),
+            ("skipped.service", $"[Unit]\nConditionPathExists=/none\n{Oneshot}/bin/false\n", ("inactive", StartResult.Done)),
+            ("asserts.service", $"[Unit]\nAssertPathExists=/none\n{Oneshot}/bin/true\n", ("inactive", StartResult.Failed)),
+            ("ends.service", "[Service]\nExecStart=/bin/true\n", ("inactive", StartResult.Done)),
+        ];
+        await using var systemd = await SystemdUser.StartAsync();
+        using var manager = ManagerOf(systemd, hasBus);
+        foreach (var (name, text, _) in units)
+        {
+            await manager.LoadAsync(name, text, Cancel);
+        }
+
+        await manager.ReloadAsync(Cancel);
+        foreach (var (name, _, end) in units)
+        {
+            Assert.Equal(StartResult.Pending, await ResultOfAsync(manager, name));
+            await manager.StartAsync(name, Cancel);
+            Assert.Equal(end, await UntilEndedAsync(manager, name));
+        }
+
+        await manager.ReloadAsync(Cancel);
+        using var next = ManagerOf(systemd, hasBus);
+        foreach (var (name, _, end) in units)
+        {
+            Assert.Equal(end, await UntilEndedAsync(next, name));
+        }
+
+        await next.StopAsync("good.service", Cancel);
+        Assert.Equal(StartResult.Pending, await ResultOfAsync(next, "good.service"));
+    }
+
+    // This systemd has no journal, so nothing shows the end of a command that no process has seen.
+    [Theory]
+    [InlineData(true, StartResult.Done)]
+    [InlineData(false, StartResult.Pending)]
+    public async Task The_next_process_follows_a_running_command_and_invents_no_result(bool isInTime, StartResult result)
+    {
+        const string Name = "migrate.service";
+        await using var systemd = await SystemdUser.StartAsync();
+        using (var first = ManagerOf(systemd, hasBus: true))
+        {
+            const string Command = "/bin/sh -c 'until test -e ${XDG_RUNTIME_DIR}/end; do sleep 0.05; done'";
+            await first.LoadAsync(Name, $"[Service]\nType=oneshot\nExecStart={Command}\n", Cancel);
+            await first.ReloadAsync(Cancel);
+            await first.StartAsync(Name, Cancel);
+            await UntilAsync(first, Name, new("loaded", "activating", "start"));
+        }
+
+        using var next = ManagerOf(systemd, hasBus: true);
+        using var bus = new SystemdBus([new($"unix:path={systemd.RuntimeDirectory}/bus", IsBus: true)], _ => { }, TimeProvider.System);
+        if (isInTime)
+        {
+            Assert.Equal(StartResult.Pending, await ResultOfAsync(next, Name));
+        }
+
+        await File.WriteAllTextAsync($"{systemd.RuntimeDirectory}/end", "", Cancel);
+        while ((await new SystemdManagerCalls(bus).ListAsync([Name], Cancel))[0].JobId != 0)
+        {
+            await Task.Delay(20, Cancel);
+        }
+
+        Assert.Equal(result, await ResultOfAsync(next, Name));
+    }
+
     // A restart ends in the state in which it began, so only the counter shows it.
     [Fact]
     public async Task Restarts_are_counted_until_the_next_start()
@@ -226,7 +301,28 @@ public sealed class SystemdUnitManagerTests
         },
         TimeProvider.System);
 
-    private static async Task<UnitState> StateOfAsync(SystemdUnitManager manager, string name) => (await manager.ReadStatesAsync([name], Cancel))[name];
+    /// <summary>Leaves out the result of the start.</summary>
+    private static async Task<UnitState> StateOfAsync(SystemdUnitManager manager, string name) =>
+        (await manager.ReadStatesAsync([name], Cancel))[name] with { LastStart = default };
+
+    private static async Task<StartResult> ResultOfAsync(SystemdUnitManager manager, string name) =>
+        (await manager.ReadStatesAsync([name], Cancel))[name].LastStart;
+
+    private static async Task<(string, StartResult)> UntilEndedAsync(SystemdUnitManager manager, string name)
+    {
+        var waited = Stopwatch.StartNew();
+        for (; ; )
+        {
+            var state = (await manager.ReadStatesAsync([name], Cancel))[name];
+            if (state.Activity.IsDown() && state.LastStart != StartResult.Pending)
+            {
+                return (state.ActiveState, state.LastStart);
+            }
+
+            Assert.True(waited.Elapsed < TimeSpan.FromMinutes(1), $"{name} is {state}");
+            await manager.WaitForChangeAsync(TimeSpan.FromSeconds(1), Cancel);
+        }
+    }
 
     private static async Task UntilAsync(SystemdUnitManager manager, string name, UnitState state)
     {
