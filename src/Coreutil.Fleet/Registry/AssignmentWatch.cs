@@ -109,8 +109,12 @@ public sealed class AssignmentWatch(IKeysApi keys, RegistryKeys paths, string ma
         }
     }
 
-    /// <summary>The layout of the keys that this machine writes. Without assignments, an upstream fleetd may read them.</summary>
-    public RegistryLayout Layout => Orders is Orders.FromRegistry ? RegistryLayout.Original : RegistryLayout.Native;
+    /// <summary>
+    /// The layout of the keys that this machine writes. Without assignments, an upstream fleetd may read them. A machine that has only lost
+    /// its own assignment keeps the engine's layout, because states with a short TTL would expire while their units still run.
+    /// </summary>
+    public RegistryLayout Layout =>
+        Orders is Orders.FromRegistry && _layout != RegistryLayout.Native ? RegistryLayout.Original : RegistryLayout.Native;
 
     /// <summary>Completes with the next change of any property above.</summary>
     public Task Changed
