@@ -86,10 +86,14 @@ internal sealed class FleetMember
         Presence = new(Registry, Watch, readMachine, config.AgentTtl, _time, _log) { Beats = beats };
         _checks = new(_time, ground.Check);
         var health = new UnitHealth(_checks, new(ground.Keys, paths, _id, config.AgentTtl, _time), _id, () => Presence.PublicIp, _time, _log);
-        _publisher = new(Registry, Watch, ground.Manager, Units, ground.Containers, health, _id, config.AgentTtl, _time, _log);
         _promise = config.Fence ? new(Registry, Units, _id, config.FenceMargin) : null;
+        _publisher = new(Registry, Watch, ground.Manager, Units, ground.Containers, health, _id, config.AgentTtl, _time, _log)
+        {
+            Promise = _promise,
+        };
+        var stops = new UnitStops(Registry, Watch, ground.Manager, Units, health, _id, _time, _log);
         Agent = new(
-            Registry, Watch, ground.Manager, Units, _publisher, new(Registry, _publisher, _promise, _id), health, known,
+            Registry, Watch, ground.Manager, Units, _publisher, new(Registry, _publisher, _promise, _id), stops, known,
             new(_id, config.Fence ? config.AgentTtl + config.FenceMargin : null), _time, _log);
     }
 
@@ -137,7 +141,7 @@ internal sealed class FleetMember
         {
             if (mode == LeaveMode.Purge)
             {
-                await Task.WhenAll(HoldWhileStoppingAsync(longest, cancel), PurgeUnitsAsync(cancel));
+                await Task.WhenAll(HoldWhileStoppingAsync(longest, cancel), TellLeavingAsync(cancel), PurgeUnitsAsync(cancel));
                 if (Presence.IsRegistered)
                 {
                     await Registry.RemoveMachineAsync(_id, cancel);
@@ -150,6 +154,7 @@ internal sealed class FleetMember
             else if (mode == LeaveMode.Keep)
             {
                 await Registry.HoldMachineAsync(_id, _absence, cancel);
+                await TellLeavingAsync(cancel);
             }
 
             await Lease.ReleaseAsync(cancel);
@@ -158,6 +163,20 @@ internal sealed class FleetMember
         {
             // The store is unreachable. The remaining keys expire.
             _log.LeaveIncomplete(failure.Message);
+        }
+    }
+
+    /// <summary>The machine stays registered until its object expires. Units that it got in this time would wait for it in vain.</summary>
+    private async Task TellLeavingAsync(CancellationToken cancel)
+    {
+        try
+        {
+            // The agent may not have read the units of the previous fleetd yet.
+            await Presence.TellLeavingAsync([.. (await Units.ReadAsync(cancel)).Keys], cancel);
+        }
+        catch (Exception failure) when (ExpectedFailure.Is(failure))
+        {
+            _log.LeavingUntold(failure.Message);
         }
     }
 
@@ -180,11 +199,19 @@ internal sealed class FleetMember
     /// </summary>
     private async Task KeepFencedUnitsAsync(CancellationToken cancel)
     {
+        if (Agent.IsCutOff)
+        {
+            // The hold that the machine has published ends by itself, so the cluster needs no further word.
+            await PurgeUnitsAsync(cancel);
+            return;
+        }
+
         while (!Agent.IsCutOff)
         {
             try
             {
                 await Registry.HoldMachineAsync(_id, Holds.Forever, cancel);
+                await TellLeavingAsync(cancel);
                 return;
             }
             catch (Exception failure) when (ExpectedFailure.Is(failure))

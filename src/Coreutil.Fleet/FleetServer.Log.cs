@@ -10,6 +10,9 @@ internal static partial class FleetLog
     [LoggerMessage(22, LogLevel.Warning, "Left without telling the cluster everything: {Cause}")]
     public static partial void LeaveIncomplete(this ILogger log, string cause);
 
+    [LoggerMessage(81, LogLevel.Warning, "The engine may send units to this machine until its registration expires: {Cause}")]
+    public static partial void LeavingUntold(this ILogger log, string cause);
+
     [LoggerMessage(37, LogLevel.Critical, "fleetd ends, and its units continue: {Cause}")]
     public static partial void RegistryConflict(this ILogger log, string cause);
 

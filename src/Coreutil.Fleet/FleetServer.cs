@@ -51,7 +51,7 @@ public sealed class FleetServer : IAsyncDisposable
             registry,
             new(registry, config.TokenLimit),
             new(registry, config.TokenLimit, log),
-            new(registry, manager, _member.Units, _containers, _forwarder, _id, time),
+            new(registry, manager, _member.Units, _containers, _forwarder, _id, _member.Agent.RestartAsync),
             new(registry, _member.Agent.LastFailureOf, _id),
             new(registry, async cancel => !_isStopped && await IsAvailableAsync(config.EtcdRequestTimeout, cancel), time),
             Metrics);

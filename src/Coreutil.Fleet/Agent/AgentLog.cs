@@ -16,6 +16,9 @@ internal static partial class AgentLog
     [LoggerMessage(12, LogLevel.Information, "{Task} Unit({Unit}): {Reason}")]
     public static partial void TaskDone(this ILogger log, string task, string unit, string reason);
 
+    [LoggerMessage(80, LogLevel.Information, "Unit({Unit}) keeps running, because it is wanted again before its stop")]
+    public static partial void StopCalledOff(this ILogger log, string unit);
+
     [LoggerMessage(13, LogLevel.Error, "Failed task for {What}: {Cause}")]
     public static partial void TaskFailed(this ILogger log, string what, string cause);
 

@@ -16,17 +16,17 @@ public sealed record AgentSettings(string MachineId, TimeSpan? Fence);
 /// not delay other units: it continues in the background, and later passes skip its unit until it is done.
 /// </summary>
 public sealed class AgentLoop(
-    IRegistry registry, AssignmentWatch watch, IUnitManager manager, LocalUnits units, UnitStatePublisher publisher, UnitClaims claims, UnitHealth health,
-    KnownRegistry known, AgentSettings settings, TimeProvider time, ILogger log)
+    IRegistry registry, AssignmentWatch watch, IUnitManager manager, LocalUnits units, UnitStatePublisher publisher, UnitClaims claims,
+    UnitStops stops, KnownRegistry known, AgentSettings settings, TimeProvider time, ILogger log)
 {
     private const int Writers = 32;
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan _second = TimeSpan.FromSeconds(1);
     private readonly Lock _lock = new();
-    private readonly Dictionary<Attempt, string> _failures = [];
-    private readonly Dictionary<string, Task> _unloading = new(StringComparer.Ordinal);
+    private readonly TaskFailures _failures = new(log);
+    private readonly Dictionary<string, Task> _stopping = new(StringComparer.Ordinal);
     private readonly RefusedStarts _refused = new(_interval, time);
-    private TaskCompletionSource _unloaded = Waiting.NewSignal();
+    private TaskCompletionSource _woken = Waiting.NewSignal();
     private Assignment? _orders;
     private bool _isReloadDue;
     private bool _hasFailedStop;
@@ -45,7 +45,7 @@ public sealed class AgentLoop(
             for (; ; )
             {
                 var changed = watch.Changed;
-                var unloaded = _unloaded.Task;
+                var woken = _woken.Task;
                 long seen = registry.Version;
                 var orders = watch.Orders;
                 if (watch.IsLive)
@@ -55,15 +55,15 @@ public sealed class AgentLoop(
 
                 using var rest = CancellationTokenSource.CreateLinkedTokenSource(cancel);
                 Task[] news = orders is Orders.FromRegistry
-                    ? [changed, unloaded, registry.WaitForChangeAsync(seen, _interval, rest.Token)]
-                    : [changed, unloaded];
+                    ? [changed, woken, registry.WaitForChangeAsync(seen, _interval, rest.Token)]
+                    : [changed, woken];
                 await Waiting.AnyAsync(time, HasStopsLeft ? _second : _interval, cancel, news);
                 rest.Cancel();
             }
         }
         finally
         {
-            await Task.WhenAll(Unloading.Values).EndAsync();
+            await Task.WhenAll(Stopping.Values).EndAsync();
         }
     }
 
@@ -91,29 +91,37 @@ public sealed class AgentLoop(
     public async Task PurgeAsync(CancellationToken cancel)
     {
         await CarryOutAsync(new(IsStandby: false, []), isPurge: true, cancel);
-        await Task.WhenAll(Unloading.Values).WaitAsync(cancel);
+        await Task.WhenAll(Stopping.Values).WaitAsync(cancel);
         await ReloadIfDueAsync(cancel);
         await publisher.PublishAsync(cancel);
     }
 
-    /// <summary>Returns why the last task for this unit failed, or null.</summary>
-    public string? LastFailureOf(string unit)
+    /// <inheritdoc cref="UnitStops.RestartAsync"/>
+    public async Task<bool> RestartAsync(string name, CancellationToken cancel)
     {
-        lock (_lock)
+        try
         {
-            return _isDistrusting
-                ? "its machine works for another registry; if this one is right, run 'fleetctl adopt'"
-                : _failures.FirstOrDefault(failure => failure.Key.Unit == unit).Value;
+            return await stops.RestartAsync(name, cancel);
+        }
+        finally
+        {
+            Wake();
         }
     }
 
-    private Dictionary<string, Task> Unloading
+    /// <summary>Returns why the last task for this unit failed, or null.</summary>
+    public string? LastFailureOf(string unit) => Volatile.Read(ref _isDistrusting)
+        ? "its machine works for another registry; if this one is right, run 'fleetctl adopt'"
+        : _failures.Of(unit);
+
+    /// <summary>The stops and unloads that continue in the background.</summary>
+    private Dictionary<string, Task> Stopping
     {
         get
         {
             lock (_lock)
             {
-                return new(_unloading, StringComparer.Ordinal);
+                return new(_stopping, StringComparer.Ordinal);
             }
         }
     }
@@ -125,7 +133,7 @@ public sealed class AgentLoop(
         {
             lock (_lock)
             {
-                return _hasFailedStop || _unloading.Count > 0;
+                return _hasFailedStop || _stopping.Count > 0;
             }
         }
     }
@@ -145,10 +153,7 @@ public sealed class AgentLoop(
         }
     }
 
-    /// <summary>
-    /// Stops all launched units and marks them as not launched. Units that still belong to this machine therefore start again when the store is back. A failed
-    /// stop is repeated after one second.
-    /// </summary>
+    /// <summary>Stops all launched units. A failed stop is repeated after one second.</summary>
     private async Task FenceAsync(CancellationToken cancel)
     {
         if (!_isFenced)
@@ -167,20 +172,16 @@ public sealed class AgentLoop(
         if (units.Current.IsEmpty)
         {
             // This fleetd was started while the machine was already cut off.
-            await TryAsync(new("read units"), () => units.ReadAsync(cancel));
+            await _failures.TryAsync(new("read units"), () => units.ReadAsync(cancel));
         }
 
-        await Task.WhenAll(units.Current.Where(unit => unit.Value.IsLaunched).Select(unit => TryAsync(new("fence", unit.Key), async () =>
-        {
-            await manager.StopAsync(unit.Key, cancel);
-            units.SetLaunched(unit.Key, isLaunched: false);
-        })));
+        await stops.FenceAsync(_failures, cancel);
     }
 
     /// <summary>Returns true if there was anything to do.</summary>
     private async Task<bool> CarryOutAsync(Assignment orders, bool isPurge, CancellationToken cancel)
     {
-        var busy = Unloading;
+        var busy = Stopping;
         ImmutableSortedDictionary<string, LocalUnit> local;
         try
         {
@@ -197,37 +198,37 @@ public sealed class AgentLoop(
             return false;
         }
 
+        bool isNew = !ReferenceEquals(Interlocked.Exchange(ref _orders, orders), orders);
         AgentTask[] tasks = [.. AgentTasks.Plan(orders.Units, local).Where(task => !busy.ContainsKey(task.UnitName))];
         _hasFailedStop = false;
         ForgetFailures(tasks);
-        var skipped = new HashSet<string>(StringComparer.Ordinal);
-        foreach (var task in tasks.OfType<AgentTask.Unload>())
-        {
-            var unloading = UnloadAsync(task, cancel);
-            if (!unloading.IsCompletedSuccessfully || !unloading.Result)
-            {
-                // The unit is still stopping. Its later tasks run in another pass.
-                skipped.Add(task.UnitName);
-            }
-        }
 
+        // The later tasks of a unit that is still stopping run in another pass.
+        var stopping = busy.Keys.ToHashSet(StringComparer.Ordinal);
+        BeginAll(tasks.OfType<AgentTask.Unload>(), stopping, cancel);
+        var skipped = new HashSet<string>(stopping, StringComparer.Ordinal);
         await RunAllAsync(tasks.OfType<AgentTask.Load>(), skipped, cancel);
         await ReloadIfDueAsync(cancel);
-        await RunAllAsync(tasks.Where(task => task is AgentTask.Stop or AgentTask.Start), skipped, cancel);
-        return await WithdrawLeftAsync(orders, cancel) || tasks.Length > 0;
+
+        // A stop that waits for no delay is queued before the starts, because they may need the ports of its unit.
+        var stopsByDelay = tasks.OfType<AgentTask.Stop>().ToLookup(task => stops.HasKeys(task.UnitName));
+        BeginAll(stopsByDelay[true], stopping, cancel);
+        await RunAllAsync(stopsByDelay[false], skipped, cancel);
+        if (tasks.OfType<AgentTask.Start>().Any())
+        {
+            skipped.UnionWith(stops.FindHeld(stopping));
+            await RunAllAsync(tasks.OfType<AgentTask.Start>(), skipped, cancel);
+        }
+
+        return (isNew && await WithdrawLeftAsync(orders, cancel)) || tasks.Length > 0;
     }
 
     /// <summary>Forgets failures whose tasks are no longer planned.</summary>
     private void ForgetFailures(IEnumerable<AgentTask> tasks)
     {
         var open = tasks.Select(AttemptOf).ToHashSet();
-        lock (_lock)
-        {
-            foreach (var what in _failures.Keys.Where(what => what.Unit is { } unit && !open.Contains(what) && !_unloading.ContainsKey(unit)).ToArray())
-            {
-                _failures.Remove(what);
-            }
-        }
+        var stopping = Stopping;
+        _failures.Forget(what => what.Unit is { } unit && !open.Contains(what) && !stopping.ContainsKey(unit));
     }
 
     private static Attempt AttemptOf(AgentTask task) => new(task.GetType().Name, task.UnitName);
@@ -241,7 +242,7 @@ public sealed class AgentLoop(
         bool isKnown = known.IsTrusted(epoch, hasUnits);
         if (!isKnown)
         {
-            await TryAsync(new("look for an adoption"), async () => isKnown = await registry.IsAdoptedAsync(cancel));
+            await _failures.TryAsync(new("look for an adoption"), async () => isKnown = await registry.IsAdoptedAsync(cancel));
         }
 
         if (!isKnown && !_isDistrusting)
@@ -252,7 +253,7 @@ public sealed class AgentLoop(
         _isDistrusting = !isKnown;
         if (isKnown)
         {
-            await TryAsync(new("remember the registry"), () =>
+            await _failures.TryAsync(new("remember the registry"), () =>
             {
                 if (known.Follow(epoch))
                 {
@@ -271,12 +272,6 @@ public sealed class AgentLoop(
     /// </summary>
     private async Task<bool> WithdrawLeftAsync(Assignment orders, CancellationToken cancel)
     {
-        if (ReferenceEquals(orders, _orders))
-        {
-            return false;
-        }
-
-        _orders = orders;
         string[] left = [.. orders.Leaving.Where(name => !units.Current.ContainsKey(name))];
         foreach (string name in left)
         {
@@ -286,12 +281,24 @@ public sealed class AgentLoop(
         return left.Length > 0;
     }
 
-    private async Task<bool> UnloadAsync(AgentTask.Unload task, CancellationToken cancel)
+    /// <summary>Begins stops or unloads, and adds the units to <paramref name="stopping"/> whose task does not succeed at once.</summary>
+    private void BeginAll(IEnumerable<AgentTask> tasks, HashSet<string> stopping, CancellationToken cancel)
+    {
+        foreach (var task in tasks)
+        {
+            if (RunInBackgroundAsync(task, cancel) is not { IsCompletedSuccessfully: true, Result: true })
+            {
+                stopping.Add(task.UnitName);
+            }
+        }
+    }
+
+    private async Task<bool> RunInBackgroundAsync(AgentTask task, CancellationToken cancel)
     {
         var ended = Waiting.NewSignal();
         lock (_lock)
         {
-            _unloading[task.UnitName] = ended.Task;
+            _stopping[task.UnitName] = ended.Task;
         }
 
         bool isDone = false;
@@ -303,14 +310,14 @@ public sealed class AgentLoop(
         {
             lock (_lock)
             {
-                _unloading.Remove(task.UnitName);
-                _isReloadDue |= isDone;
+                _stopping.Remove(task.UnitName);
+                _isReloadDue |= isDone && task is AgentTask.Unload;
                 _hasFailedStop |= !isDone;
-                if (isDone)
-                {
-                    _unloaded.SetResult();
-                    _unloaded = Waiting.NewSignal();
-                }
+            }
+
+            if (isDone)
+            {
+                Wake();
             }
 
             ended.SetResult();
@@ -318,6 +325,9 @@ public sealed class AgentLoop(
 
         return isDone;
     }
+
+    /// <summary>Begins the next pass at once.</summary>
+    private void Wake() => Interlocked.Exchange(ref _woken, Waiting.NewSignal()).SetResult();
 
     private async Task RunAllAsync(IEnumerable<AgentTask> tasks, HashSet<string> skipped, CancellationToken cancel)
     {
@@ -347,7 +357,7 @@ public sealed class AgentLoop(
         {
             // This reload may have added a unit that a refused start needs.
             _refused.Clear();
-            await TryAsync(new("reload"), () => manager.ReloadAsync(cancel));
+            await _failures.TryAsync(new("reload"), () => manager.ReloadAsync(cancel));
         }
     }
 
@@ -358,8 +368,9 @@ public sealed class AgentLoop(
             return false;
         }
 
-        bool isDone = await TryAsync(AttemptOf(task), () => RunTaskAsync(task, cancel));
-        if (isDone)
+        bool wasNeeded = false;
+        bool isDone = await _failures.TryAsync(AttemptOf(task), async () => wasNeeded = await RunTaskAsync(task, cancel));
+        if (wasNeeded)
         {
             log.TaskDone(task.GetType().Name, task.UnitName, task.Reason);
         }
@@ -367,72 +378,44 @@ public sealed class AgentLoop(
         return isDone;
     }
 
-    private async Task RunTaskAsync(AgentTask task, CancellationToken cancel)
+    /// <summary>Returns false if the task has turned out to be needless.</summary>
+    private async Task<bool> RunTaskAsync(AgentTask task, CancellationToken cancel)
     {
         string name = task.UnitName;
         switch (task)
         {
             case AgentTask.Unload unload:
-                var dependents = unload.IsReplacing ? Dependents.Of(name, units.Current.Select(unit => (unit.Key, unit.Value.Needs))) : [];
-
-                // A socket fails if its service cannot start. It gets another try with the service's next file.
-                var triggers = unload.IsReplacing ? Dependents.TriggersOf(name).Where(units.Current.ContainsKey) : [];
-                await health.RetireAsync(Find([name, .. dependents]), () => RemoveAsync(name, [.. dependents.Union(triggers)], cancel), cancel);
-                break;
+                await stops.UnloadAsync(name, unload.IsReplacing, IsCutOff, cancel);
+                await publisher.WithdrawAsync(name, cancel);
+                return true;
             case AgentTask.Load load:
                 // The instances of a template share one text.
                 string text = units.Current.Values.FirstOrDefault(unit => unit.Hash == load.Hash)?.Text
                     ?? await registry.ReadUnitAsync(load.Hash, cancel) ?? throw new InvalidDataException("its unit file is not in the registry");
                 await manager.LoadAsync(name, text, cancel);
                 units.Set(name, units.Recognise(name, text));
-                break;
+                return true;
             case AgentTask.Stop:
-                await health.RetireAsync(Find([name]), () => StopAsync(name, cancel), cancel);
-                break;
+                return await stops.StopAsync(name, () => IsLaunchWanted(name), cancel);
             case AgentTask.Start:
-                await StartAsync(name, units.Current.GetValueOrDefault(name) ?? throw new InvalidDataException("it is not loaded any more"), cancel);
-                break;
+                return await StartAsync(name, cancel);
             default:
                 throw new InvalidOperationException("unknown task");
         }
     }
 
-    private KeyValuePair<string, LocalUnit>[] Find(string[] names)
-    {
-        var current = units.Current;
-        return [.. names.Where(current.ContainsKey).Select(name => KeyValuePair.Create(name, current[name]))];
-    }
+    private bool IsLaunchWanted(string name) =>
+        Volatile.Read(ref _orders)?.Units.Any(unit => unit.Name == name && unit.TargetState == TargetState.Launched) == true;
 
-    /// <param name="dependents">Units that must start again if they stop together with this one. A sidekick would otherwise stay down after a deployment.</param>
-    private async Task RemoveAsync(string name, ImmutableArray<string> dependents, CancellationToken cancel)
+    private async Task<bool> StartAsync(string name, CancellationToken cancel)
     {
-        // A purge must stop units even if the store is unreachable. The key then expires, or RegistryCare removes it.
-        if (watch.IsLive && units.Current.GetValueOrDefault(name) is { IsLaunched: true })
+        var unit = units.Current.GetValueOrDefault(name) ?? throw new InvalidDataException("it is not loaded any more");
+        if (!unit.NeedsStart)
         {
-            await TryAsync(new("heartbeat of", name), () => registry.ClearLaunchedAsync(name, settings.MachineId, cancel));
+            // A restart has started the unit since the tasks were planned.
+            return false;
         }
 
-        // Mark the unit as not launched before the stop, because the stop may outlast this call. If the unit is wanted again meanwhile, the agent then starts it
-        // again.
-        units.SetLaunched(name, isLaunched: false);
-        await manager.UnloadAsync(name, cancel);
-        units.Set(name, null);
-        await publisher.WithdrawAsync(name, cancel);
-        foreach (var (dependent, _) in dependents.IsEmpty ? [] : (await manager.ReadStatesAsync(dependents, cancel)).Where(unit => !unit.Value.Activity.IsUp()))
-        {
-            units.SetLaunched(dependent, isLaunched: false);
-        }
-    }
-
-    private async Task StopAsync(string name, CancellationToken cancel)
-    {
-        await registry.ClearLaunchedAsync(name, settings.MachineId, cancel);
-        await manager.StopAsync(name, cancel);
-        units.SetLaunched(name, isLaunched: false);
-    }
-
-    private async Task StartAsync(string name, LocalUnit unit, CancellationToken cancel)
-    {
         await claims.ClaimAsync(name, unit, cancel);
         if (!unit.IsGlobal)
         {
@@ -446,45 +429,15 @@ public sealed class AgentLoop(
             throw new InvalidDataException("this machine is cut off from the cluster");
         }
 
+        bool isAwaited = units.Current.Values.Any(other => other.Interruption?.WaitsFor.Contains(name) == true);
         _refused.OnTried(name);
-        await manager.StartAsync(name, cancel);
+        await units.LaunchAsync(name, cancel);
         _refused.OnStarted(name);
-        units.SetLaunched(name, isLaunched: true);
-    }
-
-    private async Task<bool> TryAsync(Attempt what, Func<Task> work)
-    {
-        try
+        if (isAwaited)
         {
-            await work();
-            lock (_lock)
-            {
-                _failures.Remove(what);
-            }
-
-            return true;
+            Wake();
         }
-        catch (Exception failure) when (ExpectedFailure.Is(failure))
-        {
-            // Log a repeated failure only once.
-            lock (_lock)
-            {
-                if (_failures.TryGetValue(what, out string? said) && said == failure.Message)
-                {
-                    return false;
-                }
 
-                _failures[what] = failure.Message;
-            }
-
-            log.TaskFailed(what.ToString(), failure.Message);
-            return false;
-        }
-    }
-
-    /// <summary>Something that the agent tries, for one unit or for all.</summary>
-    private readonly record struct Attempt(string What, string? Unit = null)
-    {
-        public override string ToString() => Unit is null ? What : $"{What} Unit({Unit})";
+        return true;
     }
 }

@@ -23,8 +23,23 @@ public sealed record LocalUnit(string Hash, bool IsLaunched, string? Container =
 
     public ServiceSettings Service { get; init; }
 
-    /// <summary>The units whose stop also stops this unit. The list of a command that runs once is empty.</summary>
+    /// <summary>The units whose stop also stops this unit.</summary>
     public ImmutableArray<string> Needs { get; init; } = [];
+
+    /// <summary>The unit is a command that ends, such as a migration.</summary>
+    public bool IsOneTime { get; init; }
+
+    /// <summary>Only a launched unit can have one.</summary>
+    public Interruption? Interruption { get; init; }
+
+    /// <summary>The agent has started the unit, and has not stopped it since. The unit may have ended by itself.</summary>
+    public bool IsStarted => IsLaunched && Interruption is null;
+
+    /// <summary>The unit was stopped with another one, which has not been started again.</summary>
+    public bool IsWaiting => Interruption is { WaitsFor.IsEmpty: false };
+
+    /// <summary>The agent must start the unit if it is wanted.</summary>
+    public bool NeedsStart => !IsStarted && !IsWaiting;
 }
 
 /// <summary>Derives the orders for this machine from the whole registry.</summary>

@@ -56,12 +56,12 @@ public static class AgentTasks
             return isLaunchWanted ? [.. replace, start] : replace;
         }
 
-        return (local.IsLaunched, isLaunchWanted) switch
+        if (isLaunchWanted)
         {
-            (false, true) => [start],
-            (true, false) => [new AgentTask.Stop(name, "unit currently launched but desired state is loaded")],
-            _ => [],
-        };
+            return local.NeedsStart ? [start] : [];
+        }
+
+        return local.IsLaunched ? [new AgentTask.Stop(name, "unit currently launched but desired state is loaded")] : [];
     }
 
     private static int Phase(AgentTask task) => task switch

@@ -18,6 +18,9 @@ public sealed class FencePromise(IRegistry registry, LocalUnits units, string ma
     private readonly Turns _turns = new();
     private TimeSpan _written;
 
+    /// <summary>The time that was published last.</summary>
+    public TimeSpan Hold => _written;
+
     /// <summary>Writes the time again after the machine was registered again.</summary>
     public Task RenewAsync(CancellationToken cancel)
     {

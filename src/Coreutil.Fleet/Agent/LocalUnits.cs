@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
@@ -15,7 +16,10 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
     private readonly Lock _lock = new();
     private ImmutableSortedDictionary<string, LocalUnit> _units = ImmutableSortedDictionary.Create<string, LocalUnit>(StringComparer.Ordinal);
 
-    /// <summary>The units at the last read. The collection is replaced as a whole, so every thread can read it.</summary>
+    /// <summary>
+    /// The units at the last read. The collection is replaced as a whole, so every thread can read it. A unit keeps its object until it
+    /// changes, so a comparison of references shows whether it was started or stopped meanwhile.
+    /// </summary>
     public ImmutableSortedDictionary<string, LocalUnit> Current => Volatile.Read(ref _units);
 
     public async Task<ImmutableSortedDictionary<string, LocalUnit>> ReadAsync(CancellationToken cancel)
@@ -37,26 +41,16 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
             var known = Current;
             var units = texts.Where(unit => known.ContainsKey(unit.Key) || !before.ContainsKey(unit.Key)).ToImmutableSortedDictionary(
                 unit => unit.Key,
-                unit => Recognise(unit.Key, unit.Value, known.GetValueOrDefault(unit.Key)) with
-                {
-                    IsLaunched = known.TryGetValue(unit.Key, out var remembered)
-                        ? remembered.IsLaunched
-                        : record.Contains(unit.Key) || (states.TryGetValue(unit.Key, out var state) && state.Activity is not (Activity.Inactive or Activity.Deactivating)),
-                },
+                unit => Recall(unit.Key, unit.Value, known.GetValueOrDefault(unit.Key), states.GetValueOrDefault(unit.Key, UnitState.NotFound)),
                 StringComparer.Ordinal);
             Volatile.Write(ref _units, units);
             return units;
         }
     }
 
-    /// <summary>Returns a unit with this text that is not launched. If the text is unchanged, it returns <paramref name="known"/>.</summary>
-    public LocalUnit Recognise(string name, string text, LocalUnit? known = null)
+    /// <summary>Returns a unit with this text that is not launched.</summary>
+    public LocalUnit Recognise(string name, string text)
     {
-        if (known?.Text == text)
-        {
-            return known;
-        }
-
         var file = new UnitFile(UnitText.Read(text));
         var requirements = XFleetRequirements.Read(name, file);
         return new(UnitText.HashOf(text), IsLaunched: false, UnitContainer.NameOf(name, file, specifiers))
@@ -65,11 +59,13 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
             IsGlobal = requirements.IsGlobal,
             IsInContainer = file.ListValues("Service", "ExecStart").Any(command => command.Contains("docker", StringComparison.Ordinal)),
             Service = requirements.Service,
-            Needs = requirements.IsOneTime ? [] : requirements.Needs,
+            Needs = requirements.Needs,
+            IsOneTime = requirements.IsOneTime,
             LongestStop = StopTime.LongestOf(file) + (requirements.Service.Key is null ? TimeSpan.Zero : UnitHealth.LongestRemoval + requirements.Service.Delay),
         };
     }
 
+    /// <summary>Adds, replaces or removes a unit that is not interrupted.</summary>
     /// <exception cref="IOException">The launch record cannot be written.</exception>
     public void Set(string name, LocalUnit? unit)
     {
@@ -88,8 +84,90 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
         {
             if (Current.TryGetValue(name, out var unit))
             {
-                Set(name, unit with { IsLaunched = isLaunched });
+                Set(name, unit with { IsLaunched = isLaunched, Interruption = null });
             }
         }
+    }
+
+    /// <summary>Starts a unit and records that. The units that were stopped with it may then start too.</summary>
+    public async Task LaunchAsync(string name, CancellationToken cancel)
+    {
+        lock (_lock)
+        {
+            // A command that has ended leaves no state that shows its start. So it is recorded first, or the next fleetd could run it again.
+            if (Current.GetValueOrDefault(name) is { IsOneTime: true })
+            {
+                record.Set(name, isLaunched: true);
+            }
+        }
+
+        try
+        {
+            await manager.StartAsync(name, cancel);
+        }
+        catch (Exception refusal) when (ExpectedFailure.Is(refusal))
+        {
+            if (Current.GetValueOrDefault(name) is { IsOneTime: true })
+            {
+                SetLaunched(name, isLaunched: false);
+            }
+
+            throw;
+        }
+
+        try
+        {
+            SetLaunched(name, isLaunched: true);
+        }
+        finally
+        {
+            ChangeInterruptions(Current.Keys, waitsFor => waitsFor?.Remove(name));
+        }
+    }
+
+    /// <summary>Records that the agent stops these units and owes them a start. Units that are not launched stay as they are.</summary>
+    /// <param name="names">The units.</param>
+    /// <param name="waitFor">The unit whose start must come before theirs, or null.</param>
+    /// <exception cref="IOException">The launch record cannot be written.</exception>
+    public void Interrupt(IEnumerable<string> names, string? waitFor = null) => ChangeInterruptions(names, waitsFor =>
+    {
+        var others = waitsFor ?? [];
+        return waitFor is null || others.Contains(waitFor) ? others : others.Add(waitFor);
+    });
+
+    /// <param name="names">The units to change.</param>
+    /// <param name="change">Gets and returns the units that one of them waits for. Null: it is not interrupted.</param>
+    private void ChangeInterruptions(IEnumerable<string> names, Func<ImmutableArray<string>?, ImmutableArray<string>?> change)
+    {
+        lock (_lock)
+        {
+            var changed = new Dictionary<string, Interruption>(StringComparer.Ordinal);
+            foreach (string name in names)
+            {
+                if (Current.GetValueOrDefault(name) is { IsLaunched: true } unit
+                    && change(unit.Interruption?.WaitsFor) is { } waitsFor && waitsFor.Length != unit.Interruption?.WaitsFor.Length)
+                {
+                    changed[name] = new(waitsFor);
+                    Volatile.Write(ref _units, Current.SetItem(name, unit with { Interruption = changed[name] }));
+                }
+            }
+
+            record.Set(changed);
+        }
+    }
+
+    private LocalUnit Recall(string name, string text, LocalUnit? known, UnitState state)
+    {
+        if (known?.Text == text)
+        {
+            return known;
+        }
+
+        bool showsStart = state.Activity is not (Activity.Inactive or Activity.Deactivating);
+        return Recognise(name, text) with
+        {
+            IsLaunched = known?.IsLaunched ?? (record.Contains(name) || showsStart),
+            Interruption = record.InterruptionOf(name),
+        };
     }
 }

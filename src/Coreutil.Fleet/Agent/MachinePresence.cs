@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Machines;
@@ -83,6 +84,21 @@ public sealed class MachinePresence(
             }
 
             pause = pause + pause < _longestPause ? pause + pause : _longestPause;
+        }
+    }
+
+    /// <summary>
+    /// Tells the engine that this fleetd ends, and will start no other units than these. Called after the heartbeats have ended. The first
+    /// heartbeat of the next fleetd takes it back.
+    /// </summary>
+    public async Task TellLeavingAsync(ImmutableArray<string> units, CancellationToken cancel)
+    {
+        var machine = readMachine() with { LeavesWith = units };
+
+        // The last heartbeat may have been cancelled after the store had accepted it.
+        if (_index == 0 || await registry.RefreshMachineAsync(machine, ttl, _index, cancel) is null)
+        {
+            await registry.RetakeMachineAsync(machine, ttl, cancel);
         }
     }
 

@@ -12,6 +12,9 @@ namespace Coreutil.Fleet.Agent;
 /// <param name="readHost">Returns the address of this machine.</param>
 public sealed class UnitHealth(HttpChecks checks, Announcements announcements, string machineId, Func<string> readHost, TimeProvider time, ILogger log)
 {
+    /// <summary>The trouble of a unit whose key is withdrawn for a stop.</summary>
+    internal const string AboutToStop = "is about to stop";
+
     /// <summary>The longest time for which a slow store delays a stop.</summary>
     internal static readonly TimeSpan LongestRemoval = TimeSpan.FromSeconds(5);
 
@@ -19,8 +22,11 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
     private readonly Turns _turns = new();
     private readonly ConcurrentDictionary<string, PublishedState> _last = new(StringComparer.Ordinal);
 
-    // The units that are being stopped, with the time when the stop was requested.
-    private readonly ConcurrentDictionary<string, (string Hash, long? Requested)> _stopping = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, Stops> _stopping = new(StringComparer.Ordinal);
+
+    // Whether a unit was down when it was last seen. It then serves no requests, so its stop needs no delay.
+    private readonly Dictionary<string, bool> _isDown = new(StringComparer.Ordinal);
+    private readonly long _begun = time.GetTimestamp();
 
     /// <summary>Brings the unit's check and key up to date. Returns why the unit is active but not healthy, or null.</summary>
     public async Task<string?> ObserveAsync(LocalUnit unit, PublishedState state, CancellationToken cancel)
@@ -34,47 +40,56 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         }
 
         using var turn = await _turns.TakeAsync(cancel);
+        _isDown[state.UnitName] = state.State.Activity.IsDown();
         if (IsStopping(state.UnitName, unit, isUp))
         {
-            return isUp ? "is about to stop" : null;
+            return isUp ? AboutToStop : null;
         }
 
+        // A new fleetd leaves the key of its predecessor until it knows that the unit is down or fails its check.
+        bool isKnownUnhealthy = !isUp;
         if (!isUp || trouble is not null)
         {
             checks.Forget(state.UnitName);
         }
-        else if ((trouble = Check(unit, state)) is null)
+        else
         {
-            return await AnnounceAsync(unit, state, cancel) is { } refusal ? $"cannot be announced: {refusal}" : null;
+            trouble = Check(unit, state);
+            if (trouble is null)
+            {
+                return await AnnounceAsync(unit, state, cancel) is { } refusal ? $"cannot be announced: {refusal}" : null;
+            }
+
+            isKnownUnhealthy = trouble != HttpChecks.Unanswered;
         }
 
-        // A new fleetd leaves the key of its predecessor until it expires, because the first check is still to come.
-        await announcements.RemoveAsync(state.UnitName, key: null, cancel);
+        await announcements.RemoveAsync(state.UnitName, isKnownUnhealthy ? KeyOf(unit) : null, cancel);
         return trouble;
     }
 
-    /// <summary>Removes the keys of the units, gives the load balancers time to notice it, and then calls <paramref name="stop"/>.</summary>
-    public async Task RetireAsync(KeyValuePair<string, LocalUnit>[] units, Func<Task> stop, CancellationToken cancel)
+    /// <summary>
+    /// Removes the keys of the units, and gives the load balancers time to notice it. The caller then stops the units, and disposes of the
+    /// result. Units that keep running are announced again after that.
+    /// </summary>
+    public async Task<IDisposable> RetireAsync(KeyValuePair<string, LocalUnit>[] units, CancellationToken cancel)
     {
+        CountStops(units, +1);
+        var retirement = new Retirement(this, units);
         try
         {
             await Task.WhenAll(units.Select(async unit =>
             {
-                _stopping[unit.Key] = (unit.Value.Hash, null);
-                if (KeyOf(unit.Value) is { } key && await TryRemoveAsync(unit.Key, key, cancel))
+                if (KeyOf(unit.Value) is { } key)
                 {
-                    await Task.Delay(unit.Value.Service.Delay, time, cancel);
+                    await Task.Delay(await WithdrawAsync(unit.Key, key, unit.Value.Service.Delay, cancel), time, cancel);
                 }
             }));
-            await stop();
+            return retirement;
         }
-        finally
+        catch (OperationCanceledException)
         {
-            foreach (var (name, unit) in units)
-            {
-                checks.Forget(name);
-                _stopping[name] = (unit.Hash, time.GetTimestamp());
-            }
+            retirement.Dispose();
+            throw;
         }
     }
 
@@ -85,7 +100,9 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         checks.Forget(name);
         _stopping.TryRemove(name, out _);
         _last.TryRemove(name, out _);
+        _isDown.Remove(name);
         await announcements.RemoveAsync(name, key: null, cancel);
+        announcements.Forget(name);
     }
 
     /// <summary>A silent Docker must not take all containers out of service. The check goes on with the known port while the unit's state stays the same.</summary>
@@ -100,8 +117,21 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
             return false;
         }
 
-        bool isOver = stop.Requested is { } since && (!isUp || stop.Hash != unit.Hash || time.GetElapsedTime(since) > (unit.IsLaunched ? _stateDelay : unit.LongestStop));
+        var patience = unit.IsStarted ? _stateDelay : unit.LongestStop;
+        bool isOver = stop.Open == 0 && (!isUp || stop.Hash != unit.Hash || time.GetElapsedTime(stop.ChangedAt) > patience);
         return !(isOver && _stopping.TryRemove(KeyValuePair.Create(name, stop)));
+    }
+
+    private void CountStops(KeyValuePair<string, LocalUnit>[] units, int change)
+    {
+        foreach (var (name, unit) in units.Where(unit => unit.Value.Service is not { Check: null, Key: null }))
+        {
+            checks.Forget(name);
+            _stopping.AddOrUpdate(
+                name,
+                _ => new(unit.Hash, Math.Max(0, change), time.GetTimestamp()),
+                (_, stops) => new(unit.Hash, Math.Max(0, stops.Open + change), time.GetTimestamp()));
+        }
     }
 
     /// <summary><c>docker run</c> is active while it still pulls the image. A unit that has exited may have left no container.</summary>
@@ -133,22 +163,38 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
             { } address => await announcements.KeepAsync(state.UnitName, key, address, cancel),
         };
 
-    private async Task<bool> TryRemoveAsync(string name, string key, CancellationToken cancel)
+    /// <summary>
+    /// Removes the key, and returns the rest of the delay. The delay counts from the removal, which may be the work of another stop or of a
+    /// failed check. If there is no key, the previous fleetd may have removed it just before it ended.
+    /// </summary>
+    private async Task<TimeSpan> WithdrawAsync(string name, string key, TimeSpan delay, CancellationToken cancel)
     {
         using var limit = new CancellationTokenSource(LongestRemoval, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, limit.Token);
         try
         {
             using var turn = await _turns.TakeAsync(either.Token);
-            return await announcements.RemoveAsync(name, key, either.Token);
+            var rest = delay - time.GetElapsedTime(await announcements.RemoveAsync(name, key, either.Token) ?? _begun);
+            return rest < TimeSpan.Zero || _isDown.GetValueOrDefault(name) ? TimeSpan.Zero : rest;
         }
         catch (Exception failure) when (ExpectedFailure.Is(failure) || (failure is OperationCanceledException && !cancel.IsCancellationRequested))
         {
             // The unit must stop even without the store. Its key expires.
             log.TaskFailed($"the removal of {key}", failure.Message);
-            return false;
+            return TimeSpan.Zero;
         }
     }
 
     private string? KeyOf(LocalUnit unit) => unit.Service.Key is { } key && unit.IsGlobal ? $"{key}/{machineId}" : unit.Service.Key;
+
+    /// <summary>The stops that concern one unit. A sidekick has two when it is stopped together with its main unit.</summary>
+    /// <param name="Hash">The file of the unit.</param>
+    /// <param name="Open">The number of stops that the unit manager has not accepted yet.</param>
+    /// <param name="ChangedAt">The time when that number changed.</param>
+    private sealed record Stops(string Hash, int Open, long ChangedAt);
+
+    private sealed class Retirement(UnitHealth health, KeyValuePair<string, LocalUnit>[] units) : IDisposable
+    {
+        public void Dispose() => health.CountStops(units, -1);
+    }
 }

@@ -23,7 +23,13 @@ public sealed class UnitStatePublisher(
     // The time of the last launch key by unit. Frequent state changes must not delay the next refresh.
     private readonly ConcurrentDictionary<string, (long Stamp, RegistryLayout Layout)> _beats = new(StringComparer.Ordinal);
     private readonly HashSet<string> _withdrawn = new(StringComparer.Ordinal);
+
+    // For each unit that was started here: whether it was in trouble when it was last seen before a stop.
+    private readonly Dictionary<string, (bool IsGlobal, bool HadTrouble)> _runs = new(StringComparer.Ordinal);
     private string? _lastFailure;
+
+    /// <summary>Null if no fence is configured.</summary>
+    public FencePromise? Promise { get; init; }
 
     public async Task RunAsync(CancellationToken cancel)
     {
@@ -59,6 +65,13 @@ public sealed class UnitStatePublisher(
             foreach (string gone in _published.Keys.Concat(_withdrawn).Where(name => !current.ContainsKey(name)).ToHashSet(StringComparer.Ordinal))
             {
                 await health.ForgetAsync(gone, cancel);
+                if (_runs.TryGetValue(gone, out var run))
+                {
+                    // All machines of a global unit write this one key. The ones with trouble take precedence.
+                    await registry.NoteDepartureAsync(gone, new(machineId, run.HadTrouble), run.HadTrouble || !run.IsGlobal, cancel);
+                    _runs.Remove(gone);
+                }
+
                 await registry.RemoveStateAsync(gone, machineId, layout, cancel);
                 _published.Remove(gone);
                 _beats.TryRemove(gone, out _);
@@ -80,6 +93,11 @@ public sealed class UnitStatePublisher(
         if (!_published.ContainsKey(name) && units.Current.TryGetValue(name, out var unit))
         {
             await PublishAsync([KeyValuePair.Create(name, unit)], watch.Layout, cancel);
+        }
+
+        if (!_published.ContainsKey(name))
+        {
+            throw new InvalidDataException("it has changed while its state was read");
         }
     }
 
@@ -112,14 +130,32 @@ public sealed class UnitStatePublisher(
         var running = containers.Follow([.. units.Current.Values.Select(unit => unit.Container).OfType<string>()]);
         foreach (var (name, unit) in current)
         {
-            var state = new PublishedState(name, machineId, states.GetValueOrDefault(name, UnitState.NotFound), unit.Hash)
+            // The state was read after the unit. If the agent has started or stopped the unit since, the two may not belong together.
+            if (!ReferenceEquals(units.Current.GetValueOrDefault(name), unit))
+            {
+                continue;
+            }
+
+            var read = states.GetValueOrDefault(name, UnitState.NotFound);
+            var state = new PublishedState(name, machineId, read with { LastStart = default }, unit.Hash)
             {
                 Container = unit.Container is { } container ? running.GetValueOrDefault(container) : null,
+                Start = unit.IsStarted && read.Activity.IsDown() ? read.LastStart : null,
             };
             state = state with { Trouble = await health.ObserveAsync(unit, state, cancel) };
+            NoteRun(unit, state);
 
             // No client needs to know where a global unit was launched, and all machines would write the same key.
-            await PublishUnitAsync(new(state, unit is { IsLaunched: true, IsGlobal: false }, layout), cancel);
+            await PublishUnitAsync(new(state, unit is { NeedsStart: false, IsGlobal: false }, layout), cancel);
+        }
+    }
+
+    private void NoteRun(LocalUnit unit, PublishedState state)
+    {
+        if (unit.IsStarted && state.Trouble != UnitHealth.AboutToStop)
+        {
+            bool isWell = state is { State.Restarts: 0, Trouble: null } && state.State.Activity.IsUp();
+            _runs[state.UnitName] = (unit.IsGlobal, HadTrouble: !isWell);
         }
     }
 
@@ -133,7 +169,7 @@ public sealed class UnitStatePublisher(
         }
 
         long stamp = time.GetTimestamp();
-        await registry.PublishStateAsync(content.State, agentTtl, content.Layout, cancel);
+        await registry.PublishStateAsync(content.State, ShortestLife, content.Layout, cancel);
         if (content.IsLaunched
             && !(_beats.TryGetValue(name, out var beat) && beat.Layout == content.Layout && time.GetElapsedTime(beat.Stamp) < period / 2))
         {
@@ -141,6 +177,20 @@ public sealed class UnitStatePublisher(
         }
 
         _published[name] = new(content, stamp);
+    }
+
+    /// <summary>
+    /// The TTL of a state in upstream's layout. With a fence the state must outlast the machine's object and its hold, because it is the only
+    /// sign of a unit that was destroyed and created again.
+    /// </summary>
+    private TimeSpan ShortestLife
+    {
+        get
+        {
+            var longest = RegistryLayout.Native.StateTtl(agentTtl);
+            var needed = Promise is null ? agentTtl : (2 * agentTtl) + Promise.Hold;
+            return needed < longest ? needed : longest;
+        }
     }
 
     // Log a repeated failure only once.

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Overview;
+using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units;
 using Coreutil.Units.Files;
@@ -94,6 +95,9 @@ public interface IFleetApi
 
     /// <summary>Returns the unit's journal lines on that machine.</summary>
     Task<IAsyncEnumerable<string>?> OpenJournalAsync(string name, string machineId, JournalQuery query, CancellationToken cancel);
+
+    /// <summary>Returns the machine that the unit has left last, or null if it has left none in the last day.</summary>
+    Task<Departure?> FindDepartureAsync(string name, CancellationToken cancel);
 
     /// <summary>Restarts the unit on that machine, regardless of its desired state. Used for global units.</summary>
     Task<bool> RestartOnAsync(string name, string machineId, CancellationToken cancel);

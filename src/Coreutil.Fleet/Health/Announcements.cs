@@ -12,7 +12,11 @@ namespace Coreutil.Fleet.Health;
 /// </summary>
 public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string machineId, TimeSpan ttl, TimeProvider time)
 {
-    private readonly Dictionary<string, (string Key, string Value, long Stamp)> _written = new(StringComparer.Ordinal);
+    // The keys that may exist. A key is entered before its request is sent, because a request without an answer may be carried out.
+    private readonly Dictionary<string, WrittenKey> _written = new(StringComparer.Ordinal);
+
+    // The units that are known to have no key, with the time of its removal. Null: this process has found none to remove.
+    private readonly Dictionary<string, long?> _removed = new(StringComparer.Ordinal);
 
     /// <summary>Writes the key, or renews it when that is due. Returns why this is not possible, or null.</summary>
     internal async Task<string?> KeepAsync(string unit, string key, ServiceAddress address, CancellationToken cancel)
@@ -23,7 +27,10 @@ public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string mach
         }
 
         string value = JsonSerializer.Serialize(new(address.Host, address.Port, "healthy", unit, machineId), AnnouncementJson.Default.Announcement);
-        if (_written.TryGetValue(unit, out var last) && (last.Key, last.Value) == (key, value) && time.GetElapsedTime(last.Stamp) < ttl / 3)
+        var last = _written.GetValueOrDefault(unit) is { } known && (known.Key, known.Value) == (key, value) ? known : new(key, value);
+
+        // The key is read twice as often as it is renewed, so that a key that somebody has removed is soon back.
+        if (IsWithin(last.SeenAt, ttl / 6))
         {
             return null;
         }
@@ -32,16 +39,24 @@ public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string mach
         {
             long stamp = time.GetTimestamp();
             var node = await keys.FindAsync(key, cancel);
-            if (node is not null && Read(node)?.Unit != unit)
+            if (node is not null && await FindOwnerAsync(unit, node, cancel) is { } owner)
             {
-                return $"{key} belongs to {Read(node)?.Unit ?? "another program"}";
+                return $"{key} belongs to {owner}";
             }
 
             // A refresh does not wake the watchers of the key.
             bool isRefresh = node?.Value == value;
+            if (isRefresh && IsWithin(last.WrittenAt, ttl / 3))
+            {
+                _written[unit] = last with { SeenAt = stamp };
+                return null;
+            }
+
+            _written[unit] = last;
+            _removed.Remove(unit);
             SetOptions options = node is null ? new(ttl, PrevExist: false) : new(ttl, PrevIndex: node.ModifiedIndex, IsRefresh: isRefresh);
             await keys.SetAsync(key, isRefresh ? null : value, options, cancel);
-            _written[unit] = (key, value, stamp);
+            _written[unit] = last with { WrittenAt = stamp, SeenAt = stamp };
             return null;
         }
         catch (Exception refused) when (refused is EtcdException or EtcdProtocolException)
@@ -51,19 +66,26 @@ public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string mach
         }
     }
 
-    /// <summary>Removes the key if it announces the unit on this machine. Returns false if there is no such key.</summary>
+    /// <summary>Removes the key if it announces the unit on this machine. It asks the store only once until the key is written again.</summary>
     /// <param name="unit">The name of the unit.</param>
     /// <param name="key">Null: only a key that this process has written.</param>
     /// <param name="cancel">Cancels the requests.</param>
-    internal async Task<bool> RemoveAsync(string unit, string? key, CancellationToken cancel)
+    /// <returns>The time when this process removed the key, now or earlier. Null if it has not.</returns>
+    internal async Task<long?> RemoveAsync(string unit, string? key, CancellationToken cancel)
     {
-        key ??= _written.GetValueOrDefault(unit).Key;
-        bool isRemoved = false;
+        key ??= _written.GetValueOrDefault(unit)?.Key;
+        if (_removed.TryGetValue(unit, out long? removedAt) || key is null)
+        {
+            return removedAt;
+        }
+
         try
         {
-            if (key is not null && await keys.FindAsync(key, cancel) is { } node && Read(node) is { } found && (found.Unit, found.Machine) == (unit, machineId))
+            var node = await keys.FindAsync(key, cancel);
+            bool isOwn = node is not null && Read(node) is { } found && (found.Unit, found.Machine) == (unit, machineId);
+            if (isOwn && await keys.SwapAsync(key, node, value: null, cancel) > 0)
             {
-                isRemoved = await keys.SwapAsync(key, node, value: null, cancel) > 0;
+                removedAt = time.GetTimestamp();
             }
         }
         catch (EtcdException refused) when (refused.Error.Code is EtcdErrorCode.Unauthorized or EtcdErrorCode.NotDirectory)
@@ -72,10 +94,37 @@ public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string mach
         }
 
         _written.Remove(unit);
-        return isRemoved;
+        return _removed[unit] = removedAt;
     }
 
+    /// <summary>Forgets a unit whose key was removed.</summary>
+    internal void Forget(string unit) => _removed.Remove(unit);
+
+    /// <summary>
+    /// Returns who owns the key, or null if this machine may write it. After an outage two machines can run the unit for a while. The key
+    /// then belongs to the one that the unit is scheduled to. The store is asked for that, because this machine's orders may be old.
+    /// </summary>
+    private async Task<string?> FindOwnerAsync(string unit, KeyNode node, CancellationToken cancel)
+    {
+        var found = Read(node);
+        if (found?.Unit != unit)
+        {
+            return found?.Unit ?? "another program";
+        }
+
+        if (found.Machine == machineId || (await keys.FindAsync(paths.Target(unit), cancel))?.Value == machineId)
+        {
+            return null;
+        }
+
+        return $"the copy on Machine({found.Machine})";
+    }
+
+    private bool IsWithin(long? stamp, TimeSpan span) => stamp is { } since && time.GetElapsedTime(since) < span;
+
     private static Announcement? Read(KeyNode node) => OperationJson.TryRead(node.Value, AnnouncementJson.Default.Announcement);
+
+    private sealed record WrittenKey(string Key, string Value, long? WrittenAt = null, long? SeenAt = null);
 }
 
 internal sealed record Announcement(string Host, int Port, string Health, string Unit, string Machine);

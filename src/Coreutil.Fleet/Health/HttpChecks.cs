@@ -8,6 +8,9 @@ namespace Coreutil.Fleet.Health;
 /// <param name="simulated">Answers in place of the network, with the failure or null.</param>
 public sealed class HttpChecks(TimeProvider time, Func<Uri, string?>? simulated = null)
 {
+    /// <summary>The trouble of a unit before the first answer to its check.</summary>
+    public const string Unanswered = "has not passed its check yet";
+
     private const int MostAtOnce = 64;
 
     /// <summary>One slow answer must not take a unit out of service.</summary>
@@ -78,7 +81,7 @@ public sealed class HttpChecks(TimeProvider time, Func<Uri, string?>? simulated 
 
         public long Restarts => restarts;
 
-        public string? Trouble { get; private set; } = "has not passed its check yet";
+        public string? Trouble { get; private set; } = Unanswered;
 
         public void OnResult(string? failure)
         {

@@ -15,6 +15,8 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
     // Long enough for every machine to see the confirmation, and short enough that no machine follows a wrong registry later.
     private static readonly TimeSpan _adoption = TimeSpan.FromMinutes(10);
 
+    private static readonly TimeSpan _departureTtl = TimeSpan.FromDays(1);
+
     public RegistrySnapshot Snapshot => mirror.Snapshot;
 
     public bool IsLive => mirror.IsLive;
@@ -136,6 +138,22 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
 
         await TryDeleteAsync(paths.State(name, machineId), new(), cancel);
     }
+
+    public async Task NoteDepartureAsync(string name, Departure departure, bool isReplacing, CancellationToken cancel)
+    {
+        try
+        {
+            SetOptions options = new(Ttl: _departureTtl, PrevExist: isReplacing ? null : false);
+            await keys.SetAsync(paths.Departure(name), RegistryJson.WriteDeparture(departure), options, cancel);
+        }
+        catch (EtcdException noted) when (noted.Error.Code == EtcdErrorCode.NodeExist)
+        {
+            // The earlier record stays.
+        }
+    }
+
+    public async Task<Departure?> FindDepartureAsync(string name, CancellationToken cancel) =>
+        await TryReadAsync(paths.Departure(name), new(IsQuorum: true), cancel) is { } json ? RegistryJson.ReadDeparture(json) : null;
 
     public Task<ulong?> RegisterMachineAsync(MachineState machine, TimeSpan ttl, CancellationToken cancel) =>
         TrySetMachineAsync(machine, new(Ttl: ttl, PrevExist: false), cancel);

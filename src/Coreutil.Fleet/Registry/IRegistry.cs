@@ -85,6 +85,12 @@ public interface IRegistry
 
     Task RemoveStateAsync(string name, string machineId, RegistryLayout layout, CancellationToken cancel);
 
+    /// <summary>Records for a day which machine the unit has left. An earlier record stays unless <paramref name="isReplacing"/>.</summary>
+    Task NoteDepartureAsync(string name, Departure departure, bool isReplacing, CancellationToken cancel);
+
+    /// <summary>Returns null if the unit has left no machine in the last day.</summary>
+    Task<Departure?> FindDepartureAsync(string name, CancellationToken cancel);
+
     /// <summary>Registers a machine and returns the index of the write. Returns null if a live machine already has this ID.</summary>
     Task<ulong?> RegisterMachineAsync(MachineState machine, TimeSpan ttl, CancellationToken cancel);
 

@@ -128,6 +128,16 @@ internal static class RegistryJson
         Start = Enum.TryParse(Text(root, StartMember), out StartResult start) ? start : null,
     });
 
+    public static string WriteDeparture(Departure departure) => Write(json =>
+    {
+        json.WriteString("machineID", departure.MachineId);
+        json.WriteBoolean("hadTrouble", departure.HadTrouble);
+    });
+
+    public static Departure? ReadDeparture(string text) => Read(text, root => new Departure(
+        Text(root, "machineID") ?? throw new FormatException("a departure without a machine"),
+        root.TryGetProperty("hadTrouble", out var trouble) && trouble.GetBoolean()));
+
     public static string WriteLastSight(LastSight sight) => Write(json =>
     {
         json.WriteString("lastSeen", sight.Time);

@@ -52,6 +52,9 @@ public sealed class RegistryKeys(string prefix)
     /// <summary>Exists while a machine is drained, also while it is switched off.</summary>
     public string Drained(string machineId) => $"{Root}/x-drained/{machineId}";
 
+    /// <summary>The machine that the unit has left last.</summary>
+    public string Departure(string name) => $"{Root}/x-departed/{name}";
+
     public string Move => $"{Root}/x-moves/current";
 
     public string Deployment(int number) => $"{Root}/x-deployments/{number}";

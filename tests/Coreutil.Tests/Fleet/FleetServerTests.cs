@@ -4,6 +4,7 @@ using Coreutil.Fleet;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
 using Coreutil.Tests.Etcd.Client;
 using Coreutil.Tests.Fleet.Registry;
@@ -32,6 +33,9 @@ public sealed class FleetServerTests : IAsyncLifetime
     };
 
     private string? Object => _machine.Keys[_machine.Layout.MachineObject(FakeMachine.Id)];
+
+    private string? LeavesWith =>
+        RegistryJson.ReadMachine(FakeMachine.Id, Object ?? "")?.LeavesWith is { } units ? string.Join(' ', units) : null;
 
     public async ValueTask InitializeAsync()
     {
@@ -143,6 +147,51 @@ public sealed class FleetServerTests : IAsyncLifetime
         }
 
         Assert.Equal(["Load a.service", "Reload", "Start a.service"], _machine.Manager.Calls);
+    }
+
+    [Theory]
+    [InlineData(LeaveMode.Keep, false)]
+    [InlineData(LeaveMode.Keep, true)]
+    [InlineData(LeaveMode.HandOver, false)]
+    public async Task An_ending_fleetd_names_its_units_until_the_next_one_registers(LeaveMode mode, bool hasFence)
+    {
+        var server = Start(Config with { Fence = hasFence });
+        await UntilPublishedAsync();
+        await server.StopAsync(mode);
+        Assert.Equal(mode == LeaveMode.Keep ? Unit : null, LeavesWith);
+
+        await using var next = Start(Config);
+        await Eventually.IsTrueAsync(() => Object is not null && LeavesWith is null, "the machine is still leaving");
+    }
+
+    [Fact]
+    public async Task A_machine_says_that_it_leaves_while_its_units_still_stop()
+    {
+        var server = Start(Config);
+        await UntilPublishedAsync();
+        var down = new TaskCompletionSource();
+        _machine.Manager.Pauses["Unload a.service"] = down.Task;
+
+        var leaving = server.StopAsync(LeaveMode.Purge);
+
+        await Eventually.IsTrueAsync(() => LeavesWith == Unit, "the machine does not say it");
+        down.SetResult();
+        await leaving.Soon();
+        Assert.Null(Object);
+    }
+
+    // The clock stands still during the end, so a single retry would make it hang.
+    [Fact]
+    public async Task A_fleetd_that_was_fenced_before_the_signal_ends_at_once()
+    {
+        var server = FleetServer.Start(Config with { Fence = true }, _machine.Manager, _machine.Log, _machine.Time);
+        await UntilPublishedAsync(isStepped: true);
+        _machine.Keys.GoAway();
+        await StepUntilAsync(() => !_machine.Manager.IsActive(Unit));
+
+        await server.StopAsync(LeaveMode.Keep).Soon();
+
+        Assert.Contains("Unload a.service", _machine.Manager.Calls);
     }
 
     [Fact]

@@ -16,6 +16,7 @@ internal static class DeclaredFields
         .. ListWritten<PublishedState>("state", FleetJson.WriteState),
         .. ListWritten<PlacementReport>("why", FleetJson.WriteReport),
         .. ListWritten<AbsenceReport>("absences", FleetJson.WriteAbsences),
+        .. ListWritten<Departure>("departure", (json, departure) => json.WriteRawValue(RegistryJson.WriteDeparture(departure))),
         .. List("deploy-request", "", OperationsApiJson.Default.DeployRequest),
         .. List("deployment", "", OperationsApiJson.Default.Deployment),
         .. List("deploy-status", "", OperationsApiJson.Default.DeployStatus),

@@ -11,6 +11,7 @@ public sealed class FleetApiFieldTests
         ("state", "State"),
         ("why", "Placement"),
         ("absences", "Absences"),
+        ("departure", "Departure"),
         ("deploy-request", "DeployRequest"),
         ("deployment", "Deployment"),
         ("deploy-status", "DeployStatus"),

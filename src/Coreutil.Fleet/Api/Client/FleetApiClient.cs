@@ -140,6 +140,18 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
         return null;
     }
 
+    public async Task<Departure?> FindDepartureAsync(string name, CancellationToken cancel)
+    {
+        using var reply = await SendAsync(HttpMethod.Get, $"x-units/{Uri.EscapeDataString(name)}/departure", null, cancel);
+        if (reply.StatusCode == HttpStatusCode.NotFound)
+        {
+            return null;
+        }
+
+        await EnsureSuccessAsync(reply, cancel);
+        return RegistryJson.ReadDeparture(await reply.Content.ReadAsStringAsync(cancel));
+    }
+
     public async Task<bool> RestartOnAsync(string name, string machineId, CancellationToken cancel)
     {
         using var reply = await SendAsync(HttpMethod.Post, $"x-units/{Uri.EscapeDataString(name)}/restart?machineID={machineId}", null, cancel);

@@ -104,6 +104,9 @@ public sealed class RegistryApi : IFleetApi, IDisposable
     public Task<IAsyncEnumerable<string>?> OpenJournalAsync(string name, string machineId, JournalQuery query, CancellationToken cancel) =>
         Task.FromResult<IAsyncEnumerable<string>?>(null);
 
+    public Task<Departure?> FindDepartureAsync(string name, CancellationToken cancel) =>
+        RegistryCall.RunAsync(_registry.FindDepartureAsync(name, cancel));
+
     public async Task<bool> RestartOnAsync(string name, string machineId, CancellationToken cancel)
     {
         using var machine = await FindMachineAsync(machineId, cancel);

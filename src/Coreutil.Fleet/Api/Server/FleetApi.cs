@@ -97,6 +97,7 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
             ["x-overview", "stream"] => parts.Overview.AnswerAsync(http, isStream: true),
             ["x-units", { Length: > 0 } name, ("start" or "stop") and var what] => parts.Units.SwitchAsync(http, name, isStart: what == "start"),
             ["x-units", { Length: > 0 } name, ("status" or "journal" or "restart") and var what] => parts.Local.AnswerAsync(http, name, what),
+            ["x-units", { Length: > 0 } name, "departure"] => parts.Local.AnswerDepartureAsync(http, name),
             ["x-units", { Length: > 0 } name, "why"] => PlanAsync(http, () => parts.Placement.ExplainAsync(http, name)),
             ["x-absences"] => PlanAsync(http, () => parts.Placement.ListAbsencesAsync(http)),
             ["x-machines", { Length: > 0 } id] => parts.Placement.ForgetAsync(http, id),

@@ -13,17 +13,36 @@ namespace Coreutil.Fleet.Api.Server;
 /// They come from the unit manager of the machine that runs the unit. Requests for another machine are forwarded to its fleetd. These paths are additions of
 /// coreutil.
 /// </summary>
+/// <param name="restart">Restarts a unit of this machine. Returns false if the unit has not been started again.</param>
 internal sealed class LocalUnitHandler(
-    IRegistry registry, IUnitManager manager, LocalUnits units, DockerContainers containers, MachineForwarder forwarder, string machineId, TimeProvider time)
+    IRegistry registry, IUnitManager manager, LocalUnits units, DockerContainers containers, MachineForwarder forwarder, string machineId,
+    Func<string, CancellationToken, Task<bool>> restart)
 {
     private const int DefaultLines = 10;
-    private static readonly TimeSpan _longestStop = TimeSpan.FromSeconds(100);
-    private static readonly TimeSpan _poll = TimeSpan.FromMilliseconds(100);
 
     // Each request can start a systemctl or a journalctl. A following journalctl takes one of root's inotify instances, of which there are 128.
     private readonly RequestLimit _requests = new(most: 110, mostReadOnly: 10, "journals and states of units");
 
     public Task AnswerAsync(HttpContext http, string name, string what) => _requests.AdmitAsync(http, () => RouteAsync(http, name, what));
+
+    /// <summary>Serves <c>/x-units/NAME/departure</c>, which tells a client where the journal of a destroyed or moved unit is.</summary>
+    public async Task AnswerDepartureAsync(HttpContext http, string name)
+    {
+        if (http.Request.Method != "GET")
+        {
+            await ApiReply.RefuseAsync(http, StatusCodes.Status405MethodNotAllowed, "only GET supported against this resource");
+            return;
+        }
+
+        if (await FindDepartureAsync(name, http.RequestAborted) is not { } departure)
+        {
+            await ApiReply.RefuseAsync(http, StatusCodes.Status404NotFound, "unit has left no machine in the last day");
+            return;
+        }
+
+        http.Response.ContentType = "application/json";
+        await http.Response.WriteAsync(RegistryJson.WriteDeparture(departure), http.RequestAborted);
+    }
 
     private async Task RouteAsync(HttpContext http, string name, string what)
     {
@@ -34,13 +53,12 @@ internal sealed class LocalUnitHandler(
             return;
         }
 
-        if (!registry.Snapshot.Jobs.TryGetValue(name, out var job))
+        if (await FindMachineAsync(http, name, isJournal: what == "journal") is not { } where)
         {
             await ApiReply.RefuseAsync(http, StatusCodes.Status404NotFound, "unit does not exist");
             return;
         }
 
-        string where = http.Request.Query["machineID"].ToString() is { Length: > 0 } asked ? asked : job.TargetMachine ?? machineId;
         if (where != machineId)
         {
             await forwarder.ForwardAsync(http, registry.Snapshot.Machines.GetValueOrDefault(where), where);
@@ -53,6 +71,45 @@ internal sealed class LocalUnitHandler(
             "journal" => WriteJournalAsync(http, name),
             _ => RestartAsync(http, name),
         });
+    }
+
+    /// <summary>
+    /// Returns the machine that answers, or null if the name is no unit of the fleet. The other units of a host must stay closed. So a unit
+    /// without a job has only its journal, and only on a machine where the registry shows that the fleet has run it.
+    /// </summary>
+    private async Task<string?> FindMachineAsync(HttpContext http, string name, bool isJournal)
+    {
+        string? asked = http.Request.Query["machineID"].ToString() is { Length: > 0 } id ? id : null;
+        if (registry.Snapshot.Jobs.TryGetValue(name, out var job))
+        {
+            return asked ?? job.TargetMachine ?? machineId;
+        }
+
+        if (!isJournal)
+        {
+            return null;
+        }
+
+        if (asked is not null && registry.Snapshot.StatesOf(name).Any(state => state.MachineId == asked))
+        {
+            return asked;
+        }
+
+        string? left = (await FindDepartureAsync(name, http.RequestAborted))?.MachineId;
+        return asked is null || asked == left ? left : null;
+    }
+
+    /// <summary>A destroyed unit that is still stopping has not been noted as departed yet, but has its state.</summary>
+    private async Task<Departure?> FindDepartureAsync(string name, CancellationToken cancel)
+    {
+        var snapshot = registry.Snapshot;
+        var stopping = snapshot.StatesOf(name).FirstOrDefault(state => snapshot.Machines.ContainsKey(state.MachineId));
+        if (stopping is not null && !snapshot.Jobs.ContainsKey(name))
+        {
+            return new(stopping.MachineId, HadTrouble: false);
+        }
+
+        return await registry.FindDepartureAsync(name, cancel);
     }
 
     private async Task WriteStatusAsync(HttpContext http, string name)
@@ -105,48 +162,8 @@ internal sealed class LocalUnitHandler(
             return;
         }
 
-        await manager.StopAsync(name, CancellationToken.None);
-        bool isStarted = false;
-        try
-        {
-            // Mark the unit as launched. Otherwise the agent would start it during this restart.
-            units.SetLaunched(name, isLaunched: true);
-            isStarted = await TryStartStoppedAsync(name, http.RequestAborted);
-        }
-        finally
-        {
-            if (!isStarted)
-            {
-                // From now on the agent starts the unit. If this process ends, the next fleetd does it.
-                units.SetLaunched(name, isLaunched: false);
-            }
-        }
-
-        await (isStarted
+        await (await restart(name, http.RequestAborted)
             ? ApiReply.WriteStatusAsync(http, StatusCodes.Status204NoContent)
             : ApiReply.RefuseAsync(http, StatusCodes.Status504GatewayTimeout, "unit has not started again yet: fleetd starts it when it has stopped, if it is still wanted"));
-    }
-
-    /// <summary>Starts the unit when it has stopped. Returns false if the stop takes too long, or if the agent has stopped the unit meanwhile.</summary>
-    private async Task<bool> TryStartStoppedAsync(string name, CancellationToken cancel)
-    {
-        long started = time.GetTimestamp();
-        while (!(await manager.ReadStatesAsync([name], cancel)).GetValueOrDefault(name, UnitState.NotFound).Activity.IsDown())
-        {
-            if (time.GetElapsedTime(started) > _longestStop)
-            {
-                return false;
-            }
-
-            await Task.Delay(_poll, time, cancel);
-        }
-
-        if (units.Current.GetValueOrDefault(name) is { IsLaunched: false })
-        {
-            return false;
-        }
-
-        await manager.StartAsync(name, cancel);
-        return true;
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Overview;
+using Coreutil.Fleet.Registry;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
@@ -75,6 +76,10 @@ internal sealed class FakeFleetApi : IFleetApi
 
     public Task<IAsyncEnumerable<string>?> OpenJournalAsync(string name, string machineId, JournalQuery query, CancellationToken cancel) =>
         Task.FromResult(OpenJournal is { } open ? open($"{name} {machineId}", query) : HasAdditions ? ReadLinesAsync(name, query.Lines) : null);
+
+    public Dictionary<string, Departure> Departures { get; } = [];
+
+    public Task<Departure?> FindDepartureAsync(string name, CancellationToken cancel) => Task.FromResult(Departures.GetValueOrDefault(name));
 
     public Task<bool> RestartOnAsync(string name, string machineId, CancellationToken cancel)
     {

@@ -1,6 +1,7 @@
 using Coreutil.Fleet.Agent;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
+using Coreutil.Units;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Tests.Fleet.Agent;
@@ -110,6 +111,29 @@ public sealed class FenceTests : IAsyncDisposable
 
         await _machine.Time.PassAsync(TimeSpan.FromSeconds(1));
         await Eventually.IsTrueAsync(() => !_machine.Manager.IsActive("a.service"), "the unit is not stopped");
+    }
+
+    [Fact]
+    public async Task A_fence_waits_for_no_delay_and_leaves_a_finished_command_alone()
+    {
+        await LaunchAsync("a.service", "[Service]\nExecStart=/a\n[X-Fleet]\nAnnounce=/a\nAnnouncePort=1\nAnnounceDelaySec=30\n");
+        await LaunchAsync("migrate.service", "[Service]\nType=oneshot\nExecStart=/migrate\n");
+        _machine.Manager.Become("migrate.service", "inactive", "dead");
+        _machine.Manager.EndStart("migrate.service", StartResult.Done);
+        await _machine.Publisher.PublishAsync(CancellationToken.None);
+        _machine.Time.Advance(TimeSpan.FromSeconds(4));
+
+        _machine.Run(_machine.NewAgent(TimeSpan.FromSeconds(3)).GuardAsync);
+
+        await Eventually.IsTrueAsync(() => _machine.Units.Current["a.service"] is { IsLaunched: false }, "the unit is not stopped");
+        Assert.False(_machine.Units.Current["migrate.service"].NeedsStart);
+
+        async Task LaunchAsync(string name, string text)
+        {
+            await _machine.Manager.LoadAsync(name, text, CancellationToken.None);
+            await _machine.Units.ReadAsync(CancellationToken.None);
+            await _machine.Units.LaunchAsync(name, CancellationToken.None);
+        }
     }
 
     [Fact]

@@ -113,5 +113,44 @@ public sealed class LocalUnitsTests : IDisposable
         Assert.False(new LaunchRecord(Record).Contains(Unit));
     }
 
+    // The unit is still active when fleetd ends, because its stop waits for other units.
+    [Fact]
+    public async Task The_next_process_owes_an_interrupted_unit_its_start_once_the_awaited_unit_has_started()
+    {
+        var units = NewUnits();
+        foreach (string name in (string[])[Unit, "b.service"])
+        {
+            await _manager.LoadAsync(name, FakeMachine.Text, Cancel);
+            await units.ReadAsync(Cancel);
+            await units.LaunchAsync(name, Cancel);
+        }
+
+        units.Interrupt([Unit]);
+        units.Interrupt(["b.service"], waitFor: Unit);
+        var next = NewUnits();
+        await next.ReadAsync(Cancel);
+        Assert.Equal([true, false], next.Current.Values.Select(unit => unit.NeedsStart));
+
+        await next.LaunchAsync(Unit, Cancel);
+        Assert.Equal([false, true], (await NewUnits().ReadAsync(Cancel)).Values.Select(unit => unit.NeedsStart));
+    }
+
+    [Fact]
+    public async Task A_command_is_recorded_before_its_start_unless_the_start_is_refused()
+    {
+        await _manager.LoadAsync(Unit, "[Service]\nType=oneshot\nExecStart=/migrate\n", Cancel);
+        var units = NewUnits();
+        await units.ReadAsync(Cancel);
+        _manager.Failures[$"Start {Unit}"] = "a unit it needs is missing";
+        await Assert.ThrowsAsync<IOException>(() => units.LaunchAsync(Unit, Cancel));
+        Assert.True((await NewUnits().ReadAsync(Cancel))[Unit].NeedsStart);
+
+        // fleetd is killed before it gets the answer of the unit manager.
+        _manager.Failures.Clear();
+        _manager.Pauses[$"Start {Unit}"] = new TaskCompletionSource().Task;
+        _ = units.LaunchAsync(Unit, Cancel);
+        Assert.False((await NewUnits().ReadAsync(Cancel))[Unit].NeedsStart);
+    }
+
     private LocalUnits NewUnits() => new(_manager, new(Record), new SpecifierContext { HostName = "host" });
 }

@@ -61,10 +61,41 @@ public sealed class UnitHealthTests : IAsyncDisposable
     {
         var unit = _machine.Units.Recognise(Name, "[Service]\nExecStart=/a\n[X-Fleet]\nAnnounce=/a\nAnnouncePort=1\nAnnounceDelaySec=0\n");
         Assert.Null(ObserveLater(unit));
-        await _machine.Health.RetireAsync([new(Name, unit)], () => Task.CompletedTask, TestContext.Current.CancellationToken);
+        (await _machine.Health.RetireAsync([new(Name, unit)], TestContext.Current.CancellationToken)).Dispose();
         _machine.Time.Advance(TimeSpan.FromSeconds(20));
 
         Assert.Equal(("is about to stop", null), (ObserveLater(unit), _machine.Keys["/a"]));
+    }
+
+    // The machine was frozen. Its unit runs on m2 by now, but its orders are still the old ones.
+    [Theory]
+    [InlineData("m1", null)]
+    [InlineData("m2", "cannot be announced: /a belongs to the copy on Machine(m2)")]
+    public async Task The_key_of_another_copy_is_taken_only_by_the_machine_that_the_unit_is_scheduled_to(string target, string? trouble)
+    {
+        const string Other = """{"host":"m2","port":1,"health":"healthy","unit":"a.service","machine":"m2"}""";
+        var cancel = TestContext.Current.CancellationToken;
+        var unit = _machine.Units.Recognise(Name, "[Service]\nExecStart=/a\n[X-Fleet]\nAnnounce=/a\nAnnouncePort=1\nAnnounceDelaySec=0\n");
+        await _machine.Keys.SetAsync("/a", Other, new(), cancel);
+        await _machine.Registry.ScheduleAsync(Name, target, cancel);
+
+        Assert.Equal(trouble, ObserveLater(unit));
+        (await _machine.Health.RetireAsync([new(Name, unit)], cancel)).Dispose();
+        Assert.Equal(target == "m2" ? Other : null, _machine.Keys["/a"]);
+    }
+
+    [Fact]
+    public async Task A_new_fleetd_removes_the_key_of_a_unit_that_has_ended_meanwhile()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        var unit = _machine.Units.Recognise(Name, "[Service]\nExecStart=/a\n[X-Fleet]\nAnnounce=/a\nCheck=http://:1/\n");
+        await _machine.Keys.SetAsync("/a", """{"host":"m1","port":1,"health":"healthy","unit":"a.service","machine":"m1"}""", new(), cancel);
+        ObserveLater(unit);
+        Assert.NotNull(_machine.Keys["/a"]);
+
+        await _machine.Health.ObserveAsync(unit, new(Name, FakeMachine.Id, new("loaded", "failed", "failed"), unit.Hash), cancel);
+
+        Assert.Null(_machine.Keys["/a"]);
     }
 
     private string? ObserveLater(LocalUnit unit, Container? container = null)

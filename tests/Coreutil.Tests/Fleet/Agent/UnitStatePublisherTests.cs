@@ -1,4 +1,6 @@
+using Coreutil.Fleet.Agent;
 using Coreutil.Fleet.Registry;
+using Coreutil.Units;
 
 namespace Coreutil.Tests.Fleet.Agent;
 
@@ -190,6 +192,113 @@ public sealed class UnitStatePublisherTests : IAsyncLifetime
         await PassAsync(_second);
         await Eventually.IsTrueAsync(() => State is not null, "the state is not published");
         Assert.Equal(1, _machine.Log.Count("Unit states not published: no bus"));
+    }
+
+    [Theory]
+    [InlineData(StartResult.Done)]
+    [InlineData(StartResult.Failed)]
+    public async Task The_result_of_a_start_is_published_only_while_the_unit_is_down_and_not_stopped_by_the_agent(StartResult result)
+    {
+        Assert.Null(await PublishStartAsync());
+        _machine.Manager.IsStartingSlowly = true;
+        await _machine.Manager.StopAsync(Unit, CancellationToken.None);
+        await _machine.Units.LaunchAsync(Unit, CancellationToken.None);
+        Assert.Equal(StartResult.Pending, await PublishStartAsync());
+        _machine.Manager.EndStart(Unit, result);
+        Assert.Equal(result, await PublishStartAsync());
+
+        _machine.Units.Interrupt([Unit]);
+        Assert.Null(await PublishStartAsync());
+    }
+
+    // "Inactive and done" would tell the engine that the service has ended by itself.
+    [Fact]
+    public async Task A_stop_between_the_reading_of_a_unit_and_of_its_state_is_no_result_of_its_start()
+    {
+        _machine.Manager.OnReadingStates = () =>
+        {
+            _machine.Manager.OnReadingStates = null;
+            _machine.Units.Interrupt([Unit]);
+            _machine.Manager.Become(Unit, "inactive", "dead");
+        };
+
+        await _machine.Publisher.PublishAsync(CancellationToken.None);
+        await _machine.Publisher.PublishAsync(CancellationToken.None);
+
+        Assert.Equal(1, CountWrites(_machine.Layout.State(Unit, FakeMachine.Id)));
+        Assert.Null(RegistryJson.ReadState(Unit, FakeMachine.Id, State!)!.Start);
+    }
+
+    [Fact]
+    public async Task The_end_of_the_start_job_of_an_active_unit_costs_no_write()
+    {
+        _machine.Manager.EndStart(Unit, StartResult.Pending);
+        await PublishStartAsync();
+        _machine.Manager.EndStart(Unit, StartResult.Done);
+        await PublishStartAsync();
+
+        Assert.Equal(1, CountWrites(_machine.Layout.State(Unit, FakeMachine.Id)));
+    }
+
+    // The machine shuts down, and its unit stops slowly. The user destroys the unit and creates it again, so the engine removes the machine's
+    // assignment. Then the machine is cut off. Only the state keeps the new unit from starting elsewhere.
+    [Fact]
+    public async Task A_state_does_not_expire_early_because_its_machine_has_lost_its_assignment()
+    {
+        _machine.FollowEngine(RegistryLayout.Native);
+        await _machine.AssignAsync();
+        await UntilOrdersAsync<Orders.Assigned>();
+        await _machine.Registry.RemoveAssignmentAsync(FakeMachine.Id, CancellationToken.None);
+        await UntilOrdersAsync<Orders.Awaited>();
+        _machine.Time.Advance(FakeMachine.Ttl);
+        await UntilOrdersAsync<Orders.FromRegistry>();
+
+        await _machine.Publisher.PublishAsync(CancellationToken.None);
+        _machine.Time.Advance(TimeSpan.FromHours(1));
+
+        Assert.NotNull(State);
+    }
+
+    [Fact]
+    public async Task With_a_fence_a_state_in_the_layout_of_upstream_outlasts_the_hold_of_its_machine()
+    {
+        var m = _machine;
+        var promise = new FencePromise(m.Registry, m.Units, FakeMachine.Id, TimeSpan.FromSeconds(10));
+        var publisher = new UnitStatePublisher(
+            m.Registry, m.Watch, m.Manager, m.Units, m.Containers, m.Health, FakeMachine.Id, FakeMachine.Ttl, m.Time, m.Log)
+        {
+            Promise = promise,
+        };
+        m.FollowEngine(RegistryLayout.Original);
+        await promise.RenewAsync(CancellationToken.None);
+        await publisher.PublishAsync(CancellationToken.None);
+
+        // The machine is cut off just before the state is due again.
+        m.Time.Advance(RegistryLayout.Original.StatePeriod(FakeMachine.Ttl) + FakeMachine.Ttl + promise.Hold);
+
+        Assert.NotNull(State);
+    }
+
+    [Theory]
+    [InlineData("active", false)]
+    [InlineData("failed", true)]
+    public async Task A_unit_that_leaves_is_noted_with_its_health_before_the_stop(string state, bool hadTrouble)
+    {
+        _machine.Manager.Become(Unit, state, "");
+        await PublishStartAsync();
+        _machine.Units.SetLaunched(Unit, isLaunched: false);
+        _machine.Manager.Become(Unit, "inactive", "dead");
+        await PublishStartAsync();
+        _machine.Units.Set(Unit, null);
+        await _machine.Publisher.PublishAsync(CancellationToken.None);
+
+        Assert.Equal(new(FakeMachine.Id, hadTrouble), await _machine.Registry.FindDepartureAsync(Unit, CancellationToken.None));
+    }
+
+    private async Task<StartResult?> PublishStartAsync()
+    {
+        await _machine.Publisher.PublishAsync(CancellationToken.None);
+        return RegistryJson.ReadState(Unit, FakeMachine.Id, State!)!.Start;
     }
 
     private Task PassAsync(TimeSpan pause) => _machine.Time.PassAsync(pause);

@@ -43,6 +43,88 @@ public sealed class AnnouncementTests : IDisposable
         Assert.DoesNotContain($"set {Key}", _fleet.Store.History[events..]);
     }
 
+    [Theory]
+    [InlineData("stop")]
+    [InlineData("unload")]
+    [InlineData("replace")]
+    [InlineData("drain")]
+    [InlineData("purge")]
+    [InlineData("restart")]
+    public void Each_stop_first_retires_the_units_that_stop_with_it(string kind)
+    {
+        _fleet.Start(Text("v"), "app");
+        _fleet.Start(Text("v", $"{Announce}\nAnnounceDelaySec=9\nMachineOf=app.service", "[Unit]\nBindsTo=app.service\n"), "proxy");
+        _fleet.Do(cancel => kind switch
+        {
+            "stop" => _fleet.User.SetTargetStateAsync("app.service", TargetState.Loaded, cancel),
+            "unload" => _fleet.User.SetTargetStateAsync("app.service", TargetState.Inactive, cancel),
+            "replace" => _fleet.User.CreateJobAsync("app.service", new(UnitText.HashOf(Text("w")), Text("w")), TargetState.Launched, cancel),
+            "drain" => _fleet.Operations.SetDrainedAsync("m1", isDrained: true, cancel),
+            "purge" => Task.FromResult(_fleet.Machines[0].StopAsync()),
+            _ => Task.FromResult(_fleet.Machines[0].Fleetd!.Agent.RestartAsync("app.service", cancel)),
+        });
+
+        _fleet.Until(() => _fleet.Store[Key] is null);
+        _fleet.Pass(7);
+        Assert.Empty(_fleet.Stops);
+
+        _fleet.Until(() => _fleet.Stops.Count == 2);
+        _fleet.Pass(60);
+        Assert.Equal(kind is not ("stop" or "unload"), _fleet.Store[Key] is not null);
+    }
+
+    [Fact]
+    public void The_delay_of_a_stop_holds_up_no_other_unit()
+    {
+        _fleet.Start(Text("v", $"{Announce}\nAnnounceDelaySec=30\nMachineID=m1"), "a");
+        _fleet.Do(cancel => _fleet.User.SetTargetStateAsync("a.service", TargetState.Loaded, cancel));
+        _fleet.Until(() => _fleet.Store[Key] is null);
+
+        _fleet.Start(Text("v", "MachineID=m1"), "b");
+
+        Assert.Equal("a/m1/v b/m1/v", _fleet.Running);
+    }
+
+    [Fact]
+    public void A_unit_whose_stop_is_called_off_keeps_running_and_is_announced_again()
+    {
+        _fleet.Start(Text("v", $"{Announce}\nAnnounceDelaySec=20"), "a");
+        _fleet.Do(cancel => _fleet.User.SetTargetStateAsync("a.service", TargetState.Loaded, cancel));
+        _fleet.Until(() => _fleet.Store[Key] is null);
+
+        _fleet.Do(cancel => _fleet.User.SetTargetStateAsync("a.service", TargetState.Launched, cancel));
+
+        _fleet.Until(() => _fleet.Store[Key] is not null);
+        Assert.Empty(_fleet.Stops);
+    }
+
+    [Fact]
+    public void The_delay_is_kept_if_fleetd_is_killed_after_the_removal_of_the_key()
+    {
+        _fleet.Start(Text("v", $"{Announce}\nAnnounceDelaySec=20"), "a");
+        _fleet.Do(cancel => _fleet.User.SetTargetStateAsync("a.service", TargetState.Inactive, cancel));
+        _fleet.Until(() => _fleet.Store[Key] is null);
+
+        _fleet.Do(_fleet.Machines[0].Kill);
+        _fleet.Do(_fleet.Machines[0].Start);
+        _fleet.Pass(18);
+
+        Assert.Empty(_fleet.Stops);
+        _fleet.Until(() => _fleet.Running == "");
+    }
+
+    [Fact]
+    public void A_key_that_somebody_removes_is_soon_written_again()
+    {
+        _fleet.Start(Text("v", Announce), "a");
+        for (int time = 0; time < 3; time++)
+        {
+            _fleet.Do(cancel => _fleet.Store.DeleteAsync(Key, new(), cancel));
+            _fleet.Pass(9);
+            Assert.NotNull(_fleet.Store[Key]);
+        }
+    }
+
     [Fact]
     public void A_foreign_key_is_neither_replaced_nor_removed()
     {

@@ -45,6 +45,11 @@ internal sealed class SimulatedMachine
 
     public SimulatedLink Link { get; }
 
+    public FleetMember? Fleetd => _fleetd;
+
+    /// <summary>Cancelled when the present fleetd ends.</summary>
+    public CancellationToken Ended => _stopLoops.Token;
+
     public bool HasFleetd => _fleetd is not null;
 
     /// <summary>True while fleetd is stopping.</summary>

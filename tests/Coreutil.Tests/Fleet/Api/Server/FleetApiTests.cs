@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
+using Coreutil.Fleet.Agent;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Api.Server;
@@ -25,6 +26,7 @@ public sealed class FleetApiTests : IAsyncLifetime
     private readonly string _directory = Directory.CreateTempSubdirectory("api").FullName;
     private readonly FleetApiClient _client;
     private readonly FleetConfig _config;
+    private readonly AgentLoop _agent;
     private FleetApiServer? _server;
     private string? _failure;
     private bool _isAvailable = true;
@@ -34,6 +36,7 @@ public sealed class FleetApiTests : IAsyncLifetime
         var socket = new Uri($"unix://{_directory}/fleet.sock");
         _config = new() { Listen = [socket, new($"unix://{_directory}/read.sock?readonly=true")] };
         _client = new(socket);
+        _agent = _machine.NewAgent();
     }
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -218,6 +221,39 @@ public sealed class FleetApiTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_destroyed_unit_has_its_journal_for_a_day_and_only_on_the_machine_that_it_has_left()
+    {
+        await RunUnitAsync();
+        await _machine.Publisher.PublishAsync(Cancel);
+        await _machine.Registry.DestroyJobAsync(Unit, Cancel);
+        await _machine.AssignAsync();
+        await Eventually.IsTrueAsync(() => _machine.Keys[_machine.Layout.State(Unit, "m1")] is null, "the unit stays");
+        await Eventually.IsTrueAsync(() => !_machine.Registry.Snapshot.States.Any(), "the mirror keeps the state");
+
+        Assert.Equal(new("m1", HadTrouble: false), await _client.FindDepartureAsync(Unit, Cancel));
+        Assert.Equal([$"{Unit} says 1"], await ReadJournalAsync(_client, "m1", lines: 1, isFollowing: false));
+        await Assert.ThrowsAsync<FleetApiException>(() => _client.OpenJournalAsync(Unit, "m2", new(1), Cancel));
+        await Assert.ThrowsAsync<FleetApiException>(() => _client.ReadStatusAsync(Unit, "m1", Cancel));
+
+        _machine.Time.Advance(TimeSpan.FromHours(25));
+        Assert.Null(await _client.FindDepartureAsync(Unit, Cancel));
+        await Assert.ThrowsAsync<FleetApiException>(() => _client.OpenJournalAsync(Unit, "m1", new(1), Cancel));
+    }
+
+    [Theory]
+    [InlineData("ssh.service", "m1")]
+    [InlineData("ssh.service", "")]
+    [InlineData("*", "m1")]
+    public async Task The_journal_of_a_unit_that_the_fleet_never_had_stays_closed(string name, string machineId)
+    {
+        await _machine.Registry.NoteDepartureAsync(Unit, new("m1", HadTrouble: true), isReplacing: true, Cancel);
+
+        var refusal = await Assert.ThrowsAsync<FleetApiException>(() => _client.OpenJournalAsync(name, machineId, new(1), Cancel));
+
+        Assert.Contains("unit does not exist", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Status_contains_the_container_of_the_unit()
     {
         await CreateAsync(Unit, TargetState.Launched);
@@ -236,6 +272,7 @@ public sealed class FleetApiTests : IAsyncLifetime
         await CreateAsync(Unit, TargetState.Launched);
         await _machine.Manager.LoadAsync(Unit, FakeMachine.Text, Cancel);
         await _machine.Manager.StartAsync(Unit, Cancel);
+        await _machine.Units.ReadAsync(Cancel);
         _machine.Manager.IsStoppingSlowly = true;
         var restart = _client.RestartOnAsync(Unit, "m1", Cancel);
         for (int look = 0; look < 3; look++)
@@ -328,7 +365,7 @@ public sealed class FleetApiTests : IAsyncLifetime
 
         for (int time = 0; time < 2; time++)
         {
-            await using (var other = await LoopbackServer.StartAsync(NewApi("m2", manager).AnswerAsync))
+            await using (var other = await LoopbackServer.StartAsync(NewApi("m2", manager, restart: StartOn(manager)).AnswerAsync))
             {
                 await _machine.Registry.WriteNotesAsync("m2", other.Url.GetLeftPart(UriPartial.Authority), Cancel);
                 await Eventually.IsTrueAsync(
@@ -542,24 +579,32 @@ public sealed class FleetApiTests : IAsyncLifetime
 
     private async Task StartServerAsync() => _server = await FleetApiServer.StartAsync(_config, NewApi("m1", _machine.Manager).AnswerAsync, _machine.Log, Cancel);
 
-    private FleetApi NewApi(string machineId, MemoryUnitManager manager, int tokenLimit = 2, Func<string, string?>? findFailure = null) => new(
+    private FleetApi NewApi(
+        string machineId, MemoryUnitManager manager, int tokenLimit = 2, Func<string, string?>? findFailure = null,
+        Func<string, CancellationToken, Task<bool>>? restart = null) => new(
         new(
             _machine.Registry,
             new(_machine.Registry, tokenLimit),
             new(_machine.Registry, tokenLimit: 2, _machine.Log),
-            new(_machine.Registry, manager, _machine.Units, _machine.Containers, _forwarder, machineId, _machine.Time),
+            new(_machine.Registry, manager, _machine.Units, _machine.Containers, _forwarder, machineId, restart ?? _agent.RestartAsync),
             new(_machine.Registry, findFailure ?? (_ => _failure), machineId),
             new(_machine.Registry, _ => Task.FromResult(_isAvailable), _machine.Time),
             new()),
         _ => Task.FromResult(_isAvailable),
         _machine.Log);
 
+    private static Func<string, CancellationToken, Task<bool>> StartOn(MemoryUnitManager manager) => async (name, cancel) =>
+    {
+        await manager.StartAsync(name, cancel);
+        return true;
+    };
+
     /// <summary>Lets the agent run the unit. The unit stops slowly.</summary>
     private async Task RunUnitAsync()
     {
         _machine.FollowEngine(RegistryLayout.Native);
         _machine.Run(_machine.Watch.RunAsync);
-        _machine.Run(_machine.NewAgent().RunAsync);
+        _machine.Run(_agent.RunAsync);
         await _machine.AssignAsync((Unit, TargetState.Launched));
         await Eventually.IsTrueAsync(
             () => _machine.Units.Current.GetValueOrDefault(Unit) is { IsLaunched: true } && _machine.Registry.Snapshot.Jobs.GetValueOrDefault(Unit)?.TargetState == TargetState.Launched,

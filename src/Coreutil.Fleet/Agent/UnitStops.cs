@@ -1,0 +1,206 @@
+using System.Collections.Immutable;
+using Coreutil.Core.Tasks;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Units;
+using Microsoft.Extensions.Logging;
+
+namespace Coreutil.Fleet.Agent;
+
+/// <summary>
+/// Stops, unloads and restarts the units of this machine. The unit manager also stops the dependents of a unit, so each stop has three steps:
+/// <list type="number">
+/// <item>The keys of the unit and its dependents are withdrawn, and their <c>AnnounceDelaySec=</c> passes.</item>
+/// <item>They are recorded as interrupted. So their end is not published as the result of a start, and no crash loses their next start.</item>
+/// <item>The unit manager is asked.</item>
+/// </list>
+/// </summary>
+public sealed class UnitStops(
+    IRegistry registry, AssignmentWatch watch, IUnitManager manager, LocalUnits units, UnitHealth health, string machineId,
+    TimeProvider time, ILogger log)
+{
+    private static readonly TimeSpan _longestRestart = TimeSpan.FromSeconds(100);
+    private static readonly TimeSpan _poll = TimeSpan.FromMilliseconds(100);
+
+    // Keeps the start of a restart from overtaking another stop of the unit.
+    private readonly Turns _turns = new();
+    private ImmutableList<string> _restarting = [];
+
+    /// <summary>True if a stop of the unit may have to wait for a delay.</summary>
+    public bool HasKeys(string name) => GroupOf(name).Any(unit => unit.Value.Service.Key is not null);
+
+    /// <summary>Returns the units that must not start now, because their start would cancel a stop, or bring back an old file.</summary>
+    /// <param name="stopping">The units whose stop or unload has not ended.</param>
+    public HashSet<string> FindHeld(IEnumerable<string> stopping)
+    {
+        var held = units.Current.Where(unit => unit.Value.IsWaiting).Select(unit => unit.Key).ToHashSet(StringComparer.Ordinal);
+        foreach (string name in stopping.Concat(Volatile.Read(ref _restarting)))
+        {
+            held.UnionWith([name, .. DependentsOf(name), .. Dependents.TriggersOf(name)]);
+        }
+
+        return held;
+    }
+
+    /// <summary>Returns false if the stop was called off during the delay. The unit then keeps running, and is announced again.</summary>
+    public async Task<bool> StopAsync(string name, Func<bool> isCalledOff, CancellationToken cancel)
+    {
+        using var retirement = await health.RetireAsync(GroupOf(name), cancel);
+        if (isCalledOff())
+        {
+            log.StopCalledOff(name);
+            return false;
+        }
+
+        await registry.ClearLaunchedAsync(name, machineId, cancel);
+        using (await _turns.TakeAsync(cancel))
+        {
+            units.Interrupt([name]);
+            units.Interrupt(StartedAgainAfter(name), waitFor: name);
+        }
+
+        await manager.StopAsync(name, cancel);
+        units.SetLaunched(name, isLaunched: false);
+        return true;
+    }
+
+    /// <param name="name">The name of the unit.</param>
+    /// <param name="isReplacing">Another file of the unit is loaded next, so its dependents start again at once.</param>
+    /// <param name="isCutOff">The unit may soon start on another machine, so its stop does not wait for the store or for a delay.</param>
+    /// <param name="cancel">Cancels the wait. A stop that was requested continues.</param>
+    public async Task UnloadAsync(string name, bool isReplacing, bool isCutOff, CancellationToken cancel)
+    {
+        using var retirement = await health.RetireAsync(isCutOff ? [] : GroupOf(name), cancel);
+        if (watch.IsLive && units.Current.GetValueOrDefault(name) is { IsLaunched: true })
+        {
+            await TryClearLaunchedAsync(name, cancel);
+        }
+
+        using (await _turns.TakeAsync(cancel))
+        {
+            // A socket fails if its service cannot start. It gets another try with the service's next file.
+            units.Interrupt(isReplacing ? Dependents.TriggersOf(name) : []);
+            units.Interrupt(StartedAgainAfter(name), waitFor: isReplacing ? null : name);
+
+            // The stop may outlast this call. If the unit is wanted again meanwhile, the agent then starts it again.
+            units.SetLaunched(name, isLaunched: false);
+        }
+
+        await manager.UnloadAsync(name, cancel);
+        units.Set(name, null);
+    }
+
+    /// <summary>
+    /// Stops a launched unit, and starts it when it is down. Returns false if the stop takes too long, or if the agent has other plans for
+    /// the unit. The agent's loop then starts it if it is still wanted. The loop also starts the dependents.
+    /// </summary>
+    public async Task<bool> RestartAsync(string name, CancellationToken cancel)
+    {
+        ImmutableInterlocked.Update(ref _restarting, all => all.Add(name));
+        try
+        {
+            if (await InterruptAsync(name, cancel) is not { } interrupted)
+            {
+                return false;
+            }
+
+            using var turn = await _turns.TakeAsync(cancel);
+            if (!ReferenceEquals(units.Current.GetValueOrDefault(name), interrupted))
+            {
+                return false;
+            }
+
+            await units.LaunchAsync(name, cancel);
+            return true;
+        }
+        finally
+        {
+            ImmutableInterlocked.Update(ref _restarting, all => all.Remove(name));
+        }
+    }
+
+    /// <summary>
+    /// Stops all launched units at once, and marks them as not launched, so that they start again if they still belong to this machine when
+    /// the store is back. A command that has ended stays as it is, because it must not run again.
+    /// </summary>
+    public async Task FenceAsync(TaskFailures failures, CancellationToken cancel)
+    {
+        var launched = units.Current.Where(unit => unit.Value.IsLaunched).ToDictionary(StringComparer.Ordinal);
+        ImmutableArray<string> commands = [.. launched.Keys.Where(name => launched[name] is { IsOneTime: true, Interruption: null })];
+        var states = ImmutableDictionary<string, UnitState>.Empty;
+        if (!commands.IsEmpty)
+        {
+            await failures.TryAsync(new("read units"), async () => states = await manager.ReadStatesAsync(commands, cancel));
+        }
+
+        string[] running = [.. launched.Keys.Where(name => !HasEnded(name))];
+        await failures.TryAsync(new("record the fence"), () =>
+        {
+            units.Interrupt(running);
+            return Task.CompletedTask;
+        });
+        await Task.WhenAll(running.Select(name => failures.TryAsync(new("fence", name), async () =>
+        {
+            await manager.StopAsync(name, cancel);
+            units.SetLaunched(name, isLaunched: false);
+        })));
+
+        bool HasEnded(string name) => states.TryGetValue(name, out var state) && state.Activity.IsDown() && state.LastStart == StartResult.Done;
+    }
+
+    /// <summary>Stops the unit for a restart. Returns its record when it is down, or null if it is not launched or does not stop.</summary>
+    private async Task<LocalUnit?> InterruptAsync(string name, CancellationToken cancel)
+    {
+        using var retirement = await health.RetireAsync(GroupOf(name), cancel);
+        LocalUnit interrupted;
+        using (await _turns.TakeAsync(cancel))
+        {
+            if (units.Current.GetValueOrDefault(name) is not { IsLaunched: true })
+            {
+                return null;
+            }
+
+            units.Interrupt([name, .. StartedAgainAfter(name)]);
+            interrupted = units.Current[name];
+        }
+
+        await manager.StopAsync(name, CancellationToken.None);
+        long begun = time.GetTimestamp();
+        while (!(await manager.ReadStatesAsync([name], cancel)).GetValueOrDefault(name, UnitState.NotFound).Activity.IsDown())
+        {
+            if (time.GetElapsedTime(begun) > _longestRestart)
+            {
+                return null;
+            }
+
+            await Task.Delay(_poll, time, cancel);
+        }
+
+        return interrupted;
+    }
+
+    private async Task TryClearLaunchedAsync(string name, CancellationToken cancel)
+    {
+        try
+        {
+            await registry.ClearLaunchedAsync(name, machineId, cancel);
+        }
+        catch (Exception failure) when (ExpectedFailure.Is(failure))
+        {
+            // A purge must stop units even if the store is unreachable. The key then expires, or RegistryCare removes it.
+            log.TaskFailed($"heartbeat of Unit({name})", failure.Message);
+        }
+    }
+
+    private ImmutableArray<string> DependentsOf(string name) => Dependents.Of(name, units.Current.Select(unit => (unit.Key, unit.Value.Needs)));
+
+    /// <summary>A command that runs once passes the stop on to its own dependents, but must not run again.</summary>
+    private string[] StartedAgainAfter(string name) =>
+        [.. DependentsOf(name).Where(other => units.Current.GetValueOrDefault(other) is { IsOneTime: false })];
+
+    private KeyValuePair<string, LocalUnit>[] GroupOf(string name)
+    {
+        var current = units.Current;
+        return [.. DependentsOf(name).Prepend(name).Where(current.ContainsKey).Select(member => KeyValuePair.Create(member, current[member]))];
+    }
+}
