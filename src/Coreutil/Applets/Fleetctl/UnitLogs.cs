@@ -20,15 +20,20 @@ internal sealed class UnitLogs(IFleetApi api, AppletContext context, IReadOnlyLi
 
     private readonly string[] _patterns = [.. arguments.Where(UnitPatterns.IsPattern)];
     private readonly HashSet<string> _names = [.. arguments.Where(argument => !UnitPatterns.IsPattern(argument)).Select(UnitName.Mangle)];
+
+    // The journals on machines that the named units have left.
+    private readonly List<Source> _departed = [];
     private int _labelWidth;
 
     /// <exception cref="FleetApiException">The arguments name no journal, or too many to follow.</exception>
     public async Task<int> PrintAsync(JournalQuery query, CancellationToken cancel)
     {
         var names = await UnitPatterns.ExpandAsync(api, arguments, cancel);
+        await FindDepartedAsync(cancel);
         var sources = await FindSourcesAsync(query, cancel);
         bool isComplete = sources.Length > 0;
-        foreach (string name in names.Select(UnitName.Mangle).Except(sources.Select(source => source.Unit)).Where(name => sources.Length == 0 || _names.Contains(name)))
+        var found = sources.Where(source => !source.IsOptional).Select(source => source.Unit);
+        foreach (string name in names.Select(UnitName.Mangle).Except(found).Where(name => sources.Length == 0 || _names.Contains(name)))
         {
             _ = await api.FindUnitAsync(name, cancel) ?? throw new FleetApiException($"unit {name} does not exist") { Advice = "See 'fleetctl list-unit-files'." };
             await TellAsync($"Unit {name} is {(machine.Length == 0 ? "on no machine" : $"not on machine {machine}")}. See 'fleetctl why {name}'.");
@@ -50,6 +55,28 @@ internal sealed class UnitLogs(IFleetApi api, AppletContext context, IReadOnlyLi
         return isComplete ? ExitCode.Success : ExitCode.Failure;
     }
 
+    /// <summary>
+    /// Adds the machine that a unit has left if the unit is destroyed, if it had trouble there, or if the user names that machine. After a
+    /// failed deployment or move, the cause is there.
+    /// </summary>
+    private async Task FindDepartedAsync(CancellationToken cancel)
+    {
+        foreach (string name in _names)
+        {
+            var departure = await api.FindDepartureAsync(name, cancel);
+            if (departure is null || !departure.MachineId.StartsWith(machine, StringComparison.Ordinal))
+            {
+                continue;
+            }
+
+            bool isAsked = machine.Length > 0 || await api.FindUnitAsync(name, cancel) is null;
+            if (isAsked || departure.HadTrouble)
+            {
+                _departed.Add(new(name, departure.MachineId, IsOptional: !isAsked));
+            }
+        }
+    }
+
     private async Task<Source[]> FindSourcesAsync(JournalQuery query, CancellationToken cancel)
     {
         Source[] sources =
@@ -57,7 +84,9 @@ internal sealed class UnitLogs(IFleetApi api, AppletContext context, IReadOnlyLi
             .. (await Observation.AskAsync(api.ListStatesAsync, context.Time, cancel))
                 .Where(state => state.MachineId.StartsWith(machine, StringComparison.Ordinal))
                 .Where(state => _names.Contains(state.Name) || _patterns.Any(pattern => UnitPatterns.IsMatch(pattern, state.Name)))
-                .Select(state => new Source(state.Name, state.MachineId)).Distinct().OrderBy(source => source.Label, StringComparer.Ordinal),
+                .Select(state => new Source(state.Name, state.MachineId))
+                .Concat(_departed).DistinctBy(source => (source.Unit, source.MachineId))
+                .OrderBy(source => source.Label, StringComparer.Ordinal),
         ];
         _labelWidth = sources.Select(source => source.Label.Length).Append(_labelWidth).Max();
         return query.IsFollowing && sources.Length > MostFollowed
@@ -84,7 +113,7 @@ internal sealed class UnitLogs(IFleetApi api, AppletContext context, IReadOnlyLi
             await TellAsync($"Unable to read {source.Label}: {failure}");
         }
 
-        return isComplete && failure is null;
+        return isComplete && (failure is null || source.IsOptional);
     }
 
     /// <summary>Keeps one reader for each journal, while units move, appear and vanish. Only an exception ends it.</summary>
@@ -196,7 +225,8 @@ internal sealed class UnitLogs(IFleetApi api, AppletContext context, IReadOnlyLi
         return message;
     }
 
-    private sealed record Source(string Unit, string MachineId)
+    /// <param name="IsOptional">The unit has moved away from this machine, so the command succeeds without this journal.</param>
+    private sealed record Source(string Unit, string MachineId, bool IsOptional = false)
     {
         public string Label => $"{Unit} {MachineLegend.ShortId(MachineId, isFull: false)}";
     }

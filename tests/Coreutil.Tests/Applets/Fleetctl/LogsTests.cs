@@ -59,6 +59,59 @@ public sealed class LogsTests
         Assert.Equal(1, await Logs("a").PrintAsync(new(1), Cancel));
     }
 
+    // The cause of a failed deployment or move is on a machine that the unit has left.
+    [Theory]
+    [InlineData(false, false, "", "m2")]
+    [InlineData(true, true, "", "m1 m2")]
+    [InlineData(true, false, "", "m1")]
+    [InlineData(true, false, "m2", "m2")]
+    [InlineData(true, true, "m1", "m1")]
+    public async Task The_machine_that_a_unit_has_left_is_read_too(bool exists, bool hadTrouble, string machine, string expected)
+    {
+        if (exists)
+        {
+            Place("a.service", "m1");
+        }
+
+        _api.Departures["a.service"] = new("m2", hadTrouble);
+        _api.OpenJournal = (_, _) => AsyncEnumerable.Repeat("x", 1);
+
+        Assert.Equal(0, await new UnitLogs(_api, _screen.Context, ["a"], machine).PrintAsync(new(1), Cancel));
+        Assert.Equal(string.Concat(expected.Split(' ').Select(id => $"a.service {id} | x\n")), _screen.Output);
+    }
+
+    [Fact]
+    public async Task An_unreachable_former_machine_does_not_fail_the_logs_of_a_running_unit()
+    {
+        Place("a.service", "m1");
+        _api.Departures["a.service"] = new("m2", HadTrouble: true);
+        _api.OpenJournal = (source, _) => source == "a.service m1" ? AsyncEnumerable.Repeat("x", 1) : null;
+
+        Assert.Equal(0, await Logs("a").PrintAsync(new(1), Cancel));
+        Assert.StartsWith("Unable to read a.service m2: ", _screen.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false, null, 0)]
+    [InlineData(false, "m2", 0)]
+    [InlineData(false, "m3", 1)]
+    [InlineData(true, "m2", 0)]
+    [InlineData(true, "m3", 1)]
+    public async Task Journal_reads_the_machine_that_a_destroyed_or_moved_unit_has_left(bool exists, string? machine, int code)
+    {
+        if (exists)
+        {
+            _api.Add("a.service", "launched", "[Unit]\nDescription=x\n");
+        }
+
+        _api.Departures["a.service"] = new("m2", HadTrouble: true);
+        _api.OpenJournal = (source, _) => AsyncEnumerable.Repeat(source, 1);
+        var request = new JournalCommand.Request(["a"], Machine: machine);
+
+        Assert.Equal(code, await JournalCommand.RunAsync(_api, _screen.Context, request, (_, _, _) => Task.FromResult(7), Cancel));
+        Assert.Equal(code == 0 ? "a.service m2\n" : "", _screen.Output);
+    }
+
     [Fact]
     public async Task A_full_disk_is_not_blamed_on_fleetd()
     {

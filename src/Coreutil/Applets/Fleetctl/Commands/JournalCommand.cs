@@ -26,7 +26,7 @@ internal static class JournalCommand
         var output = new Option<string>("--output") { Description = "Output mode. This will be passed unaltered to journalctl on the remote host.", DefaultValueFactory = _ => ShortOutput };
         var sudo = new Option<bool>("--sudo") { Description = "Execute journal command with sudo" };
         var port = new Option<int>("--ssh-port") { Description = "Connect to remote hosts over SSH using this TCP port", DefaultValueFactory = _ => SshSettings.DefaultPort };
-        var machine = new Option<string?>("--machine") { Description = "For a global unit: only on this machine." };
+        var machine = new Option<string?>("--machine") { Description = "Only on this machine of a global unit, or on the one that it has left." };
         var command = new Command("journal", "Print the journal of a unit in the cluster to stdout") { units, lines, isFollowing, output, sudo, port, machine };
         command.SetAction((parsed, cancel) => session.RunConnectedAsync(
             parsed,
@@ -55,6 +55,14 @@ internal static class JournalCommand
         string name = await UnitPatterns.ExpandOneAsync(api, request.Units[0], cancel);
         var unit = await api.FindUnitAsync(name, cancel);
         var machines = unit is null ? [] : await MachineCommands.FindAsync(api, unit, request.Machine, cancel);
+        if (machines.IsEmpty && (unit is null || request.Machine is not null)
+            && await api.FindDepartureAsync(name, cancel) is { MachineId: var left }
+            && left.StartsWith(request.Machine ?? "", StringComparison.Ordinal))
+        {
+            // The unit was destroyed, or has moved away from the named machine. Its output is still there.
+            return await ShowAsync(api, context, name, left, request, runOn, cancel);
+        }
+
         bool isGlobal = unit is not null && UnitWaiter.IsGlobal(unit);
         string? refusal = unit switch
         {
