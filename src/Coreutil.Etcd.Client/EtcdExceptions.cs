@@ -21,6 +21,23 @@ public sealed class EtcdUnavailableException(ImmutableArray<string> errors, Exce
 
     /// <summary>The store's index at the start of a long poll that broke later. The client has seen no event after it. 0 if no long poll had begun.</summary>
     public ulong BegunIndex { get; init; }
+
+    /// <inheritdoc cref="WatchMovedException.QuietThrough"/>
+    public ulong QuietThrough { get; init; }
+}
+
+/// <summary>A watch has ended because a request failed at its endpoint. The next watch will reach a member that is up to date.</summary>
+public sealed class WatchMovedException(ulong storeIndex, bool followsOutage, ulong quietThrough)
+    : Exception("the watch has left its etcd member")
+{
+    /// <summary>The index of the store now. 0 if the member did not tell it.</summary>
+    public ulong StoreIndex => storeIndex;
+
+    /// <summary>True if no member answered for a while. The store may then have been replaced.</summary>
+    public bool FollowsOutage => followsOutage;
+
+    /// <summary>The watch has delivered all events up to this index. 0 if no such index is known.</summary>
+    public ulong QuietThrough => quietThrough;
 }
 
 /// <summary>The answer is not from the v2 API, but for example from a proxy or another server.</summary>

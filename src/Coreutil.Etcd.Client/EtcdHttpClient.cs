@@ -9,8 +9,8 @@ using Coreutil.Core.Net;
 namespace Coreutil.Etcd.Client;
 
 /// <summary>
-/// Sends each request to the endpoints until one answers. As in upstream etcd's client, a connection failure or a 5xx reply makes it try the next endpoint. The
-/// endpoint that gave the last answer comes first.
+/// Sends each request to the endpoints until one answers. As in upstream etcd's client, a connection failure or a 5xx reply makes it try
+/// the next endpoint. Later requests begin there too.
 /// </summary>
 public sealed class EtcdHttpClient : IDisposable
 {
@@ -26,16 +26,19 @@ public sealed class EtcdHttpClient : IDisposable
     private readonly ConcurrentDictionary<string, string> _hostsOfSockets = new(StringComparer.Ordinal);
 
     private int _socketCount;
-    private int _preferred;
 
     public EtcdHttpClient(EtcdClientOptions options)
     {
         _options = options;
+        Choice = new(options.Endpoints.Length);
         _http = new HttpClient(EtcdTls.CreateHandler(options), disposeHandler: true) { Timeout = Timeout.InfiniteTimeSpan };
         _login = options.Username is { } user ? $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{options.Password}"))}" : "";
     }
 
     public ImmutableArray<Uri> Endpoints => _options.Endpoints;
+
+    /// <summary>The one of <see cref="Endpoints"/> at which requests begin.</summary>
+    public EndpointChoice Choice { get; }
 
     /// <summary>True if the client logs in.</summary>
     public bool HasUser => _options.Username is not null;
@@ -51,7 +54,8 @@ public sealed class EtcdHttpClient : IDisposable
         Exception? last = null;
         int forbidden = 0;
         int count = _options.Endpoints.Length;
-        int first = _preferred;
+        int first = Choice.Current.Number;
+        int? firstRefusing = null;
         for (int attempt = 0; attempt < count; attempt++)
         {
             int number = (first + attempt) % count;
@@ -68,8 +72,21 @@ public sealed class EtcdHttpClient : IDisposable
                 // A member may refuse to write a protected key over this connection. Try the other endpoints, because one may be a socket for root.
                 if (reply.Status < 500 && (reply.Status != (int)HttpStatusCode.Forbidden || request.IsRefusalFinal || ++forbidden == count))
                 {
-                    _preferred = number;
+                    if (firstRefusing is { } refusing && reply.Status != (int)HttpStatusCode.Forbidden)
+                    {
+                        Choice.Move(refusing, number);
+                    }
+
                     return reply;
+                }
+
+                if (reply.Status == (int)HttpStatusCode.Forbidden)
+                {
+                    firstRefusing ??= number;
+                }
+                else
+                {
+                    Choice.Leave(number);
                 }
 
                 errors.Add(reply.Status is 500 or 503
@@ -83,6 +100,7 @@ public sealed class EtcdHttpClient : IDisposable
                     ? $"client: endpoint {Show(endpoint)} exceeded header timeout"
                     : GoNetError.Describe(failure, endpoint));
                 last = failure;
+                Choice.Leave(number);
             }
         }
 
@@ -164,10 +182,11 @@ public sealed class EtcdHttpClient : IDisposable
     {
         var errors = ImmutableArray.CreateBuilder<string>();
         Exception? last = null;
-        int first = _preferred;
+        int first = Choice.Current.Number;
         for (int attempt = 0; attempt < _options.Endpoints.Length; attempt++)
         {
-            var endpoint = _options.Endpoints[(first + attempt) % _options.Endpoints.Length];
+            int number = (first + attempt) % _options.Endpoints.Length;
+            var endpoint = _options.Endpoints[number];
             try
             {
                 using var message = MessageOf(endpoint, request);
@@ -188,6 +207,8 @@ public sealed class EtcdHttpClient : IDisposable
                 errors.Add(GoNetError.Describe(failure, endpoint));
                 last = failure;
             }
+
+            Choice.Leave(number);
         }
 
         throw new EtcdUnavailableException(errors.ToImmutable(), last);

@@ -23,7 +23,7 @@ public abstract record KeyChange
 
 /// <summary>
 /// A recursive watch that misses no change. It lists the keys, and then follows the events after the listing. If the server's history no longer contains them
-/// (401), or after an interruption, it lists the keys again.
+/// (401), or after an interruption, it lists the keys again. A change of the member is no interruption.
 /// </summary>
 public sealed class KeyWatcher(IKeysApi keys, TimeProvider time)
 {
@@ -45,12 +45,16 @@ public sealed class KeyWatcher(IKeysApi keys, TimeProvider time)
             if (change is KeyChange.Listed listed)
             {
                 yield return listed;
-                await using var events = keys.WatchAsync(key, isRecursive: true, listed.Index + 1, cancel).GetAsyncEnumerator(cancel);
+                long begun = time.GetTimestamp();
+                await using var events = FollowAsync(key, listed, cancel).GetAsyncEnumerator(cancel);
                 while ((change = await TryAsync(() => NextAsync(events))) is KeyChange.Happened)
                 {
                     pause = _firstPause;
                     yield return change;
                 }
+
+                // A watch that has lasted was working, even if its key had no event.
+                pause = time.GetElapsedTime(begun) > _longestPause ? _firstPause : pause;
             }
 
             if (change is not null)
@@ -65,7 +69,7 @@ public sealed class KeyWatcher(IKeysApi keys, TimeProvider time)
 
     private static TimeSpan Longer(TimeSpan pause) => pause + pause < _longestPause ? pause + pause : _longestPause;
 
-    /// <summary>Returns an interruption if the store does not answer, and null if its history no longer contains the next event.</summary>
+    /// <summary>Returns an interruption if the store does not answer, and null if only a listing can tell what has changed.</summary>
     private static async Task<KeyChange?> TryAsync(Func<Task<KeyChange>> ask)
     {
         try
@@ -73,6 +77,10 @@ public sealed class KeyWatcher(IKeysApi keys, TimeProvider time)
             return await ask();
         }
         catch (EtcdException cleared) when (cleared.Error.Code == EtcdErrorCode.EventIndexCleared)
+        {
+            return null;
+        }
+        catch (WatchMovedException)
         {
             return null;
         }
@@ -84,6 +92,37 @@ public sealed class KeyWatcher(IKeysApi keys, TimeProvider time)
 
     private static async Task<KeyChange> NextAsync(IAsyncEnumerator<KeyEvents> events) =>
         await events.MoveNextAsync() ? new KeyChange.Happened(events.Current.Events) : throw new InvalidOperationException("a watch ended by itself");
+
+    /// <summary>Returns false if the watch of a directory has left its member, and the next member has the same history.</summary>
+    private static async Task<bool> TryMoveAsync(IAsyncEnumerator<KeyEvents> events, bool isDirectory, ulong seen)
+    {
+        try
+        {
+            return await events.MoveNextAsync();
+        }
+        catch (WatchMovedException moved) when (isDirectory && !moved.FollowsOutage && moved.StoreIndex >= seen)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>
+    /// Returns the events after a listing. The watch of a directory continues at another member, because its listing can be large. Any
+    /// other key is read again there, because a recursive watch of upstream etcd 2.3 does not find past events of the key itself.
+    /// </summary>
+    private async IAsyncEnumerable<KeyEvents> FollowAsync(
+        string key, KeyChange.Listed listed, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        for (ulong seen = listed.Index; ;)
+        {
+            await using var events = keys.WatchAsync(key, isRecursive: true, seen + 1, cancel).GetAsyncEnumerator(cancel);
+            while (await TryMoveAsync(events, listed.Root is { IsDirectory: true }, seen))
+            {
+                seen = events.Current.Index;
+                yield return events.Current;
+            }
+        }
+    }
 
     /// <summary>
     /// Lists the keys. A store with very many keys needs time to begin the answer, so each attempt waits longer. The pause gives the waiting time.

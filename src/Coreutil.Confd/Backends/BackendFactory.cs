@@ -5,6 +5,7 @@ using Coreutil.Confd.Settings;
 using Coreutil.Core.Net;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Client.Detection;
+using Coreutil.Etcd.Client.Failover;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Confd.Backends;
@@ -37,11 +38,12 @@ internal static class BackendFactory
         {
             case "etcd":
                 var http = new EtcdHttpClient(OptionsOf(settings, log, [.. nodes.Select(node => Endpoint(node, "http"))], settings.Username));
-                return new EtcdBackend(ApiDetection.KeysOf(http, settings.EtcdApi, time), time, http);
+                var keys = ApiDetection.KeysOf(http, settings.EtcdApi, time);
+                return new EtcdBackend(new GuardedKeys(keys, http.Choice, GuardedKeys.UsualLimit, time, log.Failed), time, http);
             case "etcdv3":
                 string scheme = settings.CertificateAuthorities is null && settings.ClientCertificate is null ? "http" : "https";
                 var gateway = new EtcdHttpClient(OptionsOf(settings, log, [.. nodes.Select(node => Endpoint(node, scheme))], settings.Username));
-                return new EtcdV3Backend(gateway, time);
+                return new EtcdV3Backend(gateway, time, log.Failed);
             case "consul":
                 return new ConsulBackend(
                     OptionsOf(settings, log, [.. nodes.Select(node => Endpoint(node, settings.Scheme))], settings.Username),

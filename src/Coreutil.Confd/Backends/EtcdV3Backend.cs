@@ -2,14 +2,24 @@ using Coreutil.Confd.Settings;
 using Coreutil.Core.Go;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
+using Coreutil.Etcd.Client.Failover;
 using Coreutil.Etcd.Client.V3;
 
 namespace Coreutil.Confd.Backends;
 
 /// <summary>Reads the keys of etcd 3. Missing keys are no error. All keys of a resource are read at the same revision (confd.md §8).</summary>
-internal sealed class EtcdV3Backend(EtcdHttpClient http, TimeProvider time) : IBackend
+internal sealed class EtcdV3Backend : IBackend
 {
-    private readonly Gateway _gateway = new(http);
+    private readonly EtcdHttpClient _http;
+    private readonly TimeProvider _time;
+    private readonly Gateway _gateway;
+    private readonly GuardedKeys _watched;
+
+    public EtcdV3Backend(EtcdHttpClient http, TimeProvider time, Action<string>? onSilence = null)
+    {
+        (_http, _time, _gateway) = (http, time, new(http));
+        _watched = new(new GatewayKeys(_gateway, time) { WatchesHiddenKeys = true }, http.Choice, GuardedKeys.UsualLimit, time, onSilence);
+    }
 
     public async Task<IReadOnlyList<KeyValuePair<string, string>>> GetValuesAsync(KeyRequest request, CancellationToken cancel)
     {
@@ -25,9 +35,9 @@ internal sealed class EtcdV3Backend(EtcdHttpClient http, TimeProvider time) : IB
     }
 
     public IAsyncEnumerable<BackendChange> WatchAsync(string prefix, CancellationToken cancel) =>
-        EtcdBackend.WatchAsync(new GatewayKeys(_gateway, time) { WatchesHiddenKeys = true }, time, prefix, cancel);
+        EtcdBackend.WatchAsync(_watched, _time, prefix, cancel);
 
-    public void Dispose() => http.Dispose();
+    public void Dispose() => _http.Dispose();
 
     private static IEnumerable<KeyRange> RangesOf(string key) => key == "/" ? [KeyRange.Below(key)] : [KeyRange.Only(key), KeyRange.Below(key)];
 }

@@ -27,6 +27,26 @@ public sealed class EtcdHttpClientTests
         Assert.Equal([$"{_nobody}v2/keys/a", $"{server.Url}v2/keys/a", $"{server.Url}v2/keys/b"], asked);
     }
 
+    // Otherwise the check of a watch would ask another endpoint than the one that has the watch.
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_watch_that_skips_an_endpoint_takes_the_other_requests_with_it_before_its_first_event(bool isStream)
+    {
+        await using var server = await LoopbackServer.StartAsync(http => Task.Delay(Timeout.Infinite, http.RequestAborted));
+        using var client = Client([_nobody, server.Url]);
+        using var stop = new CancellationTokenSource();
+        var first = client.Choice.Current;
+        var request = new EtcdRequest(HttpMethod.Get, "/", IsLongPoll: true);
+
+        Task watch = isStream ? client.OpenStreamAsync(request, stop.Token) : client.SendAsync(request, stop.Token);
+
+        await first.Left.Soon();
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => watch);
+        Assert.Equal(1, client.Choice.Current.Number);
+    }
+
     [Theory]
     [InlineData(1)] // upstream etcd
     [InlineData(3)]
@@ -124,6 +144,7 @@ public sealed class EtcdHttpClientTests
         if (isAnswered)
         {
             Assert.Equal((next, other.Url), ((await reply).Status, (await reply).Endpoint));
+            Assert.Equal(next == 200 ? 1 : 0, client.Choice.Current.Number);
         }
         else
         {

@@ -1,5 +1,6 @@
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Client.Detection;
+using Coreutil.Etcd.Client.Failover;
 using Coreutil.Etcd.Client.V3;
 
 namespace Coreutil.Applets.Etcdctl;
@@ -10,6 +11,11 @@ internal sealed class EtcdctlClient(EtcdHttpClient http, ApiVersion api, TimePro
     public EtcdHttpClient Http => http;
 
     public IKeysApi Keys => ApiDetection.KeysOf(http, api, time);
+
+    /// <summary>Returns keys whose watches continue at another member if theirs fails.</summary>
+    /// <param name="onSilence">Gets the cause if a watch has to wait because no member is up to date.</param>
+    public IKeysApi WatchedKeys(Action<string> onSilence) =>
+        new ResumingKeys(new(Keys, http.Choice, GuardedKeys.UsualLimit, time, onSilence));
 
     public async Task<IMembersApi> MembersAsync(CancellationToken cancel) => await IsV3Async(cancel) ? new GatewayMembers(http) : new MembersApi(http);
 

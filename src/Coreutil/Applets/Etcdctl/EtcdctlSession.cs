@@ -77,9 +77,18 @@ internal sealed class EtcdctlSession(AppletContext context)
     public Task<int> OnKeysAsync(ParseResult parsed, Func<IKeysApi, CancellationToken, Task<int>> run, CancellationToken cancel) =>
         TryAsync(() => WithinTotalTimeoutAsync(parsed, async limit => await OnClientAsync(parsed, (client, inner) => run(client.Keys, inner), limit, limit), cancel), cancel);
 
-    /// <summary>Runs a command on the keys without a time limit, such as a watch. Only the connection is limited.</summary>
+    /// <summary>Runs a command on the keys without a time limit, such as an import. Only the connection is limited.</summary>
     public Task<int> OnKeysUnlimitedAsync(ParseResult parsed, Func<IKeysApi, CancellationToken, Task<int>> run, CancellationToken cancel) =>
         TryAsync(() => WithinTotalTimeoutAsync(parsed, limit => OnClientAsync(parsed, (client, inner) => run(client.Keys, inner), limit, cancel), cancel), cancel);
+
+    /// <summary>Runs a command that watches keys. Only the connection has a time limit.</summary>
+    public Task<int> OnWatchedKeysAsync(ParseResult parsed, Func<IKeysApi, CancellationToken, Task<int>> run, CancellationToken cancel)
+    {
+        return TryAsync(() => WithinTotalTimeoutAsync(parsed, limit => OnClientAsync(parsed, WatchAsync, limit, cancel), cancel), cancel);
+
+        Task<int> WatchAsync(EtcdctlClient client, CancellationToken unlimited) =>
+            run(client.WatchedKeys(cause => context.Error.WriteLine($"etcdctl: {cause}")), unlimited);
+    }
 
     /// <summary>Runs a command on whole trees. Unless --timeout is set, a reply may take a minute.</summary>
     public Task<int> OnTreeAsync(ParseResult parsed, Func<IKeysApi, CancellationToken, Task<int>> run, CancellationToken cancel) => TryAsync(

@@ -15,7 +15,7 @@ internal static class ExecWatchCommand
         var after = WatchCommand.AfterOption();
         var recursive = new Option<bool>("--recursive") { Description = "watch all values for key and child keys" };
         var command = new Command("exec-watch", "watch a key for changes and exec an executable") { words, after, recursive };
-        command.SetAction((parsed, cancel) => session.OnKeysUnlimitedAsync(
+        command.SetAction((parsed, cancel) => session.OnWatchedKeysAsync(
             parsed,
             async (keys, unlimited) =>
             {

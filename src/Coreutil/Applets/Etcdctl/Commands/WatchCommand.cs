@@ -13,7 +13,7 @@ internal static class WatchCommand
         var after = AfterOption();
         var recursive = new Option<bool>("--recursive") { Description = "returns all values for key and child keys" };
         var command = new Command("watch", "watch a key for changes") { words, forever, after, recursive };
-        command.SetAction((parsed, cancel) => session.OnKeysUnlimitedAsync(
+        command.SetAction((parsed, cancel) => session.OnWatchedKeysAsync(
             parsed,
             (keys, unlimited) => RunAsync(
                 keys,

@@ -1,0 +1,22 @@
+namespace Coreutil.Etcd.Client.Failover;
+
+/// <summary>Keys that add something to the watches of other keys, and pass all other requests on.</summary>
+public abstract class ForwardingKeys(IKeysApi inner) : IKeysApi
+{
+    public bool ReportsExpiry => inner.ReportsExpiry;
+
+    protected IKeysApi Inner => inner;
+
+    public Task<KeyResponse> GetAsync(string key, GetOptions options, CancellationToken cancel) => inner.GetAsync(key, options, cancel);
+
+    public virtual Task<KeyResponse> SetAsync(string key, string? value, SetOptions options, CancellationToken cancel) =>
+        inner.SetAsync(key, value, options, cancel);
+
+    public Task<KeyResponse> CreateInOrderAsync(string directory, string value, TimeSpan? ttl, CancellationToken cancel) =>
+        inner.CreateInOrderAsync(directory, value, ttl, cancel);
+
+    public Task<KeyResponse> DeleteAsync(string key, DeleteOptions options, CancellationToken cancel) =>
+        inner.DeleteAsync(key, options, cancel);
+
+    public abstract IAsyncEnumerable<KeyEvents> WatchAsync(string key, bool isRecursive, ulong firstIndex, CancellationToken cancel);
+}
