@@ -3,6 +3,7 @@ using Coreutil.Core.Files;
 using Coreutil.Core.Tasks;
 using Coreutil.Core.Tls;
 using Coreutil.Etcd.Client;
+using Coreutil.Etcd.Client.Failover;
 using Coreutil.Fleet.Api.Server;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Engine;
@@ -41,7 +42,8 @@ public sealed class FleetServer : IAsyncDisposable
         _http = Connect(config, log, onRequest);
         _forwarder = new(config);
         _containers = new(config.DockerEndpoint, time, log);
-        var keys = new RegistryHome(_http, new(config.EtcdKeyPrefix), config.EtcdApi, time).Keys(isMember: true);
+        var home = new RegistryHome(_http, new(config.EtcdKeyPrefix), config.EtcdApi, time);
+        var keys = new GuardedKeys(home.Keys(isMember: true), _http.Choice, config.AgentTtl, time);
         _member = new(config, ReadMachine, new(keys, manager, _containers, time, log));
         var registry = _member.Registry;
 
@@ -189,7 +191,7 @@ public sealed class FleetServer : IAsyncDisposable
     }
 
     private async Task<bool> IsAvailableAsync(TimeSpan patience, CancellationToken cancel) =>
-        _member.Presence.IsRegistered && _member.Watch.IsLive && await _member.Registry.WaitUntilLiveAsync(patience * 3, cancel);
+        _member.Presence.IsRegistered && _member.Watch.IsLive && await _member.Mirror.WaitUntilCurrentAsync(patience * 3, cancel);
 
     private async Task RunAsync(CancellationToken stop)
     {

@@ -59,7 +59,10 @@ public sealed class EngineLoop(
     private long _renewed;
     private long _tidied = time.GetTimestamp();
 
-    // The last time when this leader read the registry, and the time since when it leaves the lease to other machines.
+    // The index of the write of the lease that the mirror must reach next, to show that this leader can see.
+    private ulong _awaitedRenewal;
+
+    // The last time when the mirror reached such a write, and the time since when this engine leaves the lease to other machines.
     private long _seen = time.GetTimestamp();
     private long? _restingSince;
     private bool _wasLeader;
@@ -142,12 +145,10 @@ public sealed class EngineLoop(
             return false;
         }
 
-        if (!await registry.WaitUntilLiveAsync(settings.Interval, cancel))
+        if (!await CanSeeAsync(cancel))
         {
             return !await TryGiveUpAsync(cancel);
         }
-
-        _seen = time.GetTimestamp();
 
         // After the end of the lease another engine may decide. Cancel all writes that are not sent by then.
         var left = settings.LeaseTtl - time.GetElapsedTime(_renewed);
@@ -169,6 +170,28 @@ public sealed class EngineLoop(
             log.EngineInterrupted("the lease ended before all decisions were written");
         }
 
+        return true;
+    }
+
+    /// <summary>
+    /// Returns true if the mirror is live and keeps reaching this leader's writes of the lease. A pass does not wait for the latest one,
+    /// because the mirror of a large fleet is always a little behind.
+    /// </summary>
+    private async Task<bool> CanSeeAsync(CancellationToken cancel)
+    {
+        if (!await registry.WaitUntilLiveAsync(settings.Interval, cancel))
+        {
+            return false;
+        }
+
+        bool isOverdue = time.GetElapsedTime(_seen) >= _longestBlindness;
+        if (!await registry.WaitForIndexAsync(_awaitedRenewal, isOverdue ? settings.Interval : TimeSpan.Zero, cancel))
+        {
+            return !isOverdue;
+        }
+
+        _seen = time.GetTimestamp();
+        _awaitedRenewal = lease.Index;
         return true;
     }
 
@@ -240,6 +263,11 @@ public sealed class EngineLoop(
         {
             // The indexes of all earlier engine writes are lower than this one. If the store lost its data, its indexes start again.
             _needed = lease.Index;
+        }
+
+        if (isNew || lease.Index < _awaitedRenewal)
+        {
+            _awaitedRenewal = lease.Index;
         }
     }
 

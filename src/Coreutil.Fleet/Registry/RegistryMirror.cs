@@ -19,6 +19,8 @@ public sealed class RegistryMirror(IKeysApi keys, RegistryKeys layout, TimeProvi
     private readonly Lock _lock = new();
     private readonly RegistryView _view = new();
     private readonly Heartbeats _heartbeats = new(time);
+    private readonly WatchProgress _progress = new(time);
+    private TaskCompletionSource _stalled = Waiting.NewSignal();
     private TaskCompletionSource _advanced = Waiting.NewSignal();
     private TaskCompletionSource _wanted = Waiting.NewSignal();
     private long _wantedAt;
@@ -100,15 +102,17 @@ public sealed class RegistryMirror(IKeysApi keys, RegistryKeys layout, TimeProvi
         for (; ; )
         {
             Task wanted;
+            var stalled = Waiting.NewSignal();
             lock (_lock)
             {
                 wanted = _wanted.Task;
+                _stalled = stalled;
             }
 
             await wanted.WaitAsync(cancel);
             using var rest = CancellationTokenSource.CreateLinkedTokenSource(cancel);
             var following = FollowAsync(rest.Token);
-            await Task.WhenAny(following, UntilUnwantedAsync(rest.Token));
+            await Task.WhenAny(following, UntilUnwantedAsync(rest.Token), stalled.Task);
             rest.Cancel();
             await following.EndAsync();
             cancel.ThrowIfCancellationRequested();
@@ -117,8 +121,14 @@ public sealed class RegistryMirror(IKeysApi keys, RegistryKeys layout, TimeProvi
                 await following;
             }
 
+            if (stalled.Task.IsCompleted)
+            {
+                SetInterrupted(new TimeoutException("the watch of the registry does not deliver this machine's own writes"));
+            }
+
             lock (_lock)
             {
+                _progress.OnClosed();
                 _isLive = false;
                 Signal();
             }
@@ -133,6 +143,11 @@ public sealed class RegistryMirror(IKeysApi keys, RegistryKeys layout, TimeProvi
         await WaitUntilAsync(() => _index >= index || !_isLive, atMost, cancel);
         lock (_lock)
         {
+            if (_index < index && PollInterval is null && _progress.OnBehind())
+            {
+                _stalled.TrySetResult();
+            }
+
             return _isLive && _index >= index;
         }
     }
@@ -143,6 +158,36 @@ public sealed class RegistryMirror(IKeysApi keys, RegistryKeys layout, TimeProvi
         Want();
         await WaitUntilAsync(() => _isLive, atMost, cancel);
         return IsLive;
+    }
+
+    /// <summary>
+    /// Like <see cref="WaitUntilLiveAsync"/>, for answers to users. A mirror that has had no event for a few seconds may be at a stuck
+    /// member, so it must first reach the last write of the lease.
+    /// </summary>
+    public async Task<bool> WaitUntilCurrentAsync(TimeSpan atMost, CancellationToken cancel)
+    {
+        if (!await WaitUntilLiveAsync(atMost, cancel))
+        {
+            return false;
+        }
+
+        lock (_lock)
+        {
+            if (PollInterval is not null || !_progress.IsQuiet)
+            {
+                return true;
+            }
+        }
+
+        try
+        {
+            var lease = await keys.FindAsync(layout.Lease, cancel);
+            return await WaitForIndexAsync(lease?.ModifiedIndex ?? 0, atMost, cancel);
+        }
+        catch (Exception unreachable) when (unreachable is EtcdException or EtcdUnavailableException or EtcdProtocolException)
+        {
+            return false;
+        }
     }
 
     private async Task FollowAsync(CancellationToken cancel)
@@ -235,6 +280,7 @@ public sealed class RegistryMirror(IKeysApi keys, RegistryKeys layout, TimeProvi
 
         lock (_lock)
         {
+            _progress.OnClosed();
             if (!_isLive)
             {
                 return;
@@ -253,7 +299,16 @@ public sealed class RegistryMirror(IKeysApi keys, RegistryKeys layout, TimeProvi
         {
             bool isChanged = change(_view) | !_isLive;
             _listings += isListing && (!_isLive || PollInterval is null) ? 1 : 0;
-            _isLive = true;
+            if (isListing)
+            {
+                _progress.OnListed();
+            }
+            else
+            {
+                _progress.OnEvent();
+            }
+
+            _isLive = _progress.IsTrusted;
             _index = isListing ? index : Math.Max(_index, index);
             _version += isChanged ? 1 : 0;
             Signal();

@@ -123,6 +123,8 @@ internal sealed class FakeMachine : IAsyncDisposable
         await Task.WhenAll(_running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Containers.Dispose();
         _stop.Dispose();
-        Directory.Delete(_directory, recursive: true);
+        RemoveFiles();
     }
+
+    public void RemoveFiles() => Directory.Delete(_directory, recursive: true);
 }

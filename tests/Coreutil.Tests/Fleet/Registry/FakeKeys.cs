@@ -70,6 +70,9 @@ internal sealed class FakeKeys(TimeProvider? time = null) : IKeysApi
     /// <summary>Called with the key before each read.</summary>
     public Action<string>? Read { get; set; }
 
+    /// <summary>Called before a watch looks for its next event, which waits for the call.</summary>
+    public Func<Task>? Delivering { get; set; }
+
     /// <summary>Watches receive no events of this key.</summary>
     public string? HiddenKey { get; set; }
 
@@ -246,6 +249,7 @@ internal sealed class FakeKeys(TimeProvider? time = null) : IKeysApi
 
     public async Task<KeyResponse> WaitAsync(string key, bool isRecursive, ulong waitIndex, CancellationToken cancel)
     {
+        await (Delivering?.Invoke() ?? Task.CompletedTask);
         for (; ; )
         {
             Task happened;

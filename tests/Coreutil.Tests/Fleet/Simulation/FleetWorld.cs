@@ -24,6 +24,9 @@ internal sealed class FleetWorld
     private static readonly TimeSpan _maxStartTime = TimeSpan.FromSeconds(10);
     private readonly FleetPlan _plan;
     private readonly SeededRandom _random;
+
+    // Freezes have their own source, so that a seed makes the same other choices with and without them.
+    private readonly SeededRandom _freezes;
     private readonly List<string>? _trace;
     private readonly OneThread _thread;
     private readonly SteppedTime _time = new();
@@ -51,6 +54,7 @@ internal sealed class FleetWorld
     {
         (_plan, _trace, _thread) = (plan, trace, thread);
         _random = new((ulong)plan.Seed ^ 0xF1EE7);
+        _freezes = new((ulong)plan.Seed ^ 0xF2EE2E);
         _store = new(_time) { IsEtcd3 = plan.Seed % 2 == 0 };
         _user = new(_store, _paths, new(_store, _paths, _time, NullLogger.Instance));
         for (int number = 1; number <= plan.Machines; number++)
@@ -89,6 +93,11 @@ internal sealed class FleetWorld
         if (_plan.Mistake == Mistake.SweepStatesOfLivingMachines)
         {
             Do(Sweep);
+        }
+
+        if (_plan.Mistake == Mistake.None)
+        {
+            Do(FreezeLater);
         }
 
         for (bool hasStoreToLose = _plan.LosesStore; _time.Now < _plan.Trouble && _failure is null;)
@@ -272,6 +281,21 @@ internal sealed class FleetWorld
         }
     }
 
+    /// <summary>Freezes the member of etcd that a machine uses, again and again until the repair.</summary>
+    private void FreezeLater() => After(TimeSpan.FromSeconds(_freezes.Next(300)), () =>
+    {
+        if (_time.Now >= _plan.Trouble)
+        {
+            return;
+        }
+
+        var machine = _machines[_freezes.Next(_machines.Count)];
+        var duration = TimeSpan.FromSeconds(_freezes.Of(_freezes.Next(5), _freezes.Next(60), _freezes.Next(600)));
+        Note($"the etcd member of {machine.Id} freezes for {duration}");
+        machine.Link.FreezeMember(duration);
+        FreezeLater();
+    });
+
     private async Task StopForAsync(SimulatedMachine machine, TimeSpan duration)
     {
         await machine.StopAsync();
@@ -440,6 +464,11 @@ internal sealed class FleetWorld
             if (machine.Failure is { } failure)
             {
                 Fail("fault", $"a part of {machine.Id}'s fleetd failed: {failure}");
+            }
+
+            if (machine.Link.Blindness > _ttl)
+            {
+                Fail("blind", $"a watch of {machine.Id} has been missing an event for {machine.Link.Blindness}, at a frozen member");
             }
 
             if (machine.Host.Fault is { } fault)

@@ -1,5 +1,6 @@
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
+using Coreutil.Etcd.Client.Failover;
 using Coreutil.Fleet.Registry;
 using Coreutil.Tests.Fleet.Registry;
 using Coreutil.Tests.Raft.Simulation;
@@ -16,13 +17,13 @@ internal sealed class SimulatedLink(FakeKeys store, RegistryKeys paths, string m
     private const int Members = 3;
     private static readonly TimeSpan _requestTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _connectionTimeout = TimeSpan.FromSeconds(30);
+    private readonly EndpointChoice _endpoints = new(Members);
     private TaskCompletionSource _open = Completed();
     private CancellationTokenSource _connection = new();
 
     // The times since when the frozen member holds back an event, one for each watch that waits there.
     private readonly List<TimeSpan> _heldSince = [];
     private (int Member, Task Thawed) _frozen = (0, Task.CompletedTask);
-    private int _member;
 
     public bool ReportsExpiry => store.ReportsExpiry;
 
@@ -36,9 +37,12 @@ internal sealed class SimulatedLink(FakeKeys store, RegistryKeys paths, string m
     {
         if (_frozen.Thawed.IsCompleted)
         {
-            _frozen = (_member, Task.Delay(duration, time));
+            _frozen = (_endpoints.Current.Number, Task.Delay(duration, time));
         }
     }
+
+    /// <summary>Returns the keys as a fleetd uses them, with the real guard of its watches.</summary>
+    public IKeysApi Guarded(TimeSpan agentTtl, TimeProvider clock) => new GuardedKeys(this, _endpoints, agentTtl, clock);
 
     public void Cut()
     {
@@ -78,7 +82,7 @@ internal sealed class SimulatedLink(FakeKeys store, RegistryKeys paths, string m
 
     private async Task<KeyResponse> WaitAsync(string key, bool isRecursive, ulong waitIndex, CancellationToken cancel)
     {
-        int member = _member;
+        int member = _endpoints.Current.Number;
         await PassAsync(cancel);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancel, _connection.Token);
         try
@@ -127,11 +131,11 @@ internal sealed class SimulatedLink(FakeKeys store, RegistryKeys paths, string m
 
     private async Task<KeyResponse> SendAsync(Func<Task<KeyResponse>> ask, CancellationToken cancel)
     {
-        int member = _member;
+        int member = _endpoints.Current.Number;
         if (IsFrozen(member))
         {
             await Task.Delay(_requestTimeout, time, cancel);
-            _member = (member + 1) % Members;
+            _endpoints.Leave(member);
         }
 
         await PassAsync(cancel);
@@ -147,6 +151,7 @@ internal sealed class SimulatedLink(FakeKeys store, RegistryKeys paths, string m
         if (IsCut)
         {
             await Task.Delay(_requestTimeout, time, cancel);
+            _endpoints.Leave(_endpoints.Current.Number);
             throw new EtcdUnavailableException(["timeout"]);
         }
     }

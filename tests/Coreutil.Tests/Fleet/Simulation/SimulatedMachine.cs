@@ -70,10 +70,11 @@ internal sealed class SimulatedMachine
 
         (_stopLoops, _stopWatches) = (new(), new());
         string boot = string.Create(CultureInfo.InvariantCulture, $"{Id}-{_boot}");
+        var keys = Link.Guarded(_config.AgentTtl, _clock);
         _fleetd = new(
             _config,
             () => new MachineState { Id = Id, PublicIp = Id, Memory = 1 << 30, Cpus = 2, IsNative = true, Instance = boot, Version = FleetVersion.Current },
-            new(Link, Host, new(new("unix:///nowhere/docker.sock"), _clock, _log), _clock, _log)
+            new(keys, Host, new(new("unix:///nowhere/docker.sock"), _clock, _log), _clock, _log)
             {
                 Boot = boot,
                 Random = _random,
