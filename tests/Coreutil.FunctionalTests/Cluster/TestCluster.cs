@@ -11,8 +11,9 @@ internal sealed class TestCluster : IAsyncDisposable
 
     private readonly TemporaryDirectory _directory = new();
     private readonly List<ClusterMember> _members = [];
+    private readonly string _program;
 
-    private TestCluster(ClusterNetwork network) => Network = network;
+    private TestCluster(ClusterNetwork network, string program) => (Network, _program) = (network, program);
 
     public ClusterNetwork Network { get; }
 
@@ -44,9 +45,11 @@ internal sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>Creates the machines without starting any process.</summary>
-    public static async Task<TestCluster> PrepareAsync(int size)
+    /// <param name="size">The number of machines.</param>
+    /// <param name="program">The path of another etcd than coreutil's.</param>
+    public static async Task<TestCluster> PrepareAsync(int size, string? program = null)
     {
-        var cluster = new TestCluster(await ClusterNetwork.CreateAsync(size));
+        var cluster = new TestCluster(await ClusterNetwork.CreateAsync(size), program ?? Published.Link("etcd"));
         for (int machine = 0; machine < size; machine++)
         {
             cluster.Place(machine, $"m{machine + 1}");
@@ -159,5 +162,6 @@ internal sealed class TestCluster : IAsyncDisposable
         return member;
     }
 
-    private ClusterMember MemberOf(int machine, string name) => new(name, Network.Address(machine), Network.Namespace(machine), _directory[name]);
+    private ClusterMember MemberOf(int machine, string name) =>
+        new(name, Network.Address(machine), Network.Namespace(machine), _directory[name]) { Program = _program };
 }
