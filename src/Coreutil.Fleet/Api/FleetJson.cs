@@ -136,6 +136,7 @@ internal static class FleetJson
         WriteText(json, "machineID", report.MachineId);
         json.WriteString("summary", report.Summary);
         WriteText(json, "failure", report.Failure);
+        WriteText(json, "stop", report.Stop);
         json.WriteStartArray("machines");
         foreach (var machine in report.Machines)
         {
@@ -164,6 +165,7 @@ internal static class FleetJson
             Text(machine, "id") ?? "", Text(machine, "obstacle"), machine.GetProperty("units").GetInt32(), Member(machine, "use")?.Deserialize(OperationsApiJson.Default.MachineUse)))])
     {
         Failure = Text(root, "failure"),
+        Stop = Text(root, "stop"),
     };
 
     public static void WriteAbsences(Utf8JsonWriter json, AbsenceReport report)

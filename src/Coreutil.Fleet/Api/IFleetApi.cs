@@ -39,6 +39,9 @@ public sealed record PlacementReport(string UnitName, string? MachineId, string 
 {
     /// <summary>The failure that prevents the agent from working on the unit, or null.</summary>
     public string? Failure { get; init; }
+
+    /// <summary>One sentence that says whether an operation may stop the unit now. Null if the unit should not run, or has no machine.</summary>
+    public string? Stop { get; init; }
 }
 
 /// <summary>Lost machines and waiting units. The lists of fleet 1.0 leave them out.</summary>
@@ -103,6 +106,8 @@ public interface IFleetApi
     Task<bool> RestartOnAsync(string name, string machineId, CancellationToken cancel);
 
     Task<PlacementReport?> ExplainAsync(string name, CancellationToken cancel);
+
+    Task<Availability?> ReadAvailabilityAsync(CancellationToken cancel);
 
     Task<ClusterOverview?> ReadOverviewAsync(CancellationToken cancel);
 

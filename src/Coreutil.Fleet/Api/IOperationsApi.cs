@@ -7,8 +7,8 @@ using Coreutil.Fleet.Scheduling;
 namespace Coreutil.Fleet.Api;
 
 /// <summary>
-/// Deployments, drains and rebalances. They are additions of coreutil. The methods only begin an operation, and the engine carries it out. A refusal is a
-/// <see cref="FleetApiException"/>.
+/// Deployments, drains, rebalances and restarts. They are additions of coreutil. The methods only begin an operation, and the engine carries
+/// it out. A refusal is a <see cref="FleetApiException"/>.
 /// </summary>
 public interface IOperationsApi
 {
@@ -24,13 +24,30 @@ public interface IOperationsApi
     Task<DeployStatus> AbortDeploymentAsync(int number, CancellationToken cancel);
 
     /// <summary>Returns the moves that would empty the machines. Without machines, it returns the moves of a rebalance.</summary>
-    Task<MoveReport> PlanMovesAsync(string[] machineIds, int most, CancellationToken cancel);
+    Task<MoveReport> PlanMovesAsync(string[] machineIds, int most, int maxUnavailable, CancellationToken cancel);
 
-    Task<MoveReport> SetDrainedAsync(string machineId, bool isDrained, CancellationToken cancel);
+    /// <summary>Begins a drain, or begins a halted one again.</summary>
+    Task<MoveReport> DrainAsync(string machineId, StopLimits limits, CancellationToken cancel);
 
-    /// <summary>Begins the next move of a rebalance. The report has no current move if the machines are balanced.</summary>
-    Task<MoveReport> RebalanceAsync(CancellationToken cancel);
+    Task<MoveReport> UndrainAsync(string machineId, CancellationToken cancel);
+
+    /// <summary>
+    /// Proposes the next move of a rebalance. A report without a current move has the move that must wait as its planned one, or has none
+    /// if the machines are balanced.
+    /// </summary>
+    Task<MoveReport> RebalanceAsync(RebalanceRequest request, CancellationToken cancel);
+
+    /// <summary>Proposes a restart. A repeated request returns the stage that it has reached, and proposes a refused one again.</summary>
+    Task<Restart> RestartAsync(string unit, RestartRequest request, CancellationToken cancel);
+
+    /// <summary>Returns the last restart of the unit on the machine.</summary>
+    Task<Restart> ReadRestartAsync(string unit, string machineId, CancellationToken cancel);
 }
+
+/// <param name="Moved">The units that this rebalance has moved already. They stay where they are.</param>
+public sealed record RebalanceRequest(StopLimits Limits, ImmutableArray<string> Moved);
+
+public sealed record RestartRequest(string Id, string Machine, StopLimits Limits);
 
 public sealed record DeployRequest(ImmutableArray<DeployFile> Files, DeployPace Pace, bool IsDryRun = false, int? Undoes = null);
 
@@ -38,14 +55,19 @@ public sealed record DeployRequest(ImmutableArray<DeployFile> Files, DeployPace 
 public sealed record DeployFile(string Name, string? Text = null, string? Hash = null);
 
 /// <param name="Waiting">The reason why the deployment does not continue at present.</param>
-public sealed record DeployStatus(DeployProgress Progress, string? Waiting = null);
+/// <param name="Revision">The revision of the plan that the progress refers to.</param>
+public sealed record DeployStatus(DeployProgress Progress, string? Waiting = null, int Revision = 0);
+
+public sealed record HaltedDrain(string Machine, string Reason);
 
 /// <param name="Drained">The IDs of all drained machines.</param>
 /// <param name="Current">The move that is under way.</param>
 /// <param name="Waiting">The reason why no other move begins at present.</param>
 /// <param name="Stopping">A unit that is still stopping on one of the machines of a drain.</param>
+/// <param name="Halted">Null in the answers of caacb7b, whose engine halts no drain.</param>
 public sealed record MoveReport(
-    ImmutableArray<string> Drained, ImmutableArray<Move> Planned, ImmutableArray<Stay> Stays, Move? Current = null, string? Waiting = null, string? Stopping = null);
+    ImmutableArray<string> Drained, ImmutableArray<Move> Planned, ImmutableArray<Stay> Stays, Move? Current = null, string? Waiting = null,
+    string? Stopping = null, HaltedDrain[]? Halted = null);
 
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
@@ -54,5 +76,10 @@ public sealed record MoveReport(
 [JsonSerializable(typeof(Deployment[]))]
 [JsonSerializable(typeof(DeployStatus))]
 [JsonSerializable(typeof(MoveReport))]
+[JsonSerializable(typeof(StopLimits))]
+[JsonSerializable(typeof(RebalanceRequest))]
+[JsonSerializable(typeof(RestartRequest))]
+[JsonSerializable(typeof(Restart))]
+[JsonSerializable(typeof(Availability))]
 [JsonSerializable(typeof(MachineUse))]
 internal sealed partial class OperationsApiJson : JsonSerializerContext;

@@ -18,8 +18,24 @@ internal static class PlacementReports
             job.Requirements.Resources.Reserved is > 0 and var bytes ? $"it reserves {Resources.Size(bytes)}" : null,
             state.StateOf(job, job.TargetMachine)?.Trouble is { } trouble ? $"it {trouble}" : null,
             state.Deployment is { } deployment ? new Rollout(deployment, state).Explain(job.Name) : null,
-            Moves.Explain(state, job),
+            MoveStages.Explain(state, job),
+            Drains.Explain(state, job),
         ];
-        return new(job.Name, job.TargetMachine, string.Join("; ", parts.OfType<string>()), machines);
+        return new(job.Name, job.TargetMachine, string.Join("; ", parts.OfType<string>()), machines) { Stop = ExplainStop(state, job) };
+    }
+
+    private static string? ExplainStop(ClusterState state, Job job)
+    {
+        string[] machines = [.. new Board(state).MachinesOf(job)];
+        if (job.TargetState != TargetState.Launched || machines.Length == 0)
+        {
+            return null;
+        }
+
+        var rule = new StopRule(state);
+        var obstacles = machines.Select(id => rule.WhyNot(rule.StopsWith(job, id), StopLimits.Default.MaxUnavailable));
+        return obstacles.FirstOrDefault(obstacle => obstacle is not null) is { } reason
+            ? $"An operation may not stop it now: {reason}."
+            : "An operation may stop it now.";
     }
 }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
@@ -19,11 +20,13 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
         ThrowIfRefused(OperationRules.WhyTooMany(request.Files.Length));
         var files = await ReadFilesAsync(request, cancel);
         var snapshot = await ReadNativeAsync(cancel);
-        var (steps, refusal) = OperationRules.PlanDeployment(snapshot, files, isRollback: request.Undoes is not null, request.IsDryRun);
+        var (steps, refusal) = OperationRules.PlanDeployment(
+            snapshot, files, isRollback: request.Undoes is not null, request.IsDryRun, request.Pace.MaxUnavailable);
         ThrowIfRefused(refusal);
 
         int number = snapshot.Deployments.Keys.LastOrDefault() + 1;
-        var deployment = new Deployment(number, new(time.GetUtcNow(), request.Pace, steps, request.Undoes), DeployProgress.Start);
+        ulong knownIndex = snapshot.Jobs.Values.Select(job => job.CreatedIndex).DefaultIfEmpty().Max();
+        var deployment = new Deployment(number, new(time.GetUtcNow(), request.Pace, steps, request.Undoes, knownIndex), DeployProgress.Start);
         if (request.IsDryRun || steps.IsEmpty)
         {
             return deployment;
@@ -39,7 +42,7 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
     {
         var snapshot = await read(cancel);
         var deployment = Find(snapshot, number);
-        return new(deployment.Progress, OperationRules.WhyWaiting(snapshot, deployment));
+        return new(deployment.Progress, OperationRules.WhyWaiting(snapshot, deployment), deployment.Plan.Revision);
     }
 
     public async Task<DeployStatus> AbortDeploymentAsync(int number, CancellationToken cancel)
@@ -47,53 +50,70 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
         var deployment = Find(await read(cancel), number);
         if (deployment.Progress.Failure is not null)
         {
-            return new(deployment.Progress);
+            return new(deployment.Progress, Revision: deployment.Plan.Revision);
+        }
+
+        if (deployment.Progress.IsOver)
+        {
+            throw new FleetApiException($"deployment {number} is done: undo it with 'fleetctl rollback {number}'");
         }
 
         var next = deployment.Progress.Fail("a user aborted it");
-        if (deployment.Progress.IsOver || !await RegistryCall.RunAsync(registry.AdvanceDeploymentAsync(deployment, next, cancel)))
+        if (await RegistryCall.RunAsync(registry.AdvanceDeploymentAsync(deployment, next, cancel)) == 0)
         {
             throw new FleetApiException($"deployment {number} has continued meanwhile: run the command again");
         }
 
-        return new(next);
+        return new(next, Revision: deployment.Plan.Revision);
     }
 
-    public async Task<MoveReport> PlanMovesAsync(string[] machineIds, int most, CancellationToken cancel)
+    public async Task<MoveReport> PlanMovesAsync(string[] machineIds, int most, int maxUnavailable, CancellationToken cancel)
     {
+        var limits = StopLimits.Default with { MaxUnavailable = maxUnavailable };
+        ThrowIfRefused(OperationRules.WhyBadLimits(limits));
         var state = ClusterState.Of(await read(cancel));
         if (machineIds.Length == 0)
         {
-            return Report(state) with { Planned = [.. Moves.Rebalance(state).Take(Math.Min(most, MaxListedMoves))] };
+            return most == 0 ? Report(state) : Report(state, [.. new Rebalancer(state, limits, []).Plan().Take(Math.Min(most, MaxListedMoves))]);
         }
 
-        var (moves, stays) = Moves.Drain(state with { Drained = state.Drained.Union(machineIds) });
+        var imagined = machineIds.Except(state.Drains.Keys).Select(id => KeyValuePair.Create(id, new Drain(limits)));
+        var drained = state with { Drains = state.Drains.AddRange(imagined) };
+        var (moves, stays) = Drains.Plan(drained);
         return Report(state) with
         {
             Planned = [.. moves.Where(move => machineIds.Contains(move.From)).Take(most)],
             Stays = [.. stays.Where(stay => machineIds.Contains(state.Jobs[stay.Unit].TargetMachine))],
-            Stopping = Moves.FindStopping(state, machineIds),
+            Waiting = OperationRules.WhyNoNextMove(drained),
+            Stopping = Drains.FindStopping(state, machineIds),
         };
     }
 
-    public async Task<MoveReport> SetDrainedAsync(string machineId, bool isDrained, CancellationToken cancel)
+    public Task<MoveReport> DrainAsync(string machineId, StopLimits limits, CancellationToken cancel)
     {
-        var snapshot = await (isDrained ? ReadNativeAsync(cancel) : read(cancel));
-        ThrowIfRefused(OperationRules.WhyUnknown(snapshot, machineId));
-        await RegistryCall.RunAsync(() => registry.SetDrainedAsync(machineId, isDrained, cancel));
-        return Report(ClusterState.Of(await read(cancel)));
+        ThrowIfRefused(OperationRules.WhyBadLimits(limits));
+        return SetDrainAsync(machineId, new(limits), cancel);
     }
 
-    public async Task<MoveReport> RebalanceAsync(CancellationToken cancel)
+    public Task<MoveReport> UndrainAsync(string machineId, CancellationToken cancel) => SetDrainAsync(machineId, drain: null, cancel);
+
+    public async Task<MoveReport> RebalanceAsync(RebalanceRequest request, CancellationToken cancel)
     {
+        ThrowIfRefused(OperationRules.WhyBadLimits(request.Limits));
         var state = ClusterState.Of(await ReadNativeAsync(cancel));
         ThrowIfRefused(OperationRules.WhyBusy(state));
-        if (state.Move is not null || Moves.Rebalance(state).FirstOrDefault() is not { } move)
+        if (state.Move is not null)
         {
             return Report(state);
         }
 
-        if (!await RegistryCall.RunAsync(registry.ChangeMoveAsync(null, move, cancel)))
+        if (new Rebalancer(state, request.Limits, request.Moved).Plan(isNow: true).FirstOrDefault() is not { } next)
+        {
+            return Report(state, [.. new Rebalancer(state, request.Limits, request.Moved).Plan().Take(1)]);
+        }
+
+        var move = next with { IsProposed = true };
+        if (await RegistryCall.RunAsync(registry.ChangeMoveAsync(null, move, cancel)) == 0)
         {
             throw new FleetApiException("another move has just begun: run the command again");
         }
@@ -101,8 +121,57 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
         return Report(state with { Move = move });
     }
 
-    private static MoveReport Report(ClusterState state) =>
-        new([.. state.Drained], Planned: [], Stays: [], state.Move, OperationRules.WhyNoNextMove(state));
+    public async Task<Restart> RestartAsync(string unit, RestartRequest request, CancellationToken cancel)
+    {
+        ThrowIfRefused(OperationRules.WhyBadLimits(request.Limits));
+        var snapshot = await ReadNativeAsync(cancel);
+        ThrowIfRefused(OperationRules.WhyNoRestart(snapshot, unit, request.Machine));
+        var present = snapshot.Restarts.GetValueOrDefault(Restart.NameOf(unit, request.Machine));
+        if (present?.Id == request.Id && present.Stage != RestartStage.Refused)
+        {
+            return present;
+        }
+
+        // The engine decides. This question only spares the store the proposals that it would refuse.
+        var state = ClusterState.Of(snapshot);
+        var restart = new Restart(request.Id, unit, request.Machine, request.Limits, RestartStage.Proposed, Units: []);
+        const string Occupied = "somebody else is restarting it";
+        string? obstacle = present?.Stage is RestartStage.Proposed or RestartStage.Stopping
+            ? Occupied
+            : RestartStages.WhyNot(state.Jobs[unit], request.Machine, new(state), request.Limits.MaxUnavailable);
+        if (obstacle is null && await RegistryCall.RunAsync(registry.ChangeRestartAsync(present, restart, cancel)) > 0)
+        {
+            return restart;
+        }
+
+        return restart with { Stage = RestartStage.Refused, Reason = obstacle ?? Occupied };
+    }
+
+    public async Task<Restart> ReadRestartAsync(string unit, string machineId, CancellationToken cancel) =>
+        (await read(cancel)).Restarts.GetValueOrDefault(Restart.NameOf(unit, machineId))
+        ?? throw new FleetApiException($"the registry has no restart of {unit} on Machine({machineId})");
+
+    private async Task<MoveReport> SetDrainAsync(string machineId, Drain? drain, CancellationToken cancel)
+    {
+        var snapshot = await (drain is null ? read(cancel) : ReadNativeAsync(cancel));
+        ThrowIfRefused(OperationRules.WhyUnknown(snapshot, machineId));
+        await RegistryCall.RunAsync(() => registry.SetDrainAsync(machineId, drain, cancel));
+        return Report(ClusterState.Of(await read(cancel)));
+    }
+
+    /// <summary>Returns the report of a rebalance with these moves.</summary>
+    private static MoveReport Report(ClusterState state, ImmutableArray<Move> planned)
+    {
+        var report = Report(state) with { Planned = planned };
+        bool isFree = state is { Move: null, Deployment: null };
+        return isFree && planned is [var first, ..] ? report with { Waiting = MoveStages.WhyNot(first, state, new(state)) } : report;
+    }
+
+    private static MoveReport Report(ClusterState state)
+    {
+        var halted = state.Drains.Where(drain => drain.Value.Failure is not null).Select(drain => new HaltedDrain(drain.Key, drain.Value.Failure!));
+        return new([.. state.Drains.Keys], Planned: [], Stays: [], state.Move, OperationRules.WhyNoNextMove(state), Halted: [.. halted]);
+    }
 
     private async Task<Dictionary<string, StoredUnit>> ReadFilesAsync(DeployRequest request, CancellationToken cancel)
     {

@@ -8,13 +8,10 @@ namespace Coreutil.Fleet.Deployments;
 /// <summary>Decides whether a deployment, a drain or a rebalance may begin. Each <c>Why…</c> returns the reason, or null.</summary>
 internal static class OperationRules
 {
-    /// <summary>A plan is one value in etcd.</summary>
-    private const int MaxSteps = 2500;
-
     /// <summary>Returns the steps of a deployment, or the reason why it cannot begin.</summary>
     /// <param name="isDryRun">True: another deployment may be under way.</param>
     public static (ImmutableArray<DeployStep> Steps, string? Refusal) PlanDeployment(
-        RegistrySnapshot snapshot, IReadOnlyDictionary<string, StoredUnit> files, bool isRollback, bool isDryRun)
+        RegistrySnapshot snapshot, IReadOnlyDictionary<string, StoredUnit> files, bool isRollback, bool isDryRun, int maxUnavailable)
     {
         if (files.Keys.FirstOrDefault(snapshot.BrokenJobs.ContainsKey) is { } broken)
         {
@@ -22,9 +19,9 @@ internal static class OperationRules
         }
 
         var state = ClusterState.Of(snapshot);
-        var (steps, impossible) = DeploySteps.Plan(state, files, isRollback);
+        var (steps, impossible) = DeploySteps.Plan(state, files, isRollback, maxUnavailable);
         string? busy = isDryRun ? null : WhyBusy(state);
-        return (steps, impossible ?? WhyTooMany(steps.Length) ?? busy);
+        return (steps, impossible ?? busy);
     }
 
     public static string? WhyBadPace(DeployPace pace)
@@ -39,8 +36,32 @@ internal static class OperationRules
         return isWaitValid && isTimeoutValid ? null : "--wait must be from 0s to 1h, and --timeout from 1s to 1h";
     }
 
+    public static string? WhyBadLimits(StopLimits limits)
+    {
+        if (limits.MaxUnavailable < 1)
+        {
+            return "--max-unavailable must be at least 1";
+        }
+
+        return limits.Timeout > TimeSpan.Zero ? null : "--timeout must be more than 0s";
+    }
+
+    /// <summary>True if every engine that may lead carries out restarts, and every agent acknowledges a stop.</summary>
+    public static bool HasRestarts(RegistrySnapshot snapshot) =>
+        snapshot.Layout.HasOperations() && snapshot.Machines.Values.All(machine => machine.Revision > 1);
+
+    public static string? WhyNoRestart(RegistrySnapshot snapshot, string unit, string machineId)
+    {
+        if (!HasRestarts(snapshot))
+        {
+            return "a fleetd of the cluster is too old for this";
+        }
+
+        return RestartStages.WhyNotThere(unit, machineId, ClusterState.Of(snapshot));
+    }
+
     public static string? WhyTooMany(int steps) =>
-        steps > MaxSteps ? $"a deployment changes at most {MaxSteps} units, and this one has {steps}" : null;
+        steps > DeployPlan.MaxSteps ? $"a deployment changes at most {DeployPlan.MaxSteps} units, and this one has {steps}" : null;
 
     public static string? WhyNotNative(RegistrySnapshot snapshot) =>
         snapshot.Layout.HasOperations() ? null : "this needs coreutil's fleetd on all machines";
@@ -52,7 +73,7 @@ internal static class OperationRules
     /// <summary>A drained machine counts as known while it is away, so that its drain can be ended.</summary>
     public static string? WhyUnknown(RegistrySnapshot snapshot, string machineId)
     {
-        bool isKnown = snapshot.Machines.ContainsKey(machineId) || snapshot.Drained.Contains(machineId);
+        bool isKnown = snapshot.Machines.ContainsKey(machineId) || snapshot.Drains.ContainsKey(machineId);
         return isKnown ? null : $"Machine({machineId}) is not registered: see 'fleetctl list-machines'";
     }
 
@@ -74,5 +95,13 @@ internal static class OperationRules
     }
 
     /// <summary>The reason why no other move begins at present.</summary>
-    public static string? WhyNoNextMove(ClusterState state) => state.Move is { } move ? Moves.WhyOpen(move, state) : WhyBusy(state);
+    public static string? WhyNoNextMove(ClusterState state)
+    {
+        if (state.Move is { } move)
+        {
+            return MoveStages.WhyOpen(move, state);
+        }
+
+        return WhyBusy(state) ?? Drains.Next(state).Held.Values.FirstOrDefault();
+    }
 }

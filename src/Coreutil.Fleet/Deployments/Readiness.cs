@@ -1,34 +1,92 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units;
 
 namespace Coreutil.Fleet.Deployments;
 
-/// <summary>Tells from the published states whether a unit does its work. Deployments and moves wait for this.</summary>
+/// <summary>
+/// Tells from the published states whether a unit does its work. Health needs evidence: a working agent must have seen the unit's present
+/// file running and passing, or its command ending well. Each reason continues a sentence that begins with the unit's name.
+/// </summary>
 public static class Readiness
 {
     /// <summary>The time for which a moved or restored unit must stay healthy. A unit that fails in its first second is also active before.</summary>
     public static readonly TimeSpan Settling = TimeSpan.FromSeconds(3);
 
-    /// <summary>Returns why the unit is not healthy on the machine, or null. The text continues a sentence that begins with the unit's name.</summary>
-    public static string? FindTrouble(ClusterState state, Job job, string? machineId) => state.StateOf(job, machineId) switch
+    /// <summary>Returns why the unit is not healthy on the machine, or null.</summary>
+    public static string? FindTrouble(ClusterState state, Job job, string? machineId)
     {
-        _ when job.TargetState == TargetState.Inactive => null,
-        _ when machineId is null => "has no machine",
-        _ when !state.Machines.ContainsKey(machineId) => "is on a machine that does not answer",
-        null => "is not loaded yet",
-        { State: { Loading: not LoadStatus.Loaded } unit } => $"cannot be loaded ({unit.LoadState})",
-        _ when job.TargetState == TargetState.Loaded => null,
-        { State.Activity: Activity.Inactive } when job.Requirements.IsOneTime && (job.IsGlobal || job.LaunchedOn == machineId) => null,
-        { State: var unit } when !unit.Activity.IsUp() => $"is {unit.ActiveState} ({unit.SubState})",
-        var published => published.Trouble,
-    };
+        if (job.TargetState == TargetState.Inactive)
+        {
+            return null;
+        }
+
+        if (machineId is null)
+        {
+            return "has no machine";
+        }
+
+        if (!state.HasAgent(machineId))
+        {
+            return state.Machines.ContainsKey(machineId) ? "is on a machine whose fleetd has ended" : "is on a machine that does not answer";
+        }
+
+        if (state.StateOf(job, machineId) is not { State: var unit } published)
+        {
+            return "is not loaded yet";
+        }
+
+        if (unit.Loading != LoadStatus.Loaded)
+        {
+            return $"cannot be loaded ({unit.LoadState})";
+        }
+
+        if (job.TargetState == TargetState.Loaded || HasEndedWell(state, job, published))
+        {
+            return null;
+        }
+
+        return unit.Activity.IsUp() ? published.Trouble : $"is {unit.ActiveState} ({unit.SubState})";
+    }
+
+    /// <summary>An instance whose unit is destroyed has no trouble.</summary>
+    public static string? FindTrouble(ClusterState state, Instance instance) =>
+        state.Jobs.TryGetValue(instance.Unit, out var job) ? FindTrouble(state, job, instance.Machine ?? job.TargetMachine) : null;
 
     public static bool IsHealthy(ClusterState state, Job job) => FindTrouble(state, job, job.TargetMachine) is null;
 
-    /// <summary>Returns a reason if the unit is a command that is running now, such as a backup. It must end before the unit is replaced or moved.</summary>
-    public static string? WhyBusy(ClusterState state, Job job, string? machineId) =>
-        job.Requirements.IsOneTime && state.StateOf(job, machineId)?.State is { Activity: Activity.Activating, SubState: not "auto-restart" } ? $"{job.Name} has not finished its command" : null;
+    /// <summary>True if the instance is known not to work. An instance on a machine without an agent is not healthy, but it may still work.</summary>
+    public static bool IsDown(ClusterState state, Instance instance)
+    {
+        string? machineId = instance.Machine ?? state.Jobs.GetValueOrDefault(instance.Unit)?.TargetMachine;
+        bool isKnown = machineId is null || state.HasAgent(machineId);
+        return isKnown && FindTrouble(state, instance) is not null;
+    }
+
+    /// <summary>True if the instance is down because a user has stopped or removed a unit that it needs. Such an instance is no fault.</summary>
+    public static bool IsLeftBehind(ClusterState state, Instance instance)
+    {
+        if (!state.Jobs.TryGetValue(instance.Unit, out var job) || FindTrouble(state, instance) is null)
+        {
+            return false;
+        }
+
+        bool lacksPeer = job.Requirements.Peers.Any(name => state.Jobs.GetValueOrDefault(name) is null or { TargetState: TargetState.Inactive });
+        return lacksPeer || job.Requirements.Needs.Any(name => state.Jobs.GetValueOrDefault(name) is { TargetState: not TargetState.Launched });
+    }
+
+    /// <summary>Returns a reason if the instance is a command that is running now, such as a backup. It must end before it is stopped.</summary>
+    public static string? WhyBusy(ClusterState state, Instance instance)
+    {
+        if (state.Jobs.GetValueOrDefault(instance.Unit) is not { Requirements.IsOneTime: true } job)
+        {
+            return null;
+        }
+
+        var unit = state.StateOf(job, instance.Machine ?? job.TargetMachine)?.State;
+        return unit is { Activity: Activity.Activating, SubState: not "auto-restart" } ? $"{job.Name} has not finished its command" : null;
+    }
 
     /// <summary>Returns a trouble that makes further waiting useless, or null.</summary>
     public static string? FindFailure(ClusterState state, Job job, string? machineId) => state.StateOf(job, machineId) switch
@@ -36,8 +94,22 @@ public static class Readiness
         { State: { Loading: LoadStatus.BadSetting or LoadStatus.Error } unit } => $"cannot be loaded ({unit.LoadState})",
         _ when job.TargetState != TargetState.Launched => null,
         { State.Activity: Activity.Failed } => "failed",
+        { Start: StartResult.Failed } => "did not start, because a unit that it needs has failed",
+        { Start: StartResult.Done } when !job.Requirements.IsOneTime && !IsLeftBehind(state, Instance.Of(job, machineId)) => "has ended",
         { State: { Restarts: > 0 } or { SubState: "auto-restart" } } => "ended and is started again",
         { Container.Health: "unhealthy", Trouble: var trouble } => trouble,
         _ => null,
     };
+
+    private static bool HasEndedWell(ClusterState state, Job job, PublishedState published)
+    {
+        if (!job.Requirements.IsOneTime || published.State.Activity != Activity.Inactive)
+        {
+            return false;
+        }
+
+        // A fleetd of revision 1 publishes only that it has launched the command.
+        bool publishesResults = state.Machines[published.MachineId].Revision > 1;
+        return publishesResults ? published.Start == StartResult.Done : job.IsGlobal || job.LaunchedOn == published.MachineId;
+    }
 }

@@ -1,33 +1,35 @@
 using System.Collections.Immutable;
-using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Deployments;
 
-/// <summary>The next thing that the engine does for a deployment.</summary>
-public abstract record RolloutAction
-{
-    private RolloutAction()
-    {
-    }
-
-    public sealed record Change(ImmutableArray<VersionChange> Units) : RolloutAction;
-
-    /// <summary>The deployment fails with this reason if it lasts until the timeout.</summary>
-    public sealed record Wait(string Reason) : RolloutAction;
-
-    /// <param name="After">The time for which this must have been the answer.</param>
-    public sealed record Advance(DeployProgress Progress, TimeSpan After = default) : RolloutAction;
-}
-
-/// <param name="Present">Null: the unit is created with <paramref name="FirstTarget"/>.</param>
-/// <param name="Next">Null: the unit is destroyed.</param>
-public sealed record VersionChange(string Unit, JobVersion? Present, JobVersion? Next, TargetState FirstTarget);
-
 /// <summary>
-/// Decides how a deployment continues. The progress names a batch before any of its units is changed, so a new engine continues where the old one ended. A unit
-/// stays on its machine, whose agent stops the old version before it starts the new one.
+/// Decides how a deployment continues. It keeps nothing between two calls, so a new engine continues where the old one ended.
+/// <code>
+/// Running ──all steps are healthy──▶ Done
+///    └──a failure, the timeout or an abort──▶ Restoring ──all steps are undone──▶ Restored
+///                                                 └──the timeout──▶ Halted
+/// </code>
+/// <para>
+/// Three invariants hold in both directions. The steps before <c>Applied</c> have the new file, and the others the old one, except those
+/// between <c>Applied</c> and <c>Checked</c>: they are the batch, whose files are being changed. The progress names a batch before any of
+/// its units is touched, and only after <see cref="StopRule"/> has allowed it. A batch is always next to <c>Applied</c>, so the engine
+/// first reorders the plan if other steps should go first.
+/// </para>
+/// <para>In this example w@3 breaks under its old file, and later the new file fails in w@2:</para>
+/// <code>
+/// steps         Applied  Checked
+/// w@1 w@2 w@3   1        0        w@1 is the batch, and gets the new file
+///               1        1        it has stayed healthy
+/// w@1 w@3 w@2   1        1        w@3 is down, so it goes first
+///               2        1, 2     it gets the new file, and stays healthy
+///               3        2        w@2 gets the new file, and fails
+///               3        3        Restoring
+///               2        3, 2     w@2 is down, so it gets its old file first, and stays healthy
+///               0        0        Restored, after w@3 and w@1 have followed in the same way
+/// </code>
+/// <para><c>Created</c> follows <c>Applied</c> when the new units of a batch exist. If one is missing after that, a user has destroyed it.</para>
 /// </summary>
 public sealed class Rollout(Deployment deployment, ClusterState state)
 {
@@ -36,143 +38,128 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
 
     private readonly ImmutableArray<DeployStep> _steps = deployment.Plan.Steps;
     private readonly DeployProgress _progress = deployment.Progress;
-    private readonly Lazy<Board> _board = new(() => new(state));
+    private readonly StepChanges _changes = new(deployment, state);
+    private readonly StepHealth _health = new(deployment, state);
 
-    private bool IsRestoring => _progress.Phase == DeployPhase.Restoring;
+    private ImmutableArray<DeployStep> Applied => _steps[.._progress.Applied];
 
-    private TimeSpan Wait => IsRestoring ? Readiness.Settling : deployment.Plan.Pace.Wait + _stateDelay;
+    private ImmutableArray<DeployStep> Unapplied => _steps[_progress.Applied..];
 
     public RolloutAction Next()
     {
-        var batch = _steps[Math.Min(_progress.Applied, _progress.Checked)..Math.Max(_progress.Applied, _progress.Checked)];
-        if (!IsRestoring && FirstOf(_steps[.._progress.Applied].Select(FindFailure)) is { } failure)
+        if (!deployment.IsRestoring && _health.FindFailure(Applied) is { } failure)
         {
-            return new RolloutAction.Advance(_progress.Fail(failure));
+            return Fail(failure);
         }
 
-        if (batch.IsEmpty)
+        if (!deployment.Batch.IsEmpty)
         {
-            return IsRestoring ? StepBack() : StepForward();
+            return ContinueBatch(deployment.Batch);
         }
 
-        ImmutableArray<VersionChange> changes = [.. batch.DistinctBy(step => step.Unit).Select(FindChange).OfType<VersionChange>()];
-        return changes.FirstOrDefault(change => change.Next?.Hashes.All(state.UnitHashes.Contains) == false) is { } lost
-                ? new RolloutAction.Advance(_progress.Fail($"{lost.Unit} has no such file in the registry"))
-            : !changes.IsEmpty ? new RolloutAction.Change(changes)
-            : !IsRestoring && _progress.Created < _progress.Applied && batch.Any(step => step.From is null) ? new RolloutAction.Advance(_progress with { Created = _progress.Applied })
-            : FirstOf(batch.Select(FindTrouble)) is { } trouble ? new RolloutAction.Wait(trouble)
-            : new RolloutAction.Advance(_progress with { Checked = _progress.Applied }, batch.All(IsIdle) ? TimeSpan.Zero : Wait);
+        return deployment.IsRestoring ? StepBack() : StepForward();
     }
 
     /// <summary>Returns the part that the deployment plays for a unit, or null.</summary>
-    public string? Explain(string unit) => _steps.All(step => step.Unit != unit) ? null
-        : $"deployment {deployment.Number} {(IsRestoring ? "restores" : "replaces")} it{(Next() is RolloutAction.Wait wait ? $", and waits because {wait.Reason}" : "")}";
-
-    private RolloutAction StepForward()
+    public string? Explain(string unit)
     {
-        // An instance that has passed may have become unhealthy since.
-        if (FirstOf(_steps[.._progress.Applied].Select(FindTrouble)) is { } relapse)
-        {
-            return new RolloutAction.Wait(relapse);
-        }
-
-        if (_progress.Applied == _steps.Length)
-        {
-            return new RolloutAction.Advance(_progress with { Phase = DeployPhase.Done });
-        }
-
-        var batch = TakeBatch(_steps[_progress.Applied..]);
-        if (FirstOf(batch.Select(step => JobOf(step) is { } job ? Readiness.WhyBusy(state, job, step.Machine ?? job.TargetMachine) : null)) is { } busy)
-        {
-            return new RolloutAction.Wait(busy);
-        }
-
-        string service = DeploySteps.ServiceOf(batch[0].Unit);
-        string[] down =
-        [
-            .. state.Jobs.Values.Where(job => job.TargetState == TargetState.Launched && DeploySteps.ServiceOf(job.Name) == service)
-                .SelectMany(job => PlacesOf(job, null).Select(id => Describe(job, id, Readiness.FindTrouble))).OfType<string>(),
-        ];
-        int spare = deployment.Plan.Pace.MaxUnavailable - down.Length;
-        int count = batch.TakeWhile(step => !StopsHealthyUnit(step) || spare-- > 0).Count();
-        return count > 0 ? new RolloutAction.Advance(_progress with { Applied = _progress.Applied + count })
-            : new RolloutAction.Wait($"{down.FirstOrDefault()}, and --max-unavailable {deployment.Plan.Pace.MaxUnavailable} lets no other instance stop");
-    }
-
-    private RolloutAction.Advance StepBack() => new(_progress.Applied == 0
-        ? _progress with { Phase = DeployPhase.Restored }
-        : _progress with { Applied = _progress.Applied - TakeBatch([.. _steps[.._progress.Applied].Reverse()]).Length });
-
-    /// <summary>New units begin together, because they may need each other. Units that do not run need no order.</summary>
-    private DeployStep[] TakeBatch(ImmutableArray<DeployStep> open) => open[0] switch
-    {
-        var first when IsIdle(first) => [.. open.TakeWhile(IsIdle)],
-        { From: null } => [.. open.TakeWhile(step => step.From is null)],
-        var first =>
-        [
-            .. open.TakeWhile(step => DeploySteps.ServiceOf(step.Unit) == DeploySteps.ServiceOf(first.Unit) && (step.Machine is null) == (first.Machine is null))
-                .Take(Math.Min(deployment.Plan.Pace.Batch, deployment.Plan.Pace.MaxUnavailable)),
-        ],
-    };
-
-    private bool IsIdle(DeployStep step) => step.From is null ? step.Target == TargetState.Inactive : JobOf(step) is null or { TargetState: TargetState.Inactive };
-
-    private bool StopsHealthyUnit(DeployStep step) =>
-        JobOf(step) is { TargetState: not TargetState.Inactive } job && Readiness.FindTrouble(state, job, step.Machine ?? job.TargetMachine) is null;
-
-    private Job? JobOf(DeployStep step) => state.Jobs.GetValueOrDefault(step.Unit);
-
-    /// <summary>True if a user has replaced the unit since the plan was made.</summary>
-    private static bool IsForeign(DeployStep step, Job job) => job.Version.On(step.Machine ?? "") is var hash && hash != step.From && hash != step.To;
-
-    /// <summary>Returns the write that brings the step's unit in line with the progress. A unit that a user has destroyed or replaced is left alone.</summary>
-    private VersionChange? FindChange(DeployStep step)
-    {
-        var job = JobOf(step);
-        if ((IsRestoring && step.RunsOnce) || (job is null ? step.From is not null || _progress.Created == _progress.Applied : IsForeign(step, job)))
+        if (_steps.All(step => step.Unit != unit))
         {
             return null;
         }
 
-        (DeployStep Step, string? Hash)[] own = [.. _steps.Select((one, index) => (Step: one, Hash: index < _progress.Applied ? one.To : one.From)).Where(one => one.Step.Unit == step.Unit)];
-        var next = own[^1].Hash is not { } hash ? null
-            : step.Machine is null && !IsRestoring ? JobVersion.Of(hash)
-            : new(hash, (job?.Version.Exceptions ?? JobVersion.NoExceptions)
-                .SetItems(own[..^1].Select(one => KeyValuePair.Create(one.Step.Machine ?? "", one.Hash ?? hash)))
-                .Where(machine => machine.Value != hash).ToImmutableSortedDictionary(StringComparer.Ordinal));
-        return next == job?.Version ? null : new(step.Unit, job?.Version, next, step.Target);
+        string part = $"deployment {deployment.Number} {(deployment.IsRestoring ? "restores" : "replaces")} it";
+        return Next() is RolloutAction.Wait wait ? $"{part}, and waits because {wait.Reason}" : part;
     }
 
-    private string? FindFailure(DeployStep step) => JobOf(step) switch
+    private RolloutAction ContinueBatch(ImmutableArray<DeployStep> batch)
     {
-        null => null,
-        var job when IsForeign(step, job) => $"{step.Unit} was replaced by somebody else",
-        var job => FirstOf(PlacesOf(job, step.Machine).Where(id => job.Version.On(id ?? "") == step.To).Select(id => Describe(job, id, Readiness.FindFailure))),
-    };
+        var changes = _changes.Of(batch);
+        if (changes.FirstOrDefault(change => change.Next?.Hashes.All(state.UnitFiles.ContainsKey) == false) is { } lost)
+        {
+            return Fail($"{lost.Unit} has no such file in the registry");
+        }
 
-    /// <summary>
-    /// The new version must be healthy, unless the unit already lacked a machine. The old version must be healthy only if it was before. Units that are tied to
-    /// the step's unit must recover too.
-    /// </summary>
-    private string? FindTrouble(DeployStep step)
-    {
-        // A machine that has shut down needs no new version. A lost one counts, because the new version may have harmed it.
-        bool isSkipped = (IsRestoring && step.RunsOnce) || (step.Machine is { } away && !state.Machines.ContainsKey(away) && (IsRestoring || !state.Lost.Contains(away)));
-        bool isExcused = IsRestoring || (step.From is not null && JobOf(step) is { IsGlobal: false, TargetMachine: null });
-        return FirstOf(
-            from name in isExcused ? step.Healthy : step.Healthy.Prepend(step.Unit).Distinct()
-            where state.Jobs.ContainsKey(name) && !isSkipped
-            from id in PlacesOf(state.Jobs[name], step.Machine ?? JobOf(step)?.TargetMachine)
-            select Describe(state.Jobs[name], id, Readiness.FindTrouble));
+        if (!changes.IsEmpty)
+        {
+            return new RolloutAction.Change(changes);
+        }
+
+        bool hasCreated = !deployment.IsRestoring && batch.Any(step => step.From is null);
+        if (hasCreated && _progress.Created < _progress.Applied)
+        {
+            return new RolloutAction.Advance(_progress with { Created = _progress.Applied });
+        }
+
+        if (_health.FindTrouble(batch) is { } trouble)
+        {
+            return new RolloutAction.Wait(trouble);
+        }
+
+        var observation = deployment.IsRestoring ? Readiness.Settling : deployment.Plan.Pace.Wait + _stateDelay;
+        return new RolloutAction.Advance(_progress with { Checked = _progress.Applied }, batch.All(_changes.IsIdle) ? default : observation);
     }
 
-    /// <summary>Returns the machines of a unit. The only item is null if it has none.</summary>
-    private IEnumerable<string?> PlacesOf(Job job, string? only) => !job.IsGlobal ? [job.TargetMachine] : only is not null ? [only] : _board.Value.MachinesOf(job).DefaultIfEmpty();
+    private RolloutAction StepForward()
+    {
+        if (new Latecomers(deployment, state).FindWithOldFile() is { IsEmpty: false } late)
+        {
+            return Replan([.. Applied, .. Latecomers.Insert(late, Unapplied)]);
+        }
 
-    private string? Describe(Job job, string? machineId, Func<ClusterState, Job, string?, string?> find) =>
-        find(state, job, machineId) is not { } trouble ? null
-        : job.IsGlobal && machineId is not null ? $"{job.Name} on Machine({machineId}) {trouble}"
-        : $"{job.Name} {trouble}";
+        // An instance that has passed may have become unhealthy since.
+        if (_health.FindTrouble(Applied) is { } relapse)
+        {
+            return new RolloutAction.Wait(relapse);
+        }
 
-    private static string? FirstOf(IEnumerable<string?> reasons) => reasons.FirstOrDefault(reason => reason is not null);
+        if (Unapplied.IsEmpty)
+        {
+            return new RolloutAction.Advance(_progress with { Phase = DeployPhase.Done });
+        }
+
+        if (state.Move is { } move)
+        {
+            return new RolloutAction.WaitForMove($"{string.Join(", ", move.Units)} is being moved");
+        }
+
+        var next = new BatchChooser(deployment, state).Choose(Unapplied);
+        return Begin(next, [.. Applied, .. next.Batch, .. next.Rest], _progress.Applied + next.Batch.Length);
+    }
+
+    private RolloutAction StepBack()
+    {
+        // Instances that have got the new file in another way join the applied steps, so that they are restored too.
+        if (new Latecomers(deployment, state).FindWithNewFile() is { IsEmpty: false } late)
+        {
+            int applied = _progress.Applied + late.Length;
+            return Unapplied.Take(late.Length).SequenceEqual(late)
+                ? new RolloutAction.Advance(_progress with { Applied = applied, Checked = applied })
+                : Replan([.. Applied, .. late, .. Unapplied.Except(late)]);
+        }
+
+        if (!Applied.IsEmpty)
+        {
+            var next = new BatchChooser(deployment, state).Choose([.. Applied.Reverse()]);
+            return Begin(next, [.. next.Rest.Reverse(), .. next.Batch.Reverse(), .. Unapplied], _progress.Applied - next.Batch.Length);
+        }
+
+        return new RolloutAction.Advance(_progress with { Phase = DeployPhase.Restored });
+    }
+
+    /// <summary>Names the batch in the progress, after the plan has it in its place.</summary>
+    private RolloutAction Begin(NextBatch next, ImmutableArray<DeployStep> steps, int applied)
+    {
+        if (next.Obstacle is { } obstacle)
+        {
+            return new RolloutAction.Wait(obstacle);
+        }
+
+        return steps.SequenceEqual(_steps) ? new RolloutAction.Advance(_progress with { Applied = applied }) : Replan(steps);
+    }
+
+    private RolloutAction Replan(ImmutableArray<DeployStep> steps) =>
+        OperationRules.WhyTooMany(steps.Length) is { } tooMany ? Fail(tooMany) : new RolloutAction.Replan(steps);
+
+    private RolloutAction.Advance Fail(string reason) => new(_progress.Fail(reason));
 }

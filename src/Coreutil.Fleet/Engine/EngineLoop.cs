@@ -313,7 +313,7 @@ public sealed class EngineLoop(
         // Operations begin from a placement that needs no further decision.
         if (snapshot.Layout.HasOperations() && (_operations.IsBusy || (!isSame && (_decidedFor is not null || !_refused.IsEmpty))))
         {
-            await _operations.RunAsync(ClusterState.Of(snapshot, late.Keys), (_leaderships, _lapses, reading), cancel);
+            Need(await _operations.RunAsync(ClusterState.Of(snapshot, late.Keys), (_leaderships, _lapses, reading), cancel));
         }
 
         if (time.GetElapsedTime(_tidied) >= _tidyPeriod)

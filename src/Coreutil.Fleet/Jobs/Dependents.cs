@@ -17,6 +17,20 @@ internal static class Dependents
     public static IEnumerable<string> TriggersOf(string name) =>
         UnitName.Suffix(name) == "service" ? ((string[])["timer", "socket", "path"]).Select(type => $"{UnitName.WithoutSuffix(name)}.{type}") : [];
 
+    /// <summary>Returns the unit that a timer, socket or path starts. Returns null for a unit of another type.</summary>
+    public static string? ReadTriggered(string name, UnitFile file)
+    {
+        string usual = $"{UnitName.WithoutSuffix(name)}.service";
+        string? triggered = UnitName.Suffix(name) switch
+        {
+            "timer" => file.Value("Timer", "Unit") ?? usual,
+            "path" => file.Value("Path", "Unit") ?? usual,
+            "socket" => file.Value("Socket", "Service") ?? usual,
+            _ => null,
+        };
+        return triggered is null ? null : XFleetSpecifiers.Expand(triggered, name);
+    }
+
     /// <summary>Returns the units that need this one, directly or through others.</summary>
     public static ImmutableArray<string> Of(string name, IEnumerable<(string Name, ImmutableArray<string> Needs)> units)
     {

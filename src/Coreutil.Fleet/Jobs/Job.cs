@@ -28,6 +28,21 @@ public sealed record Job
     public JobVersion Version => new(Unit.Hash, Exceptions);
 
     public bool IsGlobal => Requirements.IsGlobal;
+
+    public string Service => Instance.ServiceOf(Name);
+
+    /// <summary>The unit is a command that fleet itself starts, such as a migration.</summary>
+    public bool RunsOnce => TargetState == TargetState.Launched && Requirements.IsOneTime;
+
+    /// <summary>Returns the job with this file on all its machines.</summary>
+    public Job With(StoredUnit file) => this with
+    {
+        Unit = file,
+        Exceptions = JobVersion.NoExceptions,
+        Requirements = UnitText.ReadRequirements(Name, UnitText.Read(file.Text)),
+    };
+
+    public Job AsSticky() => this with { Requirements = Requirements with { IsSticky = true } };
 }
 
 /// <summary>The normalised text of a unit file, with its SHA-1 in hexadecimal. The hash is the key under which the file is stored.</summary>

@@ -14,6 +14,9 @@ public sealed record JobVersion(string Hash, ImmutableSortedDictionary<string, s
 
     public string On(string machineId) => Exceptions.GetValueOrDefault(machineId, Hash);
 
+    public JobVersion With(string machineId, string hash) =>
+        this with { Exceptions = hash == Hash ? Exceptions.Remove(machineId) : Exceptions.SetItem(machineId, hash) };
+
     public bool Equals(JobVersion? other) => Hash == other?.Hash && Exceptions.SequenceEqual(other.Exceptions);
 
     public override int GetHashCode() => HashCode.Combine(Hash, Exceptions.Count);

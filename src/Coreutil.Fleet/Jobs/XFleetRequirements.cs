@@ -51,6 +51,9 @@ public sealed record XFleetRequirements
     /// <summary>The units whose stop also stops this unit.</summary>
     public ImmutableArray<string> Needs { get; init; } = [];
 
+    /// <summary>The unit that this timer, socket or path starts.</summary>
+    public string? Triggered { get; init; }
+
     public Resources Resources { get; init; }
 
     public ServiceSettings Service { get; init; }
@@ -80,6 +83,7 @@ public sealed record XFleetRequirements
             IsOneTime = file.Value("Service", "Type") == "oneshot" && !IsTruthy(file.Value("Service", "RemainAfterExit")),
             Resources = Resources.Read(memory ?? 0, file),
             Needs = Dependents.ReadNeeds(unitName, file),
+            Triggered = Dependents.ReadTriggered(unitName, file),
             Service = service,
             Mistake = memory is null ? $"Memory={Last("Memory")} is not a size such as 512M"
                 : Last("Sticky") is { } sticky && !IsTruthy(sticky) && sticky.ToUpperInvariant() is not ("FALSE" or "NO" or "0" or "OFF" or "F") ? $"Sticky={sticky} is not true or false"

@@ -9,11 +9,34 @@ public sealed record Deployment(int Number, DeployPlan Plan, DeployProgress Prog
 {
     /// <summary>The number of deployments that the registry keeps, with their unit files.</summary>
     public const int Kept = 20;
+
+    /// <summary>The steps that are being carried out, or undone.</summary>
+    [JsonIgnore]
+    public ImmutableArray<DeployStep> Batch =>
+        Plan.Steps[Math.Min(Progress.Applied, Progress.Checked)..Math.Max(Progress.Applied, Progress.Checked)];
+
+    [JsonIgnore]
+    public bool IsRestoring => Progress.Phase == DeployPhase.Restoring;
 }
 
-/// <summary>The part of a deployment that never changes.</summary>
+/// <summary>The steps of a deployment. Between two batches the engine may reorder the steps that are still to do, and add some.</summary>
 /// <param name="Undoes">The number of the deployment that a rollback undoes.</param>
-public sealed record DeployPlan(DateTimeOffset Time, DeployPace Pace, ImmutableArray<DeployStep> Steps, int? Undoes = null);
+/// <param name="KnownIndex">Jobs with a higher <see cref="Job.CreatedIndex"/> were created after the plan. Null in plans of caacb7b.</param>
+/// <param name="Revision">Counts the engine's changes of the steps.</param>
+public sealed record DeployPlan(
+    DateTimeOffset Time, DeployPace Pace, ImmutableArray<DeployStep> Steps, int? Undoes = null, ulong? KnownIndex = null, int Revision = 0)
+{
+    /// <summary>A plan is one value in etcd.</summary>
+    public const int MaxSteps = 2500;
+
+    /// <summary>Returns the old file of a template. If the deployment has created the template, that is the file of most instances.</summary>
+    public string? FindOldFile(string template)
+    {
+        var replaced = Steps.Where(step => step.From is not null && Instance.ServiceOf(step.Unit) == template).ToArray();
+        var stored = Array.Find(replaced, step => step.Unit == template);
+        return stored?.From ?? replaced.GroupBy(step => step.From).MaxBy(steps => steps.Count())?.Key;
+    }
+}
 
 /// <param name="Batch">The number of instances that are replaced together.</param>
 /// <param name="MaxUnavailable">No healthy instance is stopped while this many instances of its service are not healthy.</param>
@@ -23,12 +46,22 @@ public sealed record DeployPace(int Batch, int MaxUnavailable, TimeSpan Wait, Ti
 
 /// <summary>Gives one unit another file. A global unit has a step for each machine, and then one without a machine.</summary>
 /// <param name="To">The hash of the new file.</param>
-/// <param name="Healthy">The units that were healthy before, among this unit and those that are tied to it or stop with it.</param>
+/// <param name="Healthy">The units that were healthy before the step, among this unit and those that are tied to it or stop with it.</param>
 /// <param name="Target">The desired state of the unit when the plan was made.</param>
 /// <param name="RunsOnce">The unit is a command, such as a migration. The step is never undone, because that would run a command again.</param>
 /// <param name="From">The hash of the old file. Null: the step creates the unit.</param>
 /// <param name="Machine">The machine, if the step changes a global unit only there.</param>
-public sealed record DeployStep(string Unit, string To, ImmutableArray<string> Healthy, TargetState Target, bool RunsOnce, string? From = null, string? Machine = null);
+/// <param name="WasSticky">The old file has <c>Sticky=true</c>. The unit then keeps its machine until the deployment is over.</param>
+public sealed record DeployStep(
+    string Unit, string To, ImmutableArray<string> Healthy, TargetState Target, bool RunsOnce, string? From = null, string? Machine = null,
+    bool WasSticky = false)
+{
+    public static DeployStep Replacing(Job job, string to) =>
+        new(job.Name, to, Healthy: [], job.TargetState, job.RunsOnce, job.Unit.Hash, WasSticky: job.Requirements.IsSticky);
+
+    /// <summary>Returns the hash of the file that the job has in the place of this step.</summary>
+    public string FileOf(Job job) => Machine is null ? job.Unit.Hash : job.Version.On(Machine);
+}
 
 /// <summary>The position in the steps. The steps between the two numbers are the present batch. Both numbers fall while the old version is restored.</summary>
 /// <param name="Applied">The steps before this one have their new file.</param>
@@ -41,9 +74,9 @@ public sealed record DeployProgress(DeployPhase Phase, int Applied, int Checked,
     [JsonIgnore]
     public bool IsOver => Phase is not (DeployPhase.Running or DeployPhase.Restoring);
 
-    /// <summary>Begins to restore the old version with the present batch. A failure during this ends the deployment.</summary>
+    /// <summary>Begins to restore the old version in all applied steps. A failure during this ends the deployment.</summary>
     public DeployProgress Fail(string reason) => Phase == DeployPhase.Running
-        ? new(DeployPhase.Restoring, Applied: Checked, Checked: Applied, reason)
+        ? new(DeployPhase.Restoring, Applied, Checked: Applied, reason)
         : this with { Phase = DeployPhase.Halted, Failure = $"{Failure}; then, with the old version, {reason}" };
 }
 
@@ -54,6 +87,6 @@ public enum DeployPhase
     Restoring,
     Restored,
 
-    /// <summary>The old version failed too. The other instances keep the new version, because they may be the last ones that work.</summary>
+    /// <summary>The restore has failed. The other instances keep the new version, because they may be the last ones that work.</summary>
     Halted,
 }

@@ -1,26 +1,44 @@
+using System.Collections.Immutable;
 using System.Text.Json;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Jobs;
 
 namespace Coreutil.Fleet.Registry;
 
-// The writes of deployments, drains and moves.
+// The writes of deployments, drains, moves and restarts.
 public sealed partial class EtcdRegistry
 {
     private const int Writers = 16;
+
+    /// <summary>A restart that no engine has admitted in this time must not surprise anybody later.</summary>
+    private static readonly TimeSpan _proposalTtl = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan _resultTtl = TimeSpan.FromMinutes(10);
 
     public async Task<bool> BeginDeploymentAsync(Deployment deployment, IEnumerable<StoredUnit> files, CancellationToken cancel)
     {
         await Waiting.EachAsync(files, Writers, file => StoreUnitAsync(file, cancel));
         await TryDeleteAsync(paths.Deployment(deployment.Number - Deployment.Kept), new(IsRecursive: true), cancel);
-        return await SwapAsync(paths.DeployPlan(deployment.Number), text => text is null, JsonSerializer.Serialize(deployment.Plan, OperationJson.Default.DeployPlan), cancel);
+        string plan = JsonSerializer.Serialize(deployment.Plan, OperationJson.Default.DeployPlan);
+        return await SwapAsync(paths.DeployPlan(deployment.Number), text => text is null, plan, cancel) > 0;
     }
 
-    public Task<bool> AdvanceDeploymentAsync(Deployment deployment, DeployProgress wanted, CancellationToken cancel) => SwapAsync(
+    public Task<ulong> AdvanceDeploymentAsync(Deployment deployment, DeployProgress wanted, CancellationToken cancel) => SwapAsync(
         paths.DeployProgress(deployment.Number),
         text => OperationJson.ReadProgress(text) == deployment.Progress,
         JsonSerializer.Serialize(wanted, OperationJson.Default.DeployProgress),
         cancel);
+
+    public Task<ulong> ReplanDeploymentAsync(Deployment deployment, ImmutableArray<DeployStep> steps, CancellationToken cancel)
+    {
+        var json = OperationJson.Default.DeployPlan;
+        var plan = deployment.Plan with { Steps = steps, Revision = deployment.Plan.Revision + 1 };
+        return SwapAsync(
+            paths.DeployPlan(deployment.Number),
+            text => OperationJson.TryRead(text, json)?.Revision == deployment.Plan.Revision,
+            JsonSerializer.Serialize(plan, json),
+            cancel);
+    }
 
     public async Task ChangeVersionAsync(string name, JobVersion? present, JobVersion? wanted, TargetState firstTarget, CancellationToken cancel)
     {
@@ -31,27 +49,59 @@ public sealed partial class EtcdRegistry
         }
 
         string? value = wanted is null ? null : RegistryJson.WriteJobObject(name, wanted);
-        if (await SwapAsync(paths.JobObject(name), text => (text is null ? null : RegistryJson.ReadJobVersion(text)) == present, value, cancel) && wanted is null)
+        bool IsPresent(string? text) => (text is null ? null : RegistryJson.ReadJobVersion(text)) == present;
+        if (await SwapAsync(paths.JobObject(name), IsPresent, value, cancel) > 0 && wanted is null)
         {
             await DestroyJobAsync(name, cancel);
         }
     }
 
-    public Task<bool> ChangeMoveAsync(Move? present, Move? wanted, CancellationToken cancel) => SwapAsync(
+    public Task<ulong> ChangeMoveAsync(Move? present, Move? wanted, CancellationToken cancel) => SwapAsync(
         paths.Move,
         text => OperationJson.ReadMove(text)?.IsSame(present) ?? present is null,
         wanted is null ? null : JsonSerializer.Serialize(wanted, OperationJson.Default.Move),
         cancel);
 
-    public Task SetDrainedAsync(string machineId, bool isDrained, CancellationToken cancel) => isDrained
-        ? EchoAsync(keys.SetAsync(paths.Drained(machineId), "true", new(), cancel), cancel)
-        : TryDeleteAsync(paths.Drained(machineId), new(), cancel);
+    public Task SetDrainAsync(string machineId, Drain? drain, CancellationToken cancel)
+    {
+        if (drain is null)
+        {
+            return TryDeleteAsync(paths.Drained(machineId), new(), cancel);
+        }
 
-    private async Task<bool> SwapAsync(string key, Func<string?, bool> isExpected, string? value, CancellationToken cancel)
+        string value = JsonSerializer.Serialize(drain, OperationJson.Default.Drain);
+        return EchoAsync(keys.SetAsync(paths.Drained(machineId), value, new(), cancel), cancel);
+    }
+
+    public Task<ulong> HaltDrainAsync(string machineId, Drain present, string reason, CancellationToken cancel) => SwapAsync(
+        paths.Drained(machineId),
+        text => text is not null && OperationJson.ReadDrain(text) == present,
+        JsonSerializer.Serialize(present with { Failure = reason }, OperationJson.Default.Drain),
+        cancel);
+
+    public Task<ulong> ChangeRestartAsync(Restart? present, Restart wanted, CancellationToken cancel)
+    {
+        // A missing key fits a restart that has ended, because its result may have expired a moment ago.
+        bool IsPresent(string? text) => OperationJson.ReadRestart(text) is { } found
+            ? (found.Id, found.Stage) == (present?.Id, present?.Stage)
+            : wanted.Stage == RestartStage.Proposed;
+
+        TimeSpan? ttl = wanted.Stage switch
+        {
+            RestartStage.Proposed => _proposalTtl,
+            RestartStage.Stopping or RestartStage.Starting => null,
+            _ => _resultTtl,
+        };
+        string value = JsonSerializer.Serialize(wanted, OperationJson.Default.Restart);
+        return SwapAsync(paths.Restart(wanted.Name), IsPresent, value, cancel, ttl);
+    }
+
+    private async Task<ulong> SwapAsync(
+        string key, Func<string?, bool> isExpected, string? value, CancellationToken cancel, TimeSpan? ttl = null)
     {
         var found = await keys.FindAsync(key, cancel);
-        ulong index = isExpected(found?.Value) ? await keys.SwapAsync(key, found, value, cancel) : 0;
+        ulong index = isExpected(found?.Value) ? await keys.SwapAsync(key, found, value, cancel, ttl) : 0;
         await mirror.WaitForIndexAsync(index, _longestEcho, cancel);
-        return index > 0;
+        return index;
     }
 }

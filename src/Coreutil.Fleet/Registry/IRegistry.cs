@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 
@@ -56,16 +57,26 @@ public interface IRegistry
     /// <summary>Stores the files and the plan, and removes the oldest deployment. Returns false if another deployment has taken the number.</summary>
     Task<bool> BeginDeploymentAsync(Deployment deployment, IEnumerable<StoredUnit> files, CancellationToken cancel);
 
-    /// <summary>Returns false if the deployment has another progress by now.</summary>
-    Task<bool> AdvanceDeploymentAsync(Deployment deployment, DeployProgress wanted, CancellationToken cancel);
+    /// <summary>Returns the index of the write, or 0 if the deployment has another progress by now.</summary>
+    Task<ulong> AdvanceDeploymentAsync(Deployment deployment, DeployProgress wanted, CancellationToken cancel);
+
+    /// <summary>Returns the index of the write, or 0 if the plan has another revision by now.</summary>
+    Task<ulong> ReplanDeploymentAsync(Deployment deployment, ImmutableArray<DeployStep> steps, CancellationToken cancel);
 
     /// <summary>Gives a job another file, if it still has the present one. A version of null means that the job does not exist.</summary>
     Task ChangeVersionAsync(string name, JobVersion? present, JobVersion? wanted, TargetState firstTarget, CancellationToken cancel);
 
-    /// <summary>Begins, continues or ends a move. Returns false if another move than the present one is in the registry.</summary>
-    Task<bool> ChangeMoveAsync(Move? present, Move? wanted, CancellationToken cancel);
+    /// <summary>Begins, continues or ends a move. Returns the index of the write, or 0 if the registry has another move.</summary>
+    Task<ulong> ChangeMoveAsync(Move? present, Move? wanted, CancellationToken cancel);
 
-    Task SetDrainedAsync(string machineId, bool isDrained, CancellationToken cancel);
+    /// <summary>Begins a drain anew, or ends it with null.</summary>
+    Task SetDrainAsync(string machineId, Drain? drain, CancellationToken cancel);
+
+    /// <summary>Returns the index of the write, or 0 if a user has changed or ended the drain.</summary>
+    Task<ulong> HaltDrainAsync(string machineId, Drain present, string reason, CancellationToken cancel);
+
+    /// <summary>Returns the index of the write, or 0 if the registry has another restart or stage for this instance.</summary>
+    Task<ulong> ChangeRestartAsync(Restart? present, Restart wanted, CancellationToken cancel);
 
     Task<ulong> WriteAssignmentAsync(string machineId, Assignment assignment, CancellationToken cancel);
 

@@ -6,10 +6,13 @@ namespace Coreutil.Fleet.Registry;
 /// <param name="Units">A unit, and the units that <c>MachineOf=</c> ties to it.</param>
 /// <param name="Healthy">The units that were healthy before. The move ends when they are healthy again.</param>
 /// <param name="HasLeft">The old machine has released all units. They may return to it if no other machine fits any more.</param>
-/// <param name="Failure">The units have failed on their new machine, and this move is their way back.</param>
-public sealed record Move(ImmutableArray<string> Units, ImmutableArray<string> Healthy, string From, string To, bool IsDrain, bool HasLeft = false, string? Failure = null)
+/// <param name="Failure">Why the move has failed. It is then the way back of the units, or To equals From if they stay.</param>
+/// <param name="IsProposed">A client has asked for the move. Nothing stops until the engine has admitted it.</param>
+public sealed record Move(
+    ImmutableArray<string> Units, ImmutableArray<string> Healthy, string From, string To, bool IsDrain, bool HasLeft = false,
+    string? Failure = null, StopLimits? Limits = null, bool IsProposed = false)
 {
-    public bool Takes(string unit, string machineId) => !HasLeft && machineId == From && Units.Contains(unit);
+    public bool Takes(string unit, string machineId) => !IsProposed && !HasLeft && machineId == From && Units.Contains(unit);
 
     /// <summary>True for the same move at any stage.</summary>
     public bool IsSame(Move? other) => other is not null && (From, To) == (other.From, other.To) && Units.SequenceEqual(other.Units);

@@ -4,13 +4,15 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Coreutil.Fleet.Registry;
 
-/// <summary>The values of the keys of deployments and moves. Upstream fleet has no such keys.</summary>
+/// <summary>The values of the keys of deployments, moves and restarts. Upstream fleet has no such keys.</summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true, UseStringEnumConverter = true)]
 [JsonSerializable(typeof(DeployPlan))]
 [JsonSerializable(typeof(DeployProgress))]
 [JsonSerializable(typeof(Move))]
+[JsonSerializable(typeof(Drain))]
+[JsonSerializable(typeof(Restart))]
 internal sealed partial class OperationJson : JsonSerializerContext
 {
     /// <summary>A damaged deployment counts as halted, so that it neither changes a unit nor blocks the next deployment.</summary>
@@ -24,6 +26,12 @@ internal sealed partial class OperationJson : JsonSerializerContext
     public static DeployProgress? ReadProgress(string? text) => text is null ? Registry.DeployProgress.Start : TryRead(text, Default.DeployProgress);
 
     public static Move? ReadMove(string? text) => TryRead(text, Default.Move) is { } move && !move.Units.Concat(move.Healthy).Contains(null) ? move : null;
+
+    /// <summary>Any value marks the machine as drained. caacb7b writes <c>true</c>.</summary>
+    public static Drain ReadDrain(string? text) => TryRead(text, Default.Drain) ?? new(Registry.StopLimits.Default);
+
+    public static Restart? ReadRestart(string? text) =>
+        TryRead(text, Default.Restart) is { } restart && !restart.Units.Contains(null!) ? restart : null;
 
     public static T? TryRead<T>(string? text, JsonTypeInfo<T> type)
         where T : class

@@ -69,7 +69,7 @@ public sealed class RegistryCare(IKeysApi keys, RegistryKeys layout, TimeProvide
             }
         }
 
-        foreach (string hash in snapshot.UnitHashes.Where(hash => !used.Contains(hash)))
+        foreach (string hash in snapshot.UnitFiles.Keys.Where(hash => !used.Contains(hash)))
         {
             if (IsDue(seen, layout.Unit(hash), UnitFilePatience))
             {

@@ -57,6 +57,8 @@ public sealed class RegistryKeys(string prefix)
 
     public string Move => $"{Root}/x-moves/current";
 
+    public string Restart(string name) => $"{Root}/x-restarts/{name}";
+
     public string Deployment(int number) => $"{Root}/x-deployments/{number}";
 
     public string DeployPlan(int number) => $"{Deployment(number)}/plan";

@@ -24,14 +24,20 @@ public sealed record RegistrySnapshot
     public ImmutableSortedDictionary<string, ImmutableSortedDictionary<string, PublishedState>> StatesByUnit { get; init; } =
         Sorted<ImmutableSortedDictionary<string, PublishedState>>();
 
-    /// <summary>Hashes of all stored unit files, whether a job uses them or not.</summary>
-    public ImmutableSortedSet<string> UnitHashes { get; init; } = ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
+    /// <summary>The values of all stored unit files by their hashes, whether a job uses them or not.</summary>
+    public ImmutableSortedDictionary<string, string> UnitFiles { get; init; } = Sorted<string>();
 
     /// <summary>The last assignment of each machine.</summary>
     public ImmutableSortedDictionary<string, StoredAssignment> Assignments { get; init; } = Sorted<StoredAssignment>();
 
+    /// <summary>The drains by the IDs of their machines.</summary>
+    public ImmutableSortedDictionary<string, Drain> Drains { get; init; } = Sorted<Drain>();
+
     /// <summary>The IDs of the machines that take no new units and give their units away.</summary>
-    public ImmutableSortedSet<string> Drained { get; init; } = ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
+    public IEnumerable<string> Drained => Drains.Keys;
+
+    /// <summary>The restarts by their <see cref="Restart.Name"/>, including those that have ended recently.</summary>
+    public ImmutableSortedDictionary<string, Restart> Restarts { get; init; } = Sorted<Restart>();
 
     public Move? Move { get; init; }
 

@@ -131,9 +131,11 @@ internal sealed class RegistryView
         var broken = _snapshot.BrokenJobs.ToBuilder();
         var states = _snapshot.StatesByUnit.ToBuilder();
         var events = _snapshot.EventBatches.ToBuilder();
-        var hashes = _snapshot.UnitHashes.ToBuilder();
+        var files = _snapshot.UnitFiles.ToBuilder();
+        var drains = _snapshot.Drains.ToBuilder();
+        var restarts = _snapshot.Restarts.ToBuilder();
         var assignments = _snapshot.Assignments.ToBuilder();
-        var (drained, move, deployments) = (_snapshot.Drained, _snapshot.Move, _snapshot.Deployments);
+        var (move, deployments) = (_snapshot.Move, _snapshot.Deployments);
         foreach (var branch in _dirty)
         {
             var leaves = _branches.GetValueOrDefault(branch) ?? [];
@@ -156,17 +158,18 @@ internal sealed class RegistryView
                 case "x-events":
                     Put(events, branch.Name, leaves.GetValueOrDefault("").Value);
                     break;
-                case "unit" when leaves.Count > 0:
-                    hashes.Add(branch.Name);
-                    break;
                 case "unit":
-                    hashes.Remove(branch.Name);
+                    Put(files, branch.Name, leaves.Count > 0 ? leaves.GetValueOrDefault("").Value ?? "" : null);
                     break;
                 case "x-assigned":
                     Put(assignments, branch.Name, leaves.TryGetValue("", out var record) ? new StoredAssignment(record.Value) : null);
                     break;
                 case "x-drained":
-                    drained = leaves.Count > 0 ? drained.Add(branch.Name) : drained.Remove(branch.Name);
+                    Put(drains, branch.Name, leaves.Count > 0 ? OperationJson.ReadDrain(leaves.GetValueOrDefault("").Value) : null);
+                    break;
+                case "x-restarts":
+                    var restart = OperationJson.ReadRestart(leaves.GetValueOrDefault("").Value);
+                    Put(restarts, branch.Name, restart?.Name == branch.Name ? restart : null);
                     break;
                 case "x-moves" when branch.Name == "current":
                     move = OperationJson.ReadMove(leaves.GetValueOrDefault("").Value);
@@ -194,9 +197,10 @@ internal sealed class RegistryView
             BrokenJobs = broken.ToImmutable(),
             StatesByUnit = states.ToImmutable(),
             EventBatches = events.ToImmutable(),
-            UnitHashes = hashes.ToImmutable(),
+            UnitFiles = files.ToImmutable(),
             Assignments = assignments.ToImmutable(),
-            Drained = drained,
+            Drains = drains.ToImmutable(),
+            Restarts = restarts.ToImmutable(),
             Move = move,
             Deployments = deployments,
             Epoch = _branches.GetValueOrDefault(new("x-registry", "epoch"))?.GetValueOrDefault("").Value,

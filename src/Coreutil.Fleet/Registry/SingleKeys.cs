@@ -20,15 +20,16 @@ internal static class SingleKeys
     }
 
     /// <summary>Writes the value, or removes the key if the value is null. Returns the index of the write, or 0 if the key is no longer as it was found.</summary>
-    public static async Task<ulong> SwapAsync(this IKeysApi keys, string key, KeyNode? found, string? value, CancellationToken cancel)
+    public static async Task<ulong> SwapAsync(
+        this IKeysApi keys, string key, KeyNode? found, string? value, CancellationToken cancel, TimeSpan? ttl = null)
     {
         try
         {
             var write = (found, value) switch
             {
-                (null, _) => keys.SetAsync(key, value, new(PrevExist: false), cancel),
+                (null, _) => keys.SetAsync(key, value, new(ttl, PrevExist: false), cancel),
                 (_, null) => keys.DeleteAsync(key, new(PrevIndex: found.ModifiedIndex), cancel),
-                _ => keys.SetAsync(key, value, new(PrevIndex: found.ModifiedIndex), cancel),
+                _ => keys.SetAsync(key, value, new(ttl, PrevIndex: found.ModifiedIndex), cancel),
             };
             return (await write).Node.ModifiedIndex;
         }

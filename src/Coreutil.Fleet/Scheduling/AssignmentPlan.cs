@@ -28,11 +28,22 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
         var standbys = snapshot.Machines.Values.Where(machine => !machine.IsEngineDisabled).Take(Standbys).Select(machine => machine.Id).ToHashSet(StringComparer.Ordinal);
         var states = snapshot.States.ToLookup(state => state.MachineId, state => state.UnitName, StringComparer.Ordinal);
         var wanted = snapshot.Machines.Keys.Select(id => KeyValuePair.Create(
-            id, OrdersFor(id, board.UnitsOn(id), states[id], snapshot.Epoch) with { IsStandby = standbys.Contains(id) }));
+            id, OrdersFor(id, UnitsOn(id, board, after), states[id], snapshot.Epoch) with { IsStandby = standbys.Contains(id) }));
         var absent = snapshot.Assignments.Where(told => !snapshot.Machines.ContainsKey(told.Key));
         return new(
             [.. wanted.Where(pair => !IsTold(snapshot.Assignments.GetValueOrDefault(pair.Key)?.Orders, pair.Value))],
             [.. absent.Where(told => IsOutdated(told.Key, told.Value.Orders, after)).Select(told => told.Key)]);
+    }
+
+    /// <summary>
+    /// A restart stops units only through the orders of their machine. Their desired state stays "launched", so they start again as soon as
+    /// the restart goes on or is gone.
+    /// </summary>
+    private static ImmutableArray<Job> UnitsOn(string machineId, Board board, ClusterState state)
+    {
+        var stopping = state.Restarts.Where(restart => restart.Stage == RestartStage.Stopping && restart.Machine == machineId);
+        string[] stopped = [.. stopping.SelectMany(restart => restart.Units)];
+        return [.. board.UnitsOn(machineId).Select(job => stopped.Contains(job.Name) ? job with { TargetState = TargetState.Loaded } : job)];
     }
 
     /// <summary>

@@ -14,6 +14,9 @@ internal sealed class Board
     private readonly SortedSet<(int Load, string MachineId)> _byLoad =
         new(Comparer<(int Load, string MachineId)>.Create((one, other) => one.Load != other.Load ? one.Load.CompareTo(other.Load) : string.CompareOrdinal(one.MachineId, other.MachineId)));
 
+    // Counted on first use, because most passes place no unit.
+    private Spread? _spread;
+
     public Board(ClusterState state)
     {
         Machines = state.Machines;
@@ -55,20 +58,33 @@ internal sealed class Board
         : job.TargetMachine is { } machineId ? [machineId] : [];
 
     /// <summary>Returns the job, and all jobs of the machine that <c>MachineOf=</c> ties to it in either direction.</summary>
-    public ImmutableArray<Job> GroupOf(Job job, string machineId)
-    {
-        List<Job> group = [job];
-        for (int next = 0; next < group.Count; next++)
-        {
-            var one = group[next];
-            group.AddRange([.. JobsOn(machineId).Where(other =>
-                (one.Requirements.Peers.Contains(other.Name) || other.Requirements.Peers.Contains(one.Name)) && group.TrueForAll(known => known.Name != other.Name))]);
-        }
+    public ImmutableArray<Job> GroupOf(Job job, string machineId) => GroupOf(job, machineId, IsPeer);
 
-        return [.. group.OrderBy(one => one.Requirements.Peers.Count).ThenBy(one => one.Name, StringComparer.Ordinal)];
+    /// <summary>Returns the jobs of the machine in groups that must move together, because of <c>MachineOf=</c> or <c>Requires=</c>.</summary>
+    public IEnumerable<ImmutableArray<Job>> GroupsOn(string machineId)
+    {
+        var grouped = new HashSet<string>(StringComparer.Ordinal);
+        foreach (var job in JobsOn(machineId).ToArray().Where(job => !grouped.Contains(job.Name)))
+        {
+            var group = GroupOf(job, machineId, (one, other) => IsPeer(one, other) || one.Requirements.Needs.Contains(other.Name));
+            grouped.UnionWith(group.Select(member => member.Name));
+            yield return group;
+        }
     }
 
-    public ImmutableArray<ImmutableArray<Job>> GroupsOn(string machineId) => [.. JobsOn(machineId).Select(job => GroupOf(job, machineId)).DistinctBy(group => group[0].Name)];
+    /// <summary>Returns the job's instance on the machine, and the instances that the unit manager stops together with it.</summary>
+    public ImmutableArray<Instance> StopsWith(Job job, string machineId)
+    {
+        var units = UnitsOn(machineId);
+        var names = Dependents.Of(job.Name, units.Select(unit => (unit.Name, unit.Requirements.Needs)));
+        return [Instance.Of(job, machineId), .. units.Where(unit => names.Contains(unit.Name)).Select(unit => Instance.Of(unit, machineId))];
+    }
+
+    /// <summary>Returns the number of the service's instances that are scheduled to the machine.</summary>
+    public int CountOf(string service, string machineId) => Spread.CountOf(service, machineId);
+
+    /// <summary>Returns the lowest number of the service's instances on any machine.</summary>
+    public int FewestOf(string service) => Spread.FewestOf(service);
 
     public MachineUse UseOf(MachineState machine) => new(_resources[machine.Id], machine.Memory, machine.Cpus);
 
@@ -81,21 +97,76 @@ internal sealed class Board
         return machine is { Memory: > 0, Cpus: > 0 } ? Math.Max(sum.Memory / machine.Memory, sum.Cpus / machine.Cpus) : 1;
     }
 
-    /// <summary>Returns the best machine that fits. That is the one with the least pressure if there are needs, and then the one with the fewest units.</summary>
-    public MachineState? Choose(Resources needs, Func<MachineState, bool> fits) => needs == default
-        ? ByLoad.FirstOrDefault(fits)
-        : ByLoad.Aggregate((MachineState?)null, (best, machine) => (best is null || PressureOn(machine, needs) < PressureOn(best, needs)) && fits(machine) ? machine : best);
+    /// <summary>
+    /// Returns the best machine that fits. It has the fewest instances of the service, so that the loss of a machine costs few of them. Among
+    /// such machines it has the least pressure if there are needs, and then the fewest units.
+    /// </summary>
+    public MachineState? Choose(string service, Resources needs, Func<MachineState, bool> fits)
+    {
+        int fewest = FewestOf(service);
+        MachineState? best = null;
+        (int Instances, double Pressure) bestRank = (int.MaxValue, 0);
+        foreach (var (_, id) in _byLoad)
+        {
+            var rank = (CountOf(service, id), needs == default ? 0 : PressureOn(Machines[id], needs));
+            if (rank.CompareTo(bestRank) < 0 && fits(Machines[id]))
+            {
+                (best, bestRank) = (Machines[id], rank);
+            }
+
+            if (bestRank == (fewest, 0))
+            {
+                break;
+            }
+        }
+
+        return best;
+    }
 
     public void Place(Job job, string machineId)
     {
         PlacedOn(machineId).Add(job);
+        _spread?.Add(job.Service, machineId, 1);
         Recount(machineId);
     }
 
     public void Take(Job job, string machineId)
     {
-        PlacedOn(machineId).RemoveAll(other => other.Name == job.Name);
+        int taken = PlacedOn(machineId).RemoveAll(other => other.Name == job.Name);
+        _spread?.Add(job.Service, machineId, -taken);
         Recount(machineId);
+    }
+
+    /// <summary>Adds or replaces a global unit, or removes it with null.</summary>
+    public void SetGlobal(string name, Job? job)
+    {
+        _globals.RemoveAll(other => other.Name == name);
+        if (job is not null)
+        {
+            _globals.Insert(_globals.Count(other => string.CompareOrdinal(other.Name, name) < 0), job);
+        }
+
+        foreach (string id in Machines.Keys)
+        {
+            Recount(id);
+        }
+    }
+
+    private Spread Spread => _spread ??= new(Machines, _placed);
+
+    private static bool IsPeer(Job one, Job other) => one.Requirements.Peers.Contains(other.Name);
+
+    private ImmutableArray<Job> GroupOf(Job job, string machineId, Func<Job, Job, bool> follows)
+    {
+        List<Job> group = [job];
+        for (int next = 0; next < group.Count; next++)
+        {
+            var one = group[next];
+            var tied = JobsOn(machineId).Where(other => follows(one, other) || follows(other, one));
+            group.AddRange([.. tied.Where(other => group.TrueForAll(known => known.Name != other.Name))]);
+        }
+
+        return [.. group.OrderBy(one => one.Requirements.Peers.Count).ThenBy(one => one.Name, StringComparer.Ordinal)];
     }
 
     private List<Job> PlacedOn(string machineId)

@@ -25,26 +25,36 @@ public sealed record ClusterState(
     /// <summary>Machines that vanished without a normal shutdown.</summary>
     public IEnumerable<string> Lost { get; init; } = [];
 
-    public ImmutableSortedSet<string> Drained { get; init; } = [];
+    public ImmutableSortedDictionary<string, Drain> Drains { get; init; } = RegistrySnapshot.Sorted<Drain>();
 
-    public ImmutableSortedSet<string> UnitHashes { get; init; } = [];
+    public ImmutableSortedDictionary<string, string> UnitFiles { get; init; } = RegistrySnapshot.Sorted<string>();
+
+    /// <summary>The restarts that are proposed or under way.</summary>
+    public ImmutableArray<Restart> Restarts { get; init; } = [];
 
     public Move? Move { get; init; }
 
     /// <summary>The deployment that is under way, or null.</summary>
     public Deployment? Deployment { get; init; }
 
-    public static ClusterState Of(RegistrySnapshot snapshot, IEnumerable<string> late) => new(snapshot.Machines, snapshot.Jobs)
+    public static ClusterState Of(RegistrySnapshot snapshot, IEnumerable<string> late)
     {
-        Late = [.. late],
-        States = snapshot.StatesByUnit,
-        IsSettling = snapshot.IsSettling,
-        Lost = snapshot.LostMachines,
-        Drained = snapshot.Drained,
-        UnitHashes = snapshot.UnitHashes,
-        Move = snapshot.Layout.HasOperations() ? snapshot.Move : null,
-        Deployment = snapshot.Deployments.Values.LastOrDefault() is { Progress.IsOver: false } last ? last : null,
-    };
+        var deployment = snapshot.Deployments.Values.LastOrDefault() is { Progress.IsOver: false } last ? last : null;
+        bool hasOperations = snapshot.Layout.HasOperations();
+        var restarts = snapshot.Restarts.Values.Where(restart => restart.Stage == RestartStage.Proposed || restart.IsUnderWay);
+        return new(snapshot.Machines, KeepSticky(snapshot.Jobs, deployment))
+        {
+            Late = [.. late],
+            States = snapshot.StatesByUnit,
+            IsSettling = snapshot.IsSettling,
+            Lost = snapshot.LostMachines,
+            Drains = snapshot.Drains,
+            UnitFiles = snapshot.UnitFiles,
+            Move = hasOperations ? snapshot.Move : null,
+            Restarts = hasOperations ? [.. restarts] : [],
+            Deployment = deployment,
+        };
+    }
 
     /// <summary>
     /// Returns the cluster for callers that do not know the engine's late machines. Every absent machine with published states counts as late.
@@ -53,6 +63,13 @@ public sealed record ClusterState(
         snapshot,
         snapshot.States.Select(state => state.MachineId)
             .Where(id => !snapshot.Machines.ContainsKey(id) && snapshot.Absent.GetValueOrDefault(id) is not { IsGone: true }));
+
+    /// <summary>True if a fleetd works on the machine, so that it follows orders and its states are current.</summary>
+    public bool HasAgent(string machineId) => Machines.GetValueOrDefault(machineId) is { LeavesWith: null };
+
+    /// <summary>Returns null if the registry does not have the file.</summary>
+    public StoredUnit? FindFile(string hash) =>
+        UnitFiles.TryGetValue(hash, out string? value) && RegistryJson.ReadUnit(value) is { } text ? new(hash, text) : null;
 
     /// <summary>Returns the machines where the unit may still run.</summary>
     public IEnumerable<string> HoldersOf(string unit) => States.TryGetValue(unit, out var states)
@@ -82,5 +99,19 @@ public sealed record ClusterState(
         }
 
         return this with { Jobs = jobs.ToImmutable() };
+    }
+
+    /// <summary>A restore must find a sticky unit on the machine that has its data, even if the new file is not sticky.</summary>
+    private static ImmutableSortedDictionary<string, Job> KeepSticky(ImmutableSortedDictionary<string, Job> jobs, Deployment? deployment)
+    {
+        foreach (var step in deployment?.Plan.Steps ?? [])
+        {
+            if (step.WasSticky && jobs.TryGetValue(step.Unit, out var job))
+            {
+                jobs = jobs.SetItem(job.Name, job.AsSticky());
+            }
+        }
+
+        return jobs;
     }
 }

@@ -6,7 +6,7 @@ namespace Coreutil.Fleet.Scheduling;
 
 /// <summary>
 /// Decides which job runs on which machine. First it removes jobs from machines where they may not run, until all others may stay. Then it gives each job
-/// without a machine the least loaded machine that fits, until no more jobs can be placed. Jobs are sorted by name, so the same state always leads to the same
+/// without a machine the best machine that fits, until no more jobs can be placed. Jobs are sorted by name, so the same state always leads to the same
 /// decisions. A job that may stay is moved only by a drain or a rebalance.
 /// <para>
 /// No unit runs twice. After a job was removed from a machine, only a later pass places it again. While another machine still has a state of the unit, the job
@@ -78,7 +78,7 @@ public static class Schedule
             { TargetMachine: { } on } when !state.Machines.ContainsKey(on) => $"its Machine({on}) does not answer; it stays assigned until the engine takes it away",
             { TargetMachine: { } on } when WhyLeave(job, on, state, board) is { } reason => $"leaves Machine({on}): {reason}",
             { TargetMachine: { } on } when IsStuck(job, on, board) => $"scheduled to Machine({on}), where Sticky=true keeps it",
-            { TargetMachine: { } on } when state.Drained.Contains(on) => $"scheduled to Machine({on})",
+            { TargetMachine: { } on } when state.Drains.ContainsKey(on) => $"scheduled to Machine({on})",
             { TargetMachine: { } on } => $"scheduled to Machine({on}), where nothing speaks against it",
             _ when FindCircular(job, board) is { } other => WhyNotBeside(other),
             _ when WhyHeld(job, state, board) is { } reason => reason,
@@ -88,6 +88,14 @@ public static class Schedule
         };
         return (summary, machines);
     }
+
+    /// <summary>Returns the machine that a job without one gets, or null if none fits.</summary>
+    internal static MachineState? Choose(Job job, ClusterState state, Board board) =>
+        board.Choose(job.Service, job.Requirements.Resources, machine => FindObstacle(job, machine, state, board) is null);
+
+    /// <summary>True if the job waits because no machine fits, and not because a copy of it still stops.</summary>
+    internal static bool HasNoPlace(Job job, ClusterState state, Board board) =>
+        job is { IsGlobal: false, TargetMachine: null } && !state.HoldersOf(job.Name).Any() && Choose(job, state, board) is null;
 
     private static IEnumerable<Decision.Unschedule> TakeMisplaced(ClusterState state, Board board)
     {
@@ -123,7 +131,8 @@ public static class Schedule
         }
     }
 
-    private static string? WhyLeave(Job job, string machineId, ClusterState state, Board board)
+    /// <summary>Returns why the job may not stay on its machine, or null.</summary>
+    internal static string? WhyLeave(Job job, string machineId, ClusterState state, Board board)
     {
         if (job.TargetState == TargetState.Inactive)
         {
@@ -147,6 +156,11 @@ public static class Schedule
             return state.Late.Contains(machineId) ? null : $"target Machine({machineId}) went away";
         }
 
+        if (machine.LeavesWith?.Contains(job.Name) == false)
+        {
+            return $"the fleetd of Machine({machineId}) has ended before it got the unit";
+        }
+
         // Global units that conflict with a scheduled one are not in this list. The others may be peers of the job. If two scheduled units conflict, the later
         // one leaves.
         var neighbours = board.UnitsOn(machineId).Where(other => !(Placement.IsConflict(job, other) && IsEarlier(job, other)));
@@ -160,12 +174,31 @@ public static class Schedule
 
     internal static string WhyStuck(string machineId) => $"Sticky=true keeps it on Machine({machineId}), which does not answer; unload it to let it start elsewhere";
 
-    /// <summary>A drained machine takes only global units, and units that follow one of its other units.</summary>
-    private static string? FindObstacle(Job job, MachineState machine, ClusterState state, Board board) =>
-        Placement.FindObstacle(job, machine, board.UnitsOn(machine.Id))
-        ?? (state.Drained.Contains(machine.Id) && !job.IsGlobal && board.GroupOf(job, machine.Id).Length == 1 ? "the machine is drained"
-            : state.Move?.Takes(job.Name, machine.Id) == true ? "the unit is moving away from it"
-            : null);
+    private static string? FindObstacle(Job job, MachineState machine, ClusterState state, Board board)
+    {
+        if (Placement.FindObstacle(job, machine, board.UnitsOn(machine.Id)) is { } obstacle)
+        {
+            return obstacle;
+        }
+
+        if (job.IsGlobal)
+        {
+            return null;
+        }
+
+        if (machine.LeavesWith is not null)
+        {
+            return "its fleetd has ended";
+        }
+
+        // A drained machine still takes units that follow one of its other units.
+        if (state.Drains.ContainsKey(machine.Id) && board.GroupOf(job, machine.Id).Length == 1)
+        {
+            return "the machine is drained";
+        }
+
+        return state.Move?.Takes(job.Name, machine.Id) == true ? "the unit is moving away from it" : null;
+    }
 
     private static bool IsEarlier(Job job, Job other) =>
         job.Requirements.IsSticky != other.Requirements.IsSticky ? job.Requirements.IsSticky
@@ -196,9 +229,13 @@ public static class Schedule
             return new(job.Name, move.To, $"it moves here from Machine({move.From})");
         }
 
-        return board.Choose(job.Requirements.Resources, Fits) is { } best ? new(job.Name, best.Id, $"least loaded machine that fits, with {board.UnitsOn(best.Id).Length} units")
-            : move is not null && CanReturn(job, move.From, state, board) ? new(job.Name, move.From, "no other machine fits any more")
-            : null;
+        if (Choose(job, state, board) is { } best)
+        {
+            return new(job.Name, best.Id, $"least loaded machine that fits, with {board.UnitsOn(best.Id).Length} units");
+        }
+
+        bool canReturn = move is not null && CanReturn(job, move.From, state, board);
+        return canReturn ? new(job.Name, move!.From, "no other machine fits any more") : null;
 
         bool Fits(MachineState machine) => FindObstacle(job, machine, state, board) is null;
     }
@@ -210,7 +247,8 @@ public static class Schedule
 
     private static bool CanReturn(Job job, string machineId, ClusterState state, Board board) =>
         state.Move?.Takes(job.Name, machineId) != true
-        && board.Machines.TryGetValue(machineId, out var machine) && Placement.FindObstacle(job, machine, board.UnitsOn(machineId)) is null;
+        && board.Machines.TryGetValue(machineId, out var machine) && machine.LeavesWith?.Contains(job.Name) != false
+        && Placement.FindObstacle(job, machine, board.UnitsOn(machineId)) is null;
 
     /// <summary>Returns why a job must wait for its previous machine, or null.</summary>
     private static string? WhyHeld(Job job, ClusterState state, Board board) => state.HoldersOf(job.Name).ToArray() switch

@@ -120,6 +120,7 @@ internal static class FleetTour
         }
 
         tour.MaxDepth = 0;
+        await VisitRestartsAsync(tour);
         const string files = """[{"name":"a.service","text":"[Service]\nExecStart=/bin/sleep 1001\n"}]""";
         const string pace = """{"batch":1,"maxUnavailable":1,"wait":"00:10:00","timeout":"00:20:00"}""";
         const string requests = $$"""
@@ -140,5 +141,18 @@ internal static class FleetTour
         {
             await tour.UntilAsync(async () => await tour.AskAsync("fleet", request) is not null, $"fleetd refuses {request}");
         }
+    }
+
+    private static async Task VisitRestartsAsync(Tour tour)
+    {
+        if (await tour.AskAsync("fleet", "GET /fleet/v1/x-availability") is null)
+        {
+            return;
+        }
+
+        const string request = """{"id":"tour","machine":"m1","limits":{"maxUnavailable":1,"timeout":"00:01:00"}}""";
+        await tour.AskAsync("fleet", $"POST /fleet/v1/x-restarts/a.service {request}");
+        await tour.UntilAsync(
+            async () => await tour.AskAsync("fleet", "GET /fleet/v1/x-restarts/a.service?machineID=m1") is not null, "fleetd has no restart");
     }
 }

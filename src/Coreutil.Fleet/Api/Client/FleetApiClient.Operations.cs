@@ -8,12 +8,8 @@ public sealed partial class FleetApiClient : IOperationsApi
 {
     public IOperationsApi Operations => this;
 
-    public async Task<Deployment> DeployAsync(DeployRequest request, CancellationToken cancel)
-    {
-        using var body = new ByteArrayContent(JsonSerializer.SerializeToUtf8Bytes(request, OperationsApiJson.Default.DeployRequest));
-        body.Headers.ContentType = new("application/json");
-        return await CallAsync<Deployment>(HttpMethod.Post, "x-deployments", body, cancel);
-    }
+    public Task<Deployment> DeployAsync(DeployRequest request, CancellationToken cancel) =>
+        CallAsync<Deployment>(HttpMethod.Post, "x-deployments", request, cancel);
 
     public Task<Deployment[]> ListDeploymentsAsync(CancellationToken cancel) => CallAsync<Deployment[]>(HttpMethod.Get, "x-deployments", null, cancel);
 
@@ -21,22 +17,46 @@ public sealed partial class FleetApiClient : IOperationsApi
 
     public Task<DeployStatus> AbortDeploymentAsync(int number, CancellationToken cancel) => CallAsync<DeployStatus>(HttpMethod.Post, $"x-deployments/{number}/abort", null, cancel);
 
-    public Task<MoveReport> PlanMovesAsync(string[] machineIds, int most, CancellationToken cancel) =>
-        CallAsync<MoveReport>(HttpMethod.Get, $"x-moves?max={most}{string.Concat(machineIds.Select(id => $"&machineID={Uri.EscapeDataString(id)}"))}", null, cancel);
-
-    public Task<MoveReport> SetDrainedAsync(string machineId, bool isDrained, CancellationToken cancel) =>
-        CallAsync<MoveReport>(isDrained ? HttpMethod.Put : HttpMethod.Delete, $"x-drained/{Uri.EscapeDataString(machineId)}", null, cancel);
-
-    public Task<MoveReport> RebalanceAsync(CancellationToken cancel) => CallAsync<MoveReport>(HttpMethod.Post, "x-moves", null, cancel);
-
-    private async Task<T> CallAsync<T>(HttpMethod method, string path, HttpContent? content, CancellationToken cancel)
+    public Task<MoveReport> PlanMovesAsync(string[] machineIds, int most, int maxUnavailable, CancellationToken cancel)
     {
-        using var reply = await SendAsync(method, path, content, cancel);
+        string machines = string.Concat(machineIds.Select(id => $"&machineID={Uri.EscapeDataString(id)}"));
+        return CallAsync<MoveReport>(HttpMethod.Get, $"x-moves?max={most}&maxUnavailable={maxUnavailable}{machines}", null, cancel);
+    }
+
+    public Task<MoveReport> DrainAsync(string machineId, StopLimits limits, CancellationToken cancel) =>
+        CallAsync<MoveReport>(HttpMethod.Put, $"x-drained/{Uri.EscapeDataString(machineId)}", limits, cancel);
+
+    public Task<MoveReport> UndrainAsync(string machineId, CancellationToken cancel) =>
+        CallAsync<MoveReport>(HttpMethod.Delete, $"x-drained/{Uri.EscapeDataString(machineId)}", null, cancel);
+
+    public Task<MoveReport> RebalanceAsync(RebalanceRequest request, CancellationToken cancel) =>
+        CallAsync<MoveReport>(HttpMethod.Post, "x-moves", request, cancel);
+
+    public Task<Restart> RestartAsync(string unit, RestartRequest request, CancellationToken cancel) =>
+        CallAsync<Restart>(HttpMethod.Post, $"x-restarts/{Uri.EscapeDataString(unit)}", request, cancel);
+
+    public Task<Restart> ReadRestartAsync(string unit, string machineId, CancellationToken cancel) =>
+        CallAsync<Restart>(HttpMethod.Get, $"x-restarts/{Uri.EscapeDataString(unit)}?machineID={Uri.EscapeDataString(machineId)}", null, cancel);
+
+    public Task<Availability?> ReadAvailabilityAsync(CancellationToken cancel) =>
+        TryCallAsync<Availability>(HttpMethod.Get, "x-availability", null, cancel);
+
+    private async Task<T> CallAsync<T>(HttpMethod method, string path, object? request, CancellationToken cancel)
+        where T : class =>
+        await TryCallAsync<T>(method, path, request, cancel)
+        ?? throw new FleetApiException("this fleetd does not offer the command: it is not coreutil's, or it is older");
+
+    /// <summary>Returns null if this fleetd does not know the path.</summary>
+    private async Task<T?> TryCallAsync<T>(HttpMethod method, string path, object? request, CancellationToken cancel)
+        where T : class
+    {
+        using var body = request is null ? null : JsonBody(request);
+        using var reply = await SendAsync(method, path, body, cancel);
         try
         {
             if (reply.StatusCode != HttpStatusCode.Conflict && !await IsOfferedAsync(reply, cancel))
             {
-                throw new FleetApiException("this fleetd does not offer the command: it is not coreutil's, or it is older");
+                return null;
             }
 
             using var document = JsonDocument.Parse(await reply.Content.ReadAsByteArrayAsync(cancel));
@@ -48,4 +68,10 @@ public sealed partial class FleetApiClient : IOperationsApi
             throw new FleetApiException($"the answer of {_endpoint} cannot be read: {broken.Message}", broken);
         }
     }
+
+    private static ByteArrayContent JsonBody(object request) =>
+        new(JsonSerializer.SerializeToUtf8Bytes(request, request.GetType(), OperationsApiJson.Default))
+        {
+            Headers = { ContentType = new("application/json") },
+        };
 }

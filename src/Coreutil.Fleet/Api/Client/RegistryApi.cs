@@ -126,6 +126,8 @@ public sealed class RegistryApi : IFleetApi, IDisposable
 
     public async Task<ClusterOverview?> ReadOverviewAsync(CancellationToken cancel) => Survey.Of(await ReadAsync(cancel));
 
+    public async Task<Availability?> ReadAvailabilityAsync(CancellationToken cancel) => Availability.Of(await ReadAsync(cancel));
+
     public async Task<AbsenceReport?> FindAbsencesAsync(CancellationToken cancel) => Absences.Of(await ReadAsync(cancel));
 
     public async Task<bool> ForgetMachineAsync(string machineId, CancellationToken cancel)

@@ -101,7 +101,8 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
             ["x-units", { Length: > 0 } name, "why"] => PlanAsync(http, () => parts.Placement.ExplainAsync(http, name)),
             ["x-absences"] => PlanAsync(http, () => parts.Placement.ListAbsencesAsync(http)),
             ["x-machines", { Length: > 0 } id] => parts.Placement.ForgetAsync(http, id),
-            ["x-deployments" or "x-moves" or "x-drained", ..] words => PlanAsync(http, () => _operations.AnswerAsync(http, words)),
+            ["x-availability"] => PlanAsync(http, () => parts.Placement.ListUnavailableAsync(http)),
+            ["x-deployments" or "x-moves" or "x-drained" or "x-restarts", ..] words => PlanAsync(http, () => _operations.AnswerAsync(http, words)),
             ["x-registry", "adopt"] => parts.Placement.AdoptAsync(http),
             _ => ApiReply.RefuseAsync(http, StatusCodes.Status404NotFound),
         };

@@ -1,27 +1,39 @@
 using System.Globalization;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using Coreutil.Fleet.Registry;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 
 namespace Coreutil.Fleet.Api.Server;
 
-/// <summary>Serves <see cref="IOperationsApi"/> below <c>/x-deployments</c>, <c>/x-moves</c> and <c>/x-drained</c>. A refusal has the status 409.</summary>
+/// <summary>
+/// Serves <see cref="IOperationsApi"/> below <c>/x-deployments</c>, <c>/x-moves</c>, <c>/x-drained</c> and <c>/x-restarts</c>. A refusal has
+/// the status 409.
+/// </summary>
 internal sealed class OperationsHandler(IOperationsApi operations)
 {
     public async Task AnswerAsync(HttpContext http, string[] path)
     {
         var cancel = http.RequestAborted;
         var query = http.Request.Query;
+        var json = OperationsApiJson.Default;
         try
         {
             object answer = (http.Request.Method, path) switch
             {
                 ("GET", ["x-deployments"]) => await operations.ListDeploymentsAsync(cancel),
-                ("POST", ["x-deployments"]) => await DeployAsync(http),
+                ("POST", ["x-deployments"]) => await WithBodyAsync(http, json.DeployRequest, operations.DeployAsync),
                 ("GET", ["x-deployments", var number]) => await operations.ReadDeploymentAsync(Number(number), cancel),
                 ("POST", ["x-deployments", var number, "abort"]) => await operations.AbortDeploymentAsync(Number(number), cancel),
-                ("GET", ["x-moves"]) => await operations.PlanMovesAsync([.. query["machineID"].OfType<string>()], Number(query["max"]), cancel),
-                ("POST", ["x-moves"]) => await operations.RebalanceAsync(cancel),
-                ("PUT" or "DELETE", ["x-drained", var id]) => await operations.SetDrainedAsync(id, http.Request.Method == "PUT", cancel),
+                ("GET", ["x-moves"]) => await PlanMovesAsync(query, cancel),
+                ("POST", ["x-moves"]) => await WithBodyAsync(http, json.RebalanceRequest, operations.RebalanceAsync, new(StopLimits.Default, [])),
+                ("PUT", ["x-drained", var id]) =>
+                    await WithBodyAsync(http, json.StopLimits, (limits, stop) => operations.DrainAsync(id, limits, stop), StopLimits.Default),
+                ("DELETE", ["x-drained", var id]) => await operations.UndrainAsync(id, cancel),
+                ("POST", ["x-restarts", var unit]) =>
+                    await WithBodyAsync(http, json.RestartRequest, (request, stop) => operations.RestartAsync(unit, request, stop)),
+                ("GET", ["x-restarts", var unit]) => await operations.ReadRestartAsync(unit, query["machineID"].ToString(), cancel),
                 _ => new Refusal(StatusCodes.Status405MethodNotAllowed, "this resource has no such method: see docs/fleet-api.md"),
             };
             await (answer is Refusal refusal
@@ -34,10 +46,26 @@ internal sealed class OperationsHandler(IOperationsApi operations)
         }
     }
 
-    private async Task<object> DeployAsync(HttpContext http)
+    private Task<MoveReport> PlanMovesAsync(IQueryCollection query, CancellationToken cancel)
     {
-        var (request, refusal) = await RequestJson.ReadAsync(http, body => body.Deserialize(OperationsApiJson.Default.DeployRequest) ?? throw new JsonException("it is null"));
-        return request is null ? refusal! : await operations.DeployAsync(request, http.RequestAborted);
+        int maxUnavailable = query.TryGetValue("maxUnavailable", out var given) ? Number(given) : StopLimits.Default.MaxUnavailable;
+        return operations.PlanMovesAsync([.. query["machineID"].OfType<string>()], Number(query["max"]), maxUnavailable, cancel);
+    }
+
+    /// <param name="usual">Stands for a body that is missing or is not declared as JSON. Null: the body is required.</param>
+    private static async Task<object> WithBodyAsync<TRequest, TAnswer>(
+        HttpContext http, JsonTypeInfo<TRequest> type, Func<TRequest, CancellationToken, Task<TAnswer>> call, TRequest? usual = null)
+        where TRequest : class
+        where TAnswer : class
+    {
+        bool hasBody = http.Request.HasJsonContentType() && http.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody != false;
+        if (usual is not null && !hasBody)
+        {
+            return await call(usual, http.RequestAborted);
+        }
+
+        var (request, refusal) = await RequestJson.ReadAsync(http, body => body.Deserialize(type) ?? throw new JsonException("it is null"));
+        return request is null ? refusal! : await call(request, http.RequestAborted);
     }
 
     private static int Number(string? text) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number : 0;

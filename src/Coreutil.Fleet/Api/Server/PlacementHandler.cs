@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Coreutil.Fleet.Registry;
 using Microsoft.AspNetCore.Http;
 
@@ -39,6 +40,18 @@ internal sealed class PlacementHandler(IRegistry registry, Func<string, string?>
     public Task ListAbsencesAsync(HttpContext http) => http.Request.Method != "GET"
         ? ApiReply.RefuseAsync(http, StatusCodes.Status405MethodNotAllowed, "only GET supported against this resource")
         : ApiReply.WriteJsonAsync(http, StatusCodes.Status200OK, FleetJson.One(Absences.Of(registry.Snapshot), FleetJson.WriteAbsences));
+
+    /// <summary>Serves <c>/x-availability</c>.</summary>
+    public Task ListUnavailableAsync(HttpContext http)
+    {
+        if (http.Request.Method != "GET")
+        {
+            return ApiReply.RefuseAsync(http, StatusCodes.Status405MethodNotAllowed, "only GET supported against this resource");
+        }
+
+        byte[] json = JsonSerializer.SerializeToUtf8Bytes(Availability.Of(registry.Snapshot), OperationsApiJson.Default.Availability);
+        return ApiReply.WriteJsonAsync(http, StatusCodes.Status200OK, json);
+    }
 
     public async Task ForgetAsync(HttpContext http, string id)
     {

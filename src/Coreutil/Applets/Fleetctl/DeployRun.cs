@@ -55,14 +55,21 @@ internal sealed class DeployRun(IOperationsApi operations, AppletContext context
         var watch = new OperationWatch(context, $"Deployment {number} continues in the cluster: see 'fleetctl history', or abort it with 'fleetctl rollback'.");
         while (!seen.IsOver)
         {
-            var now = (await watch.UntilAsync(
+            var status = await watch.UntilAsync(
                 limit => operations.ReadDeploymentAsync(number, limit),
                 status => status.Progress != seen ? null : status.Waiting ?? "the engine observes the present batch",
                 plan.Pace.Timeout + plan.Pace.Wait + _margin,
-                cancel)).Progress;
-            foreach (var step in plan.Steps.Take(Math.Min(now.Applied, now.Checked)).Skip(seen.Checked))
+                cancel);
+            if (status.Revision != plan.Revision)
             {
-                await context.Out.WriteLineAsync($"{(step.From is null ? "Created" : "Replaced")} {NameOf(step)}{(step.Target == TargetState.Loaded ? " (only loaded, so not tested)" : "")}");
+                plan = Array.Find(await operations.ListDeploymentsAsync(cancel), one => one.Number == number)?.Plan ?? plan;
+            }
+
+            var now = status.Progress;
+            foreach (var step in now.Failure is null ? plan.Steps.Take(now.Checked).Skip(seen.Checked) : [])
+            {
+                string note = step.Target == TargetState.Loaded ? " (only loaded, so not tested)" : "";
+                await context.Out.WriteLineAsync($"{(step.From is null ? "Created" : "Replaced")} {NameOf(step)}{note}");
             }
 
             if (seen.Failure is null && now.Failure is not null)

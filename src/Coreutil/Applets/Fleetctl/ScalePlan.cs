@@ -12,14 +12,20 @@ namespace Coreutil.Applets.Fleetctl;
 /// <param name="Others">The instances that are no numbers. They are neither counted nor changed.</param>
 internal sealed record ScalePlan(ImmutableArray<string> Wanted, ImmutableArray<string> Surplus, ImmutableArray<string> Others)
 {
-    /// <summary>Keeps running instances first, and then low numbers. New numbers continue from the lowest one, because the numbers may be ports.</summary>
-    public static ScalePlan For(string template, int count, IEnumerable<UnitEntry> units, IEnumerable<UnitStateEntry> states)
+    /// <summary>
+    /// Keeps healthy instances first, and then low numbers, so a healthy one goes only if all that stay are healthy. New numbers continue from
+    /// the lowest one, because the numbers may be ports.
+    /// </summary>
+    /// <param name="unavailable">The units that are not healthy, or that an operation is about to stop.</param>
+    public static ScalePlan For(
+        string template, int count, IEnumerable<UnitEntry> units, IEnumerable<UnitStateEntry> states, IReadOnlySet<string> unavailable)
     {
-        var active = states.Where(state => state.Activity == Activity.Active).Select(state => state.Name).ToHashSet(StringComparer.Ordinal);
+        var working = states.Where(state => state is { Activity: Activity.Active, Trouble: null }).Select(state => state.Name).ToHashSet();
         var instances = units.Where(unit => UnitName.Template(unit.Name) == template).ToLookup(unit => NumberOf(unit.Name) is not null);
         string[] ranked =
         [
-            .. instances[true].OrderBy(unit => (unit.DesiredState != "launched", !active.Contains(unit.Name), NumberOf(unit.Name))).Select(unit => unit.Name),
+            .. instances[true].OrderBy(unit => unit.DesiredState != "launched").ThenBy(unit => !working.Contains(unit.Name))
+                .ThenBy(unit => unavailable.Contains(unit.Name)).ThenBy(unit => NumberOf(unit.Name)).Select(unit => unit.Name),
         ];
         long lowest = ranked.Min(NumberOf) ?? 1;
         var free = Enumerable.Range(0, count).Select(step => string.Create(CultureInfo.InvariantCulture, $"{UnitName.Prefix(template)}@{lowest + step}.{UnitName.Suffix(template)}"));

@@ -70,10 +70,15 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
             await WaitForStopAsync(name, policy, cancel);
         }
 
-        string where = state != "inactive" && unit.MachineId is { Length: > 0 } id ? $" on {await NameMachineAsync(id, cancel)}" : "";
-        string line = $"Unit {name} {state}{where}";
-        await context.Out.WriteLineAsync((context.OutTerminal?.Wrap(line) ?? line).AsMemory(), cancel);
+        await TellReachedAsync(unit, state, cancel);
         return unit;
+    }
+
+    public async Task TellReachedAsync(UnitEntry unit, string state, CancellationToken cancel)
+    {
+        string where = state != "inactive" && unit.MachineId is { Length: > 0 } id ? $" on {await NameMachineAsync(id, cancel)}" : "";
+        string line = $"Unit {unit.Name} {state}{where}";
+        await context.Out.WriteLineAsync((context.OutTerminal?.Wrap(line) ?? line).AsMemory(), cancel);
     }
 
     /// <summary>Waits until <see cref="StartWatch"/> knows the result of a start on that machine.</summary>

@@ -96,6 +96,10 @@ internal sealed class FakeFleetApi : IFleetApi
     /// <summary>States of units on machines that are lost.</summary>
     public List<UnitStateEntry> Lost { get; } = [];
 
+    public Task<Availability?> ReadAvailabilityAsync(CancellationToken cancel) => Task.FromResult(Availability);
+
+    public Availability? Availability { get; set; }
+
     public ClusterOverview? Overview { get; set; }
 
     public Task<ClusterOverview?> ReadOverviewAsync(CancellationToken cancel) => Task.FromResult(Overview);

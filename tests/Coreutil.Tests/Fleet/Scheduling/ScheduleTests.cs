@@ -7,6 +7,20 @@ namespace Coreutil.Tests.Fleet.Scheduling;
 // The decision table of fleet's engine (fleet.md §4).
 public sealed class ScheduleTests
 {
+    [Fact]
+    public void A_machine_whose_fleetd_has_ended_keeps_only_the_units_that_it_may_have_started()
+    {
+        var leaving = Fleets.Machine("m1") with { LeavesWith = ["a.service"] };
+        Job[] others = [Fleets.Job("x.service", "m2"), Fleets.Job("y.service", "m2")];
+        var cluster = Fleets.ClusterOf(
+            [leaving, Fleets.Machine("m2")], [Fleets.Job("a.service", "m1"), Fleets.Job("b.service", "m1"), Fleets.Job("c.service"), .. others]);
+
+        var decisions = Schedule.Decide(cluster);
+
+        Assert.Equal(("b.service", "m1"), decisions.OfType<Decision.Unschedule>().Select(one => (one.UnitName, one.MachineId)).Single());
+        Assert.Equal(("c.service", "m2"), decisions.OfType<Decision.Schedule>().Select(one => (one.UnitName, one.MachineId)).Single());
+    }
+
     [Theory]
     [InlineData(TargetState.Inactive, "m1", "-a.service@m1")] // no longer wanted
     [InlineData(TargetState.Loaded, "m1", "")]                // may stay

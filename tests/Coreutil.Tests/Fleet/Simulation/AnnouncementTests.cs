@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Health;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation;
@@ -59,7 +60,7 @@ public sealed class AnnouncementTests : IDisposable
             "stop" => _fleet.User.SetTargetStateAsync("app.service", TargetState.Loaded, cancel),
             "unload" => _fleet.User.SetTargetStateAsync("app.service", TargetState.Inactive, cancel),
             "replace" => _fleet.User.CreateJobAsync("app.service", new(UnitText.HashOf(Text("w")), Text("w")), TargetState.Launched, cancel),
-            "drain" => _fleet.Operations.SetDrainedAsync("m1", isDrained: true, cancel),
+            "drain" => _fleet.Operations.DrainAsync("m1", StopLimits.Default, cancel),
             "purge" => Task.FromResult(_fleet.Machines[0].StopAsync()),
             _ => Task.FromResult(_fleet.Machines[0].Fleetd!.Agent.RestartAsync("app.service", cancel)),
         });

@@ -165,7 +165,7 @@ public sealed class DeploymentTests : IDisposable
 
         _fleet.Pass(RegistryCare.UnitFilePatience.TotalSeconds + 60);
 
-        Assert.Equal((Deployment.Kept, Deployment.Kept + 1), (_fleet.Registry.Deployments.Count, _fleet.Registry.UnitHashes.Count));
+        Assert.Equal((Deployment.Kept, Deployment.Kept + 1), (_fleet.Registry.Deployments.Count, _fleet.Registry.UnitFiles.Count));
     }
 
     [Theory]

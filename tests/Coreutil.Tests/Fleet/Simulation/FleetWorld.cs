@@ -176,8 +176,9 @@ internal sealed class FleetWorld
         Note($"user begins operation {choice}");
         Task begun = choice switch
         {
-            0 or 1 => operations.SetDrainedAsync(_machines[_random.Next(_machines.Count)].Id, isDrained: choice == 0, CancellationToken.None),
-            2 => operations.RebalanceAsync(CancellationToken.None),
+            0 => operations.DrainAsync(_machines[_random.Next(_machines.Count)].Id, StopLimits.Default, CancellationToken.None),
+            1 => operations.UndrainAsync(_machines[_random.Next(_machines.Count)].Id, CancellationToken.None),
+            2 => operations.RebalanceAsync(new(StopLimits.Default, Moved: []), CancellationToken.None),
             _ => operations.DeployAsync(
                 new([.. _wanted.Keys.Select(unit => new DeployFile(unit, NewText()))], new(1, 1, TimeSpan.FromSeconds(3), TimeSpan.FromMinutes(1))), CancellationToken.None),
         };
@@ -386,7 +387,7 @@ internal sealed class FleetWorld
         foreach (var machine in _machines)
         {
             SetRole(machine, "web");
-            Finish(_user.SetDrainedAsync(machine.Id, isDrained: false, CancellationToken.None));
+            Finish(_user.SetDrainAsync(machine.Id, drain: null, CancellationToken.None));
             machine.Link.Mend();
             machine.Host.Refusals = 0;
             machine.Start();

@@ -1,6 +1,4 @@
-using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Scheduling;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation;
@@ -60,13 +58,13 @@ public sealed class MoveTests : IDisposable
     {
         StartOnFirst(Text("v"), "a", "b");
         _fleet.Machines[1].Host.Poison = "/bin/";
-        _fleet.Do(cancel => isDrain ? _fleet.Operations.SetDrainedAsync("m1", isDrained: true, cancel) : _fleet.Operations.RebalanceAsync(cancel));
+        var (exit, text) = _fleet.Fleetctl(isDrain ? "drain m1" : "rebalance");
+        Assert.Contains("failed on Machine(m2), so it goes back to m1", text, StringComparison.Ordinal);
+        Assert.Equal(1, exit);
         _fleet.Pass(90);
         Assert.Equal(("a/m1/v b/m1/v", 1), (_fleet.Running, _fleet.Stops.Count));
         Assert.Equal(isDrain, _fleet.Why("b").EndsWith("has stopped, because a.service failed on Machine(m2)", StringComparison.Ordinal));
-
-        _fleet.Drain("m1", isDrained: false);
-        _fleet.Until(() => _fleet.Registry.Move is null);
+        Assert.Null(_fleet.Registry.Move);
     }
 
     [Fact]
@@ -87,13 +85,9 @@ public sealed class MoveTests : IDisposable
     {
         StartOnFirst(Text("v", "Sticky=true"), "x", "y");
         StartOnFirst(Text("v"), "a", "b", "c", "d");
-        foreach (var planned in Moves.Rebalance(ClusterState.Of(_fleet.Registry)).Append<Move?>(null))
-        {
-            _fleet.Do(_fleet.Operations.RebalanceAsync);
-            Assert.True(planned?.IsSame(_fleet.Registry.Move) ?? _fleet.Registry.Move is null);
-            _fleet.Until(() => _fleet.Registry.Move is null);
-        }
+        string planned = _fleet.Fleetctl("rebalance --dry-run").Text;
 
+        Assert.Equal((0, $"{planned.Replace("Would move", "Moving", StringComparison.Ordinal)}No further move improves the balance.\n"), _fleet.Fleetctl("rebalance"));
         Assert.Equal(("a/m3/v b/m2/v c/m3/v d/m2/v x/m1/v y/m1/v", 5), (_fleet.Running, _fleet.FewestRunning));
     }
 
@@ -148,13 +142,7 @@ public sealed class MoveTests : IDisposable
         Assert.Equal((DeployPhase.Done, "a/m1/v b/m2/v2", 1), (_fleet.Finish(), _fleet.Running, _fleet.Stops.Count));
     }
 
-    private void StartOnFirst(string text, params string[] units)
-    {
-        string[] others = ["m2", "m3"];
-        Array.ForEach(others, id => _fleet.Drain(id));
-        _fleet.Start(text, units);
-        Array.ForEach(others, id => _fleet.Drain(id, isDrained: false));
-    }
+    private void StartOnFirst(string text, params string[] units) => _fleet.StartOn("m1", text, units);
 
     private void DrainFirst()
     {

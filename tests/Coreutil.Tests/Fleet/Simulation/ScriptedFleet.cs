@@ -1,8 +1,13 @@
+using System.CommandLine.Invocation;
+using Coreutil.Applets.Fleetctl;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Tests.Applets.Fleetctl;
 using Coreutil.Tests.Fleet.Registry;
 using Coreutil.Tests.Raft.Simulation;
+using Coreutil.Units.Files;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Tests.Fleet.Simulation;
@@ -48,6 +53,9 @@ internal sealed class ScriptedFleet : IDisposable
     /// <summary>The lowest number of running units since the last call of <see cref="Start"/>.</summary>
     public int FewestRunning { get; private set; }
 
+    /// <summary>The lowest number of units that passed their check, or would have, since the last call of <see cref="Start"/>.</summary>
+    public int FewestServing { get; set; }
+
     /// <summary>The running units, as <c>unit/machine/program</c>.</summary>
     public string Running => string.Join(' ', _machines
         .SelectMany(machine => machine.Host.Running.Select(unit => $"{unit.Name.Split('.')[0]}/{machine.Id}/{unit.Text.Split('\n')[1].Split('/')[^1]}")).Order(StringComparer.Ordinal));
@@ -61,13 +69,48 @@ internal sealed class ScriptedFleet : IDisposable
     {
         Array.ForEach(units, unit => Do(cancel => User.CreateJobAsync($"{unit}.service", new(UnitText.HashOf(text), text), TargetState.Launched, cancel)));
         Pass(15);
-        FewestRunning = int.MaxValue;
+        FewestRunning = FewestServing = int.MaxValue;
     }
 
     public void Deploy(string unit, string text, int batch = 1, int? maxUnavailable = null) => Do(cancel => Operations.DeployAsync(
         new([new($"{unit}.service", text)], new(batch, maxUnavailable ?? batch, TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(60))), cancel));
 
-    public void Drain(string machineId, bool isDrained = true) => Do(cancel => Operations.SetDrainedAsync(machineId, isDrained, cancel));
+    /// <summary>Deploys several files together. A name without a type is a service.</summary>
+    public void Deploy(params (string Unit, string Text)[] files) => Do(cancel => Operations.DeployAsync(
+        new([.. files.Select(file => new DeployFile(UnitName.Mangle(file.Unit), file.Text))], new(1, 1, TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(60))),
+        cancel));
+
+    public void Drain(string machineId, bool isDrained = true, int maxUnavailable = 1) => Do(cancel => isDrained
+        ? Operations.DrainAsync(machineId, new(maxUnavailable, TimeSpan.FromSeconds(60)), cancel)
+        : Operations.UndrainAsync(machineId, cancel));
+
+    /// <summary>Starts the units while the other machines are drained.</summary>
+    public void StartOn(string machineId, string text, params string[] units)
+    {
+        string[] others = [.. _machines.Select(machine => machine.Id).Where(id => id != machineId)];
+        Array.ForEach(others, id => Do(cancel => User.SetDrainAsync(id, new(StopLimits.Default, Failure: "the test keeps its units"), cancel)));
+        Start(text, units);
+        Array.ForEach(others, id => Drain(id, isDrained: false));
+    }
+
+    /// <summary>Begins a command line of fleetctl. It runs while the time passes.</summary>
+    public (Task<int> Exit, Screen Screen) Begin(string line, CancellationToken cancel = default)
+    {
+        var screen = new Screen();
+        var api = new RegistryApi(Store, Paths, _time, _ => Task.FromResult(Registry));
+        var parsed = FleetctlApplet.CreateCommand(new(screen.Context with { Time = _time }) { Api = api }).Parse(line);
+        var exit = Task.FromResult(0);
+        Do(() => exit = ((AsynchronousCommandLineAction)parsed.Action!).InvokeAsync(parsed, cancel));
+        return (exit, screen);
+    }
+
+    /// <summary>Runs a command line of fleetctl to its end. Returns its exit code, and both of its outputs.</summary>
+    public (int Exit, string Text) Fleetctl(string line)
+    {
+        var (exit, screen) = Begin(line);
+        Until(() => exit.IsCompleted);
+        return (exit.GetAwaiter().GetResult(), screen.Output + screen.Error);
+    }
 
     public string Why(string unit) => PlacementReports.Of(Registry, Registry.Jobs[$"{unit}.service"]).Summary;
 
@@ -104,6 +147,7 @@ internal sealed class ScriptedFleet : IDisposable
             _thread.Run(() => isRinging = _time.TryRingNext(end));
             var running = _machines.SelectMany(machine => machine.Host.Running).ToArray();
             FewestRunning = Math.Min(FewestRunning, running.Length);
+            FewestServing = Math.Min(FewestServing, _machines.Sum(machine => machine.Host.Units.Count(machine.Host.IsServing)));
             Assert.Distinct(running.Where(unit => !unit.Text.Contains("Global=", StringComparison.Ordinal)).Select(unit => unit.Name));
             Assert.All(_machines, machine => Assert.Null(machine.Failure));
         }

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
@@ -23,7 +23,7 @@ internal static class HistoryCommand
         var rows =
             from deployment in await api.Operations.ListDeploymentsAsync(cancel)
             from steps in request.Words.DefaultIfEmpty().SelectMany(word => RollbackCommand.Select(deployment, word)).Distinct()
-                .GroupBy(step => (Service: DeploySteps.ServiceOf(step.Unit), step.From, step.To))
+                .GroupBy(step => (Service: Instance.ServiceOf(step.Unit), step.From, step.To))
             select new Row(deployment, steps.Count() == 1 ? steps.First() : steps.First() with { Unit = steps.Key.Service });
         var columns = new Dictionary<string, Func<Row, string>>
         {

@@ -9,15 +9,13 @@ namespace Coreutil.Applets.Fleetctl.Commands;
 /// <summary>The commands drain, undrain and rebalance. They are additions of coreutil.</summary>
 internal sealed class MoveCommands(IFleetApi api, AppletContext context, ImmutableArray<MachineEntry> machines, CancellationToken cancel)
 {
-    private const string Blocked = "No other unit moves until the moved one is healthy or stopped.";
-
     public static Command CreateDrain(FleetctlSession session)
     {
-        var (words, isDryRun, timeout) = (MachineArgument(), DryRunOption(), TimeoutOption());
+        var (words, isDryRun, limits) = (MachineArgument(), DryRunOption(), new StopOptions());
+        var command = new Command("drain", "Move all units away from machines, and keep new ones away") { words, isDryRun };
+        limits.AddTo(command);
         return Bind(
-            session,
-            new("drain", "Move all units away from machines, and keep new ones away") { words, isDryRun, timeout },
-            (moves, parsed) => moves.DrainAsync(parsed.GetRequiredValue(words), parsed.GetValue(isDryRun), parsed.GetValue(timeout)));
+            session, command, (moves, parsed) => moves.DrainAsync(parsed.GetRequiredValue(words), parsed.GetValue(isDryRun), limits.Read(parsed)));
     }
 
     public static Command CreateUndrain(FleetctlSession session)
@@ -28,18 +26,19 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
 
     public static Command CreateRebalance(FleetctlSession session)
     {
-        var (most, isDryRun, timeout) = (new Option<int?>("--max") { Description = "Make at most this many moves" }, DryRunOption(), TimeoutOption());
+        var most = new Option<int?>("--max") { Description = "Make at most this many moves" };
+        var (isDryRun, limits) = (DryRunOption(), new StopOptions());
+        var command = new Command("rebalance", "Move units until services are spread and the machines have equally many") { isDryRun, most };
+        limits.AddTo(command);
         return Bind(
             session,
-            new("rebalance", "Move units until the machines have equally many") { isDryRun, most, timeout },
-            (moves, parsed) => moves.RebalanceAsync(parsed.GetValue(most) ?? int.MaxValue, parsed.GetValue(isDryRun), parsed.GetValue(timeout)));
+            command,
+            (moves, parsed) => moves.RebalanceAsync(parsed.GetValue(most) ?? int.MaxValue, parsed.GetValue(isDryRun), limits.Read(parsed)));
     }
 
     private static Argument<string[]> MachineArgument() => new("MACHINE...") { Arity = ArgumentArity.ZeroOrMore };
 
     private static Option<bool> DryRunOption() => new("--dry-run") { Description = "Only show the planned moves" };
-
-    private static Option<TimeSpan> TimeoutOption() => DurationOption.Create("Fail if a move takes longer", "--timeout", "5m");
 
     private static Command Bind(FleetctlSession session, Command command, Func<MoveCommands, ParseResult, Task<int>> run)
     {
@@ -51,15 +50,17 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
         return command;
     }
 
-    private async Task<int> DrainAsync(string[] words, bool isDryRun, TimeSpan timeout)
+    private async Task<int> DrainAsync(string[] words, bool isDryRun, StopLimits limits)
     {
         string[] ids = await FindMachinesAsync(words);
         foreach (string id in isDryRun ? [] : ids)
         {
-            await api.Operations.SetDrainedAsync(id, isDrained: true, cancel);
+            await api.Operations.DrainAsync(id, limits, cancel);
         }
 
-        var report = await (isDryRun ? api.Operations.PlanMovesAsync(ids, int.MaxValue, cancel) : FollowDrainAsync(ids, timeout));
+        var report = isDryRun
+            ? await api.Operations.PlanMovesAsync(ids, int.MaxValue, limits.MaxUnavailable, cancel)
+            : await Follow(limits).DrainAsync(ids);
         await TellPlanAsync(report);
         foreach (var stay in report.Stays)
         {
@@ -82,83 +83,42 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
         return ExitCode.Success;
     }
 
-    private async Task<MoveReport> FollowDrainAsync(string[] ids, TimeSpan timeout)
-    {
-        var watch = new OperationWatch(context, $"The drain continues in the cluster until 'fleetctl undrain'. {Blocked}");
-        for (Move? seen = null; ;)
-        {
-            var report = await watch.UntilAsync(
-                limit => api.Operations.PlanMovesAsync(ids, most: 1, limit),
-                now => IsUndrained(now) || IsEmpty(now) || now.Current?.IsSame(seen) == false ? null : WhyOpen(now),
-                timeout,
-                cancel);
-            if (IsUndrained(report))
-            {
-                throw new FleetApiException("somebody has ended the drain with 'fleetctl undrain'");
-            }
-
-            if (IsEmpty(report))
-            {
-                return report;
-            }
-
-            seen = report.Current!;
-            ThrowIfFailed(seen.IsDrain ? seen : null);
-            await context.Out.WriteLineAsync($"{(seen.IsDrain && ids.Contains(seen.From) ? "Moving" : "Waiting for the move of")} {Describe(seen)}");
-        }
-
-        bool IsUndrained(MoveReport report) => !ids.All(report.Drained.Contains);
-
-        bool IsEmpty(MoveReport report) => report is { Planned.IsEmpty: true, Stopping: null } && !ids.Contains(report.Current?.From) && !ids.Contains(report.Current?.To);
-    }
-
     private async Task<int> UndrainAsync(string[] words)
     {
         foreach (string id in await FindMachinesAsync(words))
         {
-            await api.Operations.SetDrainedAsync(id, isDrained: false, cancel);
+            await api.Operations.UndrainAsync(id, cancel);
             await context.Out.WriteLineAsync($"Undrained {Legend(id)}");
         }
 
         return ExitCode.Success;
     }
 
-    /// <summary>Begins each move itself, so that no unit moves long after the command has ended.</summary>
-    private async Task<int> RebalanceAsync(int most, bool isDryRun, TimeSpan timeout)
+    private async Task<int> RebalanceAsync(int most, bool isDryRun, StopLimits limits)
     {
-        var watch = new OperationWatch(context, $"The rebalance ends with the present move. {Blocked}");
         if (most < 1)
         {
             throw new FleetApiException("--max must be at least 1");
         }
 
-        if (isDryRun && await api.Operations.PlanMovesAsync([], most, cancel) is { Planned.IsEmpty: false } plan)
+        if (isDryRun && await api.Operations.PlanMovesAsync([], most, limits.MaxUnavailable, cancel) is { Planned.IsEmpty: false } plan)
         {
             await TellPlanAsync(plan);
             return ExitCode.Success;
         }
 
-        int made = 0;
-        for (; !isDryRun && made < most && (await api.Operations.RebalanceAsync(cancel)).Current is { } move; made++)
-        {
-            ThrowIfFailed(move);
-            await context.Out.WriteLineAsync($"Moving {Describe(move)}");
-            var end = await watch.UntilAsync(limit => api.Operations.PlanMovesAsync([], most: 0, limit), now => move.IsSame(now.Current) ? WhyOpen(now) : null, timeout, cancel);
-            ThrowIfFailed(end.Current);
-            if ((await api.FindUnitAsync(move.Units[0], cancel))?.MachineId == move.From)
-            {
-                throw new FleetApiException($"{move.Units[0]} has returned to {Legend(move.From)}: see 'fleetctl status'");
-            }
-        }
-
+        int made = isDryRun ? 0 : await Follow(limits).RebalanceAsync(most);
         await context.Out.WriteLineAsync(made == most ? $"Stopped at --max {most}." : "No further move improves the balance.");
         return ExitCode.Success;
     }
 
+    private MoveRun Follow(StopLimits limits) => new(api, context, machines, limits, cancel);
+
     /// <summary>A drained machine may be switched off.</summary>
     private async Task<string[]> FindMachinesAsync(string[] words)
     {
-        string[] known = [.. machines.Select(machine => machine.Id).Union((await api.Operations.PlanMovesAsync([], most: 0, cancel)).Drained)];
+        var report = await api.Operations.PlanMovesAsync([], most: 0, StopLimits.Default.MaxUnavailable, cancel);
+        string[] known = [.. machines.Select(machine => machine.Id).Union(report.Drained)];
         return words.Length == 0 ? throw new FleetApiException("no machine given: see 'fleetctl list-machines'") : [.. words.Select(Find).Distinct()];
 
         string Find(string word) => MachineLegend.Find(word, known).Union(machines.Where(machine => machine.PrimaryIp == word).Select(machine => machine.Id)).ToArray() switch
@@ -168,25 +128,18 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
         };
     }
 
-    private void ThrowIfFailed(Move? move)
+    private async Task TellPlanAsync(MoveReport report)
     {
-        if (move?.Failure is { } failure)
+        foreach (var move in report.Planned)
         {
-            throw new FleetApiException($"{failure}, so it goes back to {Legend(move.To)}")
-            {
-                Advice = move.IsDrain ? $"No unit moves until 'fleetctl undrain {move.To}'. Remove the cause, then drain again." : "The journal of the other machine has the cause.",
-            };
+            await context.Out.WriteLineAsync($"Would move {MoveRun.Describe(move, machines)}");
+        }
+
+        if (report is { Planned.IsEmpty: false, Waiting: { } reason })
+        {
+            await context.Error.WriteLineAsync($"The first move would wait, because {reason}");
         }
     }
-
-    private static string WhyOpen(MoveReport report) =>
-        report.Waiting ?? (report.Current is { } move ? $"{move.Units[0]} has not stayed healthy yet"
-            : report.Stopping is { } unit ? $"{unit} is still stopping"
-            : "no engine has begun the next move");
-
-    private Task TellPlanAsync(MoveReport report) => context.Out.WriteAsync(string.Concat(report.Planned.Select(move => $"Would move {Describe(move)}\n")));
-
-    private string Describe(Move move) => $"{string.Join(", ", move.Units)} from {Legend(move.From)} to {Legend(move.To)}";
 
     private string Legend(string id) => MachineLegend.Of(id, machines, isFull: false);
 }

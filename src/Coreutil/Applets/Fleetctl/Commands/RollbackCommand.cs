@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units.Files;
 
@@ -28,7 +28,7 @@ internal static class RollbackCommand
     internal static DeployStep[] Select(Deployment deployment, string? word) =>
     [
         .. deployment.Plan.Steps.Where(step => step.Machine is null && (word is null || word == $"{deployment.Number}" || word == UnitName.Prefix(step.Unit)
-            || UnitName.Mangle(word) == DeploySteps.ServiceOf(step.Unit) || UnitPatterns.IsMatch(word, step.Unit))),
+            || UnitName.Mangle(word) == Instance.ServiceOf(step.Unit) || UnitPatterns.IsMatch(word, step.Unit))),
     ];
 
     private static async Task<int> RunAsync(IFleetApi api, AppletContext context, string[] words, DeployRequest request, CancellationToken cancel)
@@ -55,7 +55,9 @@ internal static class RollbackCommand
         }
 
         var present = (await api.ListUnitsAsync(cancel)).Select(unit => unit.Name).ToHashSet(StringComparer.Ordinal);
-        var steps = Select(deployment, word).Where(step => present.Contains(step.Unit)).ToLookup(step => step is { From: not null, RunsOnce: false });
+        var steps = Select(deployment, word).Where(step => present.Contains(step.Unit)).DistinctBy(step => step.Unit)
+            .Select(step => UnitName.IsTemplate(step.Unit) ? step with { From = deployment.Plan.FindOldFile(step.Unit) } : step)
+            .ToLookup(step => step is { From: not null, RunsOnce: false });
         foreach (var kept in steps[false])
         {
             await context.Error.WriteLineAsync(kept.From is null

@@ -43,7 +43,9 @@ internal static class ScaleCommand
         string directory = Path.GetDirectoryName(path) ?? "";
         var units = (await api.ListUnitsAsync(cancel)).DistinctBy(unit => unit.Name).ToDictionary(unit => unit.Name, StringComparer.Ordinal);
         var alive = (await api.ListMachinesAsync(cancel)).Select(machine => machine.Id).ToHashSet(StringComparer.Ordinal);
-        var plan = ScalePlan.For(template, count, units.Values, (await api.ListStatesAsync(cancel)).Where(state => alive.Contains(state.MachineId)));
+        var states = (await api.ListStatesAsync(cancel)).Where(state => alive.Contains(state.MachineId));
+        var unavailable = (await api.ReadAvailabilityAsync(cancel))?.Unavailable ?? [];
+        var plan = ScalePlan.For(template, count, units.Values, states, unavailable.Select(instance => instance.Unit).ToHashSet());
 
         // The last instance may hold the only copy of the unit file, so a count of 0 needs the template too.
         if ((count == 0 || !plan.Wanted.All(units.ContainsKey)) && !units.ContainsKey(template) && !File.Exists(Path.Combine(directory, template)))

@@ -62,7 +62,7 @@ internal static class WhyCommand
 
     private static string Write(PlacementReport report, IReadOnlyCollection<MachineEntry> machines, Terminal? terminal)
     {
-        string summary = $"{report.UnitName}: {report.Summary}\n";
+        string summary = $"{report.UnitName}: {report.Summary}\n{(report.Stop is null ? "" : $"{report.Stop}\n")}";
         string[][] rows =
         [
             ["MACHINE", "UNITS", .. report.Machines.Any(machine => machine.Use is not null) ? (string[])["RESERVED", "MEMORYMAX", "CPUQUOTA"] : [], "REASON"],

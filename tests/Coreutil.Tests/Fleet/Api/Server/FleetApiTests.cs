@@ -137,7 +137,7 @@ public sealed class FleetApiTests : IAsyncLifetime
         await registry.RemoveStateAsync(Unit, "m1", RegistryLayout.Native, Cancel);
         Assert.Null(await FindStoppingAsync("m1"));
 
-        async Task<string?> FindStoppingAsync(string id) => (await _client.Operations.PlanMovesAsync([id], most: 1, Cancel)).Stopping;
+        async Task<string?> FindStoppingAsync(string id) => (await _client.Operations.PlanMovesAsync([id], most: 1, 1, Cancel)).Stopping;
     }
 
     [Fact]

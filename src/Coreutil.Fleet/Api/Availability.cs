@@ -1,0 +1,21 @@
+using System.Collections.Immutable;
+using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
+
+namespace Coreutil.Fleet.Api;
+
+/// <summary>The instances that <see cref="StopRule"/> counts as unavailable. scale and restart take them first.</summary>
+/// <param name="HasRestarts">False: a fleetd is too old for the restarts of the engine.</param>
+public sealed record Availability(ImmutableArray<UnavailableInstance> Unavailable, bool HasRestarts)
+{
+    internal static Availability Of(RegistrySnapshot snapshot)
+    {
+        var all = new StopRule(ClusterState.Of(snapshot)).AllUnavailable;
+        var instances = all.Select(one => new UnavailableInstance(one.Instance.Unit, one.Reason, one.Instance.Machine));
+        return new([.. instances], OperationRules.HasRestarts(snapshot));
+    }
+}
+
+/// <param name="Machine">Null unless the unit is global.</param>
+public sealed record UnavailableInstance(string Unit, string Reason, string? Machine = null);

@@ -1,0 +1,134 @@
+using System.Collections.Immutable;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
+
+namespace Coreutil.Fleet.Deployments;
+
+/// <summary>The steps that go next, and those that remain. If no step may go, the obstacle says why.</summary>
+internal sealed record NextBatch(ImmutableArray<DeployStep> Batch, ImmutableArray<DeployStep> Rest, string? Obstacle);
+
+/// <summary>Chooses one batch of a deployment, in either direction. Instances that are down go first, because they cost nothing.</summary>
+internal sealed class BatchChooser(Deployment deployment, ClusterState state)
+{
+    private readonly DeployPace _pace = deployment.Plan.Pace;
+    private readonly StopRule _rule = new(state);
+    private readonly StepForecast _forecast = new(state);
+    private readonly StepChanges _changes = new(deployment, state);
+    private readonly HashSet<string> _created = [.. deployment.Plan.Steps.Where(step => step.From is null).Select(step => step.Unit)];
+
+    // Each chosen step as the plan has it, and with the units that must recover from it.
+    private readonly OrderedDictionary<DeployStep, DeployStep> _chosen = new(ReferenceEqualityComparer.Instance);
+    private readonly List<Instance> _stops = [];
+    private string? _obstacle;
+
+    /// <param name="open">The steps that are still to do, in the order of the direction.</param>
+    public NextBatch Choose(ImmutableArray<DeployStep> open)
+    {
+        // A restore need not keep the order of the services, so it frees all broken instances at once.
+        if (deployment.IsRestoring)
+        {
+            Take(open.Where(step => IsDown(step) && _changes.Changes(step)), most: open.Length);
+        }
+
+        if (_chosen.Count == 0)
+        {
+            TakeLikeFirst(open);
+        }
+
+        return new([.. _chosen.Values], open.RemoveAll(_chosen.ContainsKey), _chosen.Count == 0 ? _obstacle : null);
+    }
+
+    private void TakeLikeFirst(ImmutableArray<DeployStep> open)
+    {
+        var first = open[0];
+        if (_changes.IsIdle(first))
+        {
+            Take(open.TakeWhile(_changes.IsIdle), most: open.Length);
+        }
+        else if (first.From is null)
+        {
+            // New units begin together, because they may need each other.
+            Take(open.TakeWhile(step => step.From is null), most: open.Length);
+        }
+        else if (IsLastOfGlobal(first))
+        {
+            Take([first], most: 1);
+        }
+        else
+        {
+            string service = Instance.ServiceOf(first.Unit);
+            var instances = open.Where(step => Instance.ServiceOf(step.Unit) == service && step.From is not null);
+            var running = instances.Where(step => !_changes.IsIdle(step) && !IsLastOfGlobal(step));
+            Take(running.OrderBy(step => !IsDown(step)), most: Math.Min(_pace.Batch, _pace.MaxUnavailable));
+        }
+    }
+
+    private void Take(IEnumerable<DeployStep> candidates, int most)
+    {
+        foreach (var step in candidates.TakeWhile(_ => _chosen.Count < most))
+        {
+            var effect = Foresee(step);
+
+            // A restore destroys the units that the deployment has created, so their instances are not wanted.
+            var stops = effect.Stops.Where(instance => !(deployment.IsRestoring && _created.Contains(instance.Unit))).ToArray();
+            string? obstacle = FindLoss(effect);
+            obstacle ??= stops.Length == 0 ? null : _rule.WhyNot([.. _stops, .. stops], _pace.MaxUnavailable, deployment.IsRestoring);
+            if (obstacle is null)
+            {
+                _stops.AddRange(stops.Where(instance => !Readiness.IsDown(state, instance)));
+                _chosen[step] = NoteHealthy(step, effect);
+            }
+            else
+            {
+                _forecast.Undo(effect);
+                _obstacle ??= obstacle;
+            }
+        }
+    }
+
+    /// <summary>A step whose file is missing has no effect here, because the deployment fails before it changes anything.</summary>
+    private StepEffect Foresee(DeployStep step)
+    {
+        if (!_changes.Changes(step))
+        {
+            return new();
+        }
+
+        if (_changes.WantedFile(step) is not { } hash)
+        {
+            return _forecast.Apply(step, next: null);
+        }
+
+        if (state.FindFile(hash) is not { } file)
+        {
+            return new();
+        }
+
+        var job = state.Jobs.GetValueOrDefault(step.Unit) ?? DeploySteps.NewJob(step.Unit, file, step.Target);
+        return _forecast.Apply(step, step.WasSticky ? job.With(file).AsSticky() : job.With(file));
+    }
+
+    /// <summary>A restore gives a broken instance its old file even if no machine fits that file at present.</summary>
+    private string? FindLoss(StepEffect effect) =>
+        deployment.IsRestoring && effect.Homeless.TrueForAll(instance => Readiness.IsDown(state, instance)) ? null : effect.Loss;
+
+    /// <summary>
+    /// Records which units must be healthy after the step. The old file must work only where it did before the deployment, so a restore keeps
+    /// that record for the step's own unit.
+    /// </summary>
+    private DeployStep NoteHealthy(DeployStep step, StepEffect effect)
+    {
+        var healthy = effect.FindHealthy(state);
+        if (deployment.IsRestoring)
+        {
+            healthy = [.. step.Healthy.Union(healthy.Remove(step.Unit))];
+        }
+
+        return healthy.ToHashSet().SetEquals(step.Healthy) ? step : step with { Healthy = healthy };
+    }
+
+    private bool IsDown(DeployStep step) => !IsLastOfGlobal(step) && Readiness.IsDown(state, new(step.Unit, step.Machine));
+
+    private bool IsLastOfGlobal(DeployStep step) => step.Machine is null && state.Jobs.GetValueOrDefault(step.Unit) is { IsGlobal: true };
+}

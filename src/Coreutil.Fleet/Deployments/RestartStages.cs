@@ -1,0 +1,116 @@
+using System.Collections.Immutable;
+using Coreutil.Core.Go;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
+using Coreutil.Units;
+
+namespace Coreutil.Fleet.Deployments;
+
+/// <summary>
+/// Decides how a restart continues. While it is stopping, the orders of the machine say "loaded" for its units (<see cref="AssignmentPlan"/>).
+/// <code>
+/// Proposed ──admitted──▶ Stopping ──all units are down──▶ Starting ──healthy──▶ Done
+///    └──▶ Refused            └──────────a failure or the timeout──┴──▶ Halted
+/// </code>
+/// </summary>
+public static class RestartStages
+{
+    /// <summary>Returns the restart that should be in the registry now. The result is the same object while nothing changes.</summary>
+    public static Restart Next(Restart restart, ClusterState state, StageTimes times)
+    {
+        if (WhyNotThere(restart.Unit, restart.Machine, state) is { } reason)
+        {
+            return Halt(restart, reason);
+        }
+
+        var job = state.Jobs[restart.Unit];
+        return restart.Stage switch
+        {
+            RestartStage.Proposed => Admit(restart, job, state),
+            RestartStage.Stopping => Stop(restart, job, state, times),
+            _ => Start(restart, job, state, times),
+        };
+    }
+
+    public static string? WhyNotThere(string unit, string machineId, ClusterState state) =>
+        FindJob(unit, machineId, state) is null ? $"{unit} is not launched on Machine({machineId})" : null;
+
+    /// <summary>Returns why a unit of the restart is not healthy, or null.</summary>
+    public static string? FindTrouble(Restart restart, ClusterState state) => JobsOf(restart, state)
+        .Select(job => Readiness.FindTrouble(state, job, restart.Machine) is { } trouble ? $"{job.Name} {trouble}" : null)
+        .FirstOrDefault(reason => reason is not null);
+
+    /// <summary>A restart interrupts its own unit's command, because the user has named it. It waits for the command of any other unit.</summary>
+    public static string? WhyNot(Job job, string machineId, StopRule rule, int maxUnavailable)
+    {
+        var stops = rule.StopsWith(job, machineId);
+        return rule.WhyNot(job.Requirements.IsOneTime ? stops[1..] : stops, maxUnavailable);
+    }
+
+    private static Restart Admit(Restart restart, Job job, ClusterState state)
+    {
+        var rule = new StopRule(state);
+        if (WhyNot(job, restart.Machine, rule, restart.Limits.MaxUnavailable) is { } reason)
+        {
+            return restart with { Stage = RestartStage.Refused, Reason = reason };
+        }
+
+        // A command that needs the unit must not run again.
+        var dependents = rule.StopsWith(job, restart.Machine)[1..].Select(instance => state.Jobs[instance.Unit])
+            .Where(other => other is { TargetState: TargetState.Launched, RunsOnce: false });
+        return restart with { Stage = RestartStage.Stopping, Units = [job.Name, .. dependents.Select(other => other.Name)] };
+    }
+
+    private static Restart Stop(Restart restart, Job job, ClusterState state, StageTimes times)
+    {
+        if (JobsOf(restart, state).FirstOrDefault(unit => !HasStopped(state.StateOf(unit, restart.Machine))) is not { } running)
+        {
+            var unit = state.StateOf(job, restart.Machine)!.State;
+            return restart with { Stage = RestartStage.Starting, Stopped = new(unit.ActiveState, unit.SubState, unit.Restarts) };
+        }
+
+        var limit = restart.Limits.TimeToStop(state.HasAgent(restart.Machine));
+        return times.InStage < limit ? restart : Halt(restart, $"{running.Name} has not stopped (after {GoDuration.Format(limit)})");
+    }
+
+    /// <summary>A unit that was down before has a result of its last start until the agent has seen the order to stop.</summary>
+    private static bool HasStopped(PublishedState? published) => published is { Start: null } && published.State.Activity.IsDown();
+
+    private static Restart Start(Restart restart, Job job, ClusterState state, StageTimes times)
+    {
+        if (times.Healthy >= Readiness.Settling)
+        {
+            return restart with { Stage = RestartStage.Done };
+        }
+
+        // The state is still that of the earlier run until the agent has a result of this start.
+        bool hasResult = state.StateOf(job, restart.Machine)?.Start is StartResult.Done or StartResult.Failed;
+        if (hasResult && Readiness.FindFailure(state, job, restart.Machine) is { } failure)
+        {
+            return Halt(restart, $"{job.Name} {failure}");
+        }
+
+        var timeout = restart.Limits.Timeout;
+        return times.InStage >= timeout && FindTrouble(restart, state) is { } trouble
+            ? Halt(restart, $"{trouble} (after {GoDuration.Format(timeout)})")
+            : restart;
+    }
+
+    private static Restart Halt(Restart restart, string reason) => restart with { Stage = RestartStage.Halted, Reason = reason };
+
+    private static ImmutableArray<Job> JobsOf(Restart restart, ClusterState state) =>
+        [.. restart.Units.Select(name => FindJob(name, restart.Machine, state)).OfType<Job>()];
+
+    /// <summary>Returns the job if it should run on the machine.</summary>
+    private static Job? FindJob(string name, string machineId, ClusterState state)
+    {
+        if (state.Jobs.GetValueOrDefault(name) is not { TargetState: TargetState.Launched } job)
+        {
+            return null;
+        }
+
+        bool isThere = job.IsGlobal ? state.HoldersOf(name).Contains(machineId) : job.TargetMachine == machineId;
+        return isThere ? job : null;
+    }
+}

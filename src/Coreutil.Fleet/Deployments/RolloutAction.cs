@@ -1,0 +1,30 @@
+using System.Collections.Immutable;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Fleet.Deployments;
+
+/// <summary>The next thing that the engine does for a deployment.</summary>
+public abstract record RolloutAction
+{
+    private RolloutAction()
+    {
+    }
+
+    public sealed record Change(ImmutableArray<VersionChange> Units) : RolloutAction;
+
+    /// <summary>The deployment fails with this reason if it lasts until the timeout.</summary>
+    public record Wait(string Reason) : RolloutAction;
+
+    /// <summary>The timeout does not run meanwhile, because the move has a limit of its own.</summary>
+    public sealed record WaitForMove(string Reason) : Wait(Reason);
+
+    /// <param name="After">The time for which this must have been the answer.</param>
+    public sealed record Advance(DeployProgress Progress, TimeSpan After = default) : RolloutAction;
+
+    public sealed record Replan(ImmutableArray<DeployStep> Steps) : RolloutAction;
+}
+
+/// <param name="Present">Null: the unit is created with <paramref name="FirstTarget"/>.</param>
+/// <param name="Next">Null: the unit is destroyed.</param>
+public sealed record VersionChange(string Unit, JobVersion? Present, JobVersion? Next, TargetState FirstTarget);

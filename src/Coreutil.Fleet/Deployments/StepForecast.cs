@@ -1,0 +1,192 @@
+using System.Collections.Immutable;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
+
+namespace Coreutil.Fleet.Deployments;
+
+/// <summary>What one step of a deployment does to the cluster.</summary>
+internal sealed class StepEffect
+{
+    /// <summary>The step's own instance, the instances that it displaces, and those that stop with them.</summary>
+    public List<Instance> Stops { get; } = [];
+
+    /// <summary>The instances that <c>MachineOf=</c> ties to the step's unit. They may suffer even if they do not stop.</summary>
+    public List<Instance> Tied { get; } = [];
+
+    /// <summary>The instances that have a machine before the step, and none after it.</summary>
+    public List<Instance> Homeless { get; } = [];
+
+    /// <summary>The jobs as they were before each change of the forecast, with null for a job that did not exist.</summary>
+    public Stack<(string Name, Job? Job)> Before { get; } = [];
+
+    public string? Loss => Homeless is [var first, ..] ? $"{first} would have no machine" : null;
+
+    /// <summary>Returns the names of the affected units that are healthy now.</summary>
+    public ImmutableArray<string> FindHealthy(ClusterState state) =>
+        [.. Stops.Union(Tied).Where(instance => Readiness.FindTrouble(state, instance) is null).Select(instance => instance.Unit).Distinct()];
+}
+
+/// <summary>
+/// Carries out steps on a copy of the cluster, as the scheduler would. It looks only at the units that a step touches, so a plan with
+/// thousands of steps does not cost thousands of passes.
+/// </summary>
+internal sealed class StepForecast(ClusterState state)
+{
+    private readonly ClusterState _state = state with { Move = null };
+    private readonly ImmutableSortedDictionary<string, Job>.Builder _jobs = state.Jobs.ToBuilder();
+    private readonly Board _board = new(state);
+
+    /// <param name="next">The job with the file that the step gives it. Null: the step destroys it.</param>
+    public StepEffect Apply(DeployStep step, Job? next)
+    {
+        var effect = new StepEffect();
+        var present = _jobs.GetValueOrDefault(step.Unit);
+        foreach (string machineId in FindStopped(step, present, next))
+        {
+            effect.Stops.AddRange(_board.StopsWith(present!, machineId));
+            effect.Tied.AddRange(_board.GroupOf(present!, machineId).Select(job => Instance.Of(job, machineId)));
+        }
+
+        if (step.Machine is not null)
+        {
+            return effect;
+        }
+
+        if (next is null)
+        {
+            Change(step.Unit, null, effect);
+        }
+        else if (next.IsGlobal)
+        {
+            ChangeGlobal(next, effect);
+        }
+        else
+        {
+            ChangeScheduled(next with { TargetMachine = present?.TargetMachine }, effect);
+        }
+
+        return effect;
+    }
+
+    public void Undo(StepEffect effect)
+    {
+        foreach (var (name, job) in effect.Before)
+        {
+            Set(name, job);
+        }
+    }
+
+    /// <summary>Returns the machines where the step stops its unit. The last step of a global unit changes only where the unit belongs.</summary>
+    private IEnumerable<string> FindStopped(DeployStep step, Job? present, Job? next)
+    {
+        if (present is null or { TargetState: TargetState.Inactive })
+        {
+            return [];
+        }
+
+        if (step.Machine is { } only)
+        {
+            return _board.UnitsOn(only).Any(job => job.Name == step.Unit) ? [only] : [];
+        }
+
+        return present.IsGlobal && next is not null ? [] : [.. _board.MachinesOf(present)];
+    }
+
+    private void ChangeGlobal(Job next, StepEffect effect)
+    {
+        var before = GlobalInstances();
+        Change(next.Name, next, effect);
+
+        // A global unit may choose other machines by their metadata.
+        effect.Homeless.AddRange(before.Except(GlobalInstances())
+            .Where(lost => lost.Unit != next.Name || Placement.FindMismatch(next, _state.Machines[lost.Machine!], []) is null));
+    }
+
+    private Instance[] GlobalInstances() =>
+        [.. _state.Machines.Keys.SelectMany(id => _board.UnitsOn(id).Where(job => job.IsGlobal).Select(job => Instance.Of(job, id)))];
+
+    private void ChangeScheduled(Job next, StepEffect effect)
+    {
+        Change(next.Name, next, effect);
+        if (next.TargetState == TargetState.Inactive)
+        {
+            return;
+        }
+
+        // Each unit leaves at most once, so that units which replace each other cannot keep this loop going.
+        var left = new HashSet<string>(StringComparer.Ordinal);
+        var waiting = new Queue<Job>(next.TargetMachine is null ? [next] : TakeDisplaced(next, left, effect));
+        while (waiting.TryDequeue(out var job))
+        {
+            if (Schedule.Choose(job, _state, _board) is { } machine)
+            {
+                var placed = job with { TargetMachine = machine.Id };
+                Change(job.Name, placed, effect);
+                TakeDisplaced(placed, left, effect).ForEach(waiting.Enqueue);
+            }
+            else if (left.Contains(job.Name))
+            {
+                effect.Homeless.Add(new(job.Name));
+            }
+        }
+    }
+
+    /// <summary>Takes the jobs off the machine that cannot stay since this one has changed or arrived. It may be among them itself.</summary>
+    private List<Job> TakeDisplaced(Job cause, HashSet<string> left, StepEffect effect)
+    {
+        string machineId = cause.TargetMachine!;
+        var opponents = _board.JobsOn(machineId).Where(other => Placement.IsConflict(cause, other) || Placement.IsReplacedBy(other, cause));
+        var suspects = new Queue<Job>([cause, .. opponents]);
+        var taken = new List<Job>();
+        while (suspects.TryDequeue(out var job))
+        {
+            if (left.Contains(job.Name) || Schedule.WhyLeave(job, machineId, _state, _board) is null)
+            {
+                continue;
+            }
+
+            left.Add(job.Name);
+            effect.Stops.AddRange(_board.StopsWith(job, machineId));
+            taken.Add(job with { TargetMachine = null });
+            Change(job.Name, taken[^1], effect);
+            foreach (var follower in _board.JobsOn(machineId).Where(other => other.Requirements.Peers.Contains(job.Name)))
+            {
+                suspects.Enqueue(follower);
+            }
+        }
+
+        return taken;
+    }
+
+    private void Change(string name, Job? job, StepEffect effect)
+    {
+        effect.Before.Push((name, _jobs.GetValueOrDefault(name)));
+        Set(name, job);
+    }
+
+    private void Set(string name, Job? job)
+    {
+        var old = _jobs.GetValueOrDefault(name);
+        if (old?.TargetMachine is { } from)
+        {
+            _board.Take(old, from);
+        }
+
+        var wanted = job is { TargetState: not TargetState.Inactive } ? job : null;
+        if ((job ?? old)?.IsGlobal == true)
+        {
+            _board.SetGlobal(name, wanted);
+        }
+        else if (wanted?.TargetMachine is { } to)
+        {
+            _board.Place(wanted, to);
+        }
+
+        _jobs.Remove(name);
+        if (job is not null)
+        {
+            _jobs[name] = job;
+        }
+    }
+}

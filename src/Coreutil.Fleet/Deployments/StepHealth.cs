@@ -1,0 +1,122 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
+
+namespace Coreutil.Fleet.Deployments;
+
+/// <summary>Judges the steps of a deployment after their files have been changed.</summary>
+internal sealed class StepHealth(Deployment deployment, ClusterState state)
+{
+    private readonly Lazy<Board> _board = new(() => new(state));
+
+    /// <summary>Returns why the new version has failed for good, or null.</summary>
+    public string? FindFailure(IEnumerable<DeployStep> steps) => FirstOf(steps.Select(FindFailure));
+
+    /// <summary>Returns what the steps still wait for, or null.</summary>
+    public string? FindTrouble(IEnumerable<DeployStep> steps) =>
+        FirstOf(steps.Where(step => !IsSkipped(step)).Select(step => FindOwnTrouble(step) ?? FindOthersTrouble(step)));
+
+    private string? FindFailure(DeployStep step)
+    {
+        if (!state.Jobs.TryGetValue(step.Unit, out var job))
+        {
+            return null;
+        }
+
+        if (StepChanges.IsForeign(step, job))
+        {
+            return $"{step.Unit} was replaced by somebody else";
+        }
+
+        return FirstOf(
+            from id in PlacesOf(job, step.Machine)
+            where job.Version.On(id ?? "") == step.To
+            select Describe(job, id, Readiness.FindFailure(state, job, id)));
+    }
+
+    private bool IsSkipped(DeployStep step)
+    {
+        if (deployment.IsRestoring && step.RunsOnce)
+        {
+            return true;
+        }
+
+        if (step.Machine is not { } machineId)
+        {
+            return false;
+        }
+
+        // A machine that has shut down needs no new version. A lost one counts, because the new version may have harmed it.
+        if (!state.Machines.ContainsKey(machineId))
+        {
+            return deployment.IsRestoring || !state.Lost.Contains(machineId);
+        }
+
+        return _board.Value.UnitsOn(machineId).All(job => job.Name != step.Unit);
+    }
+
+    /// <summary>The new version must be healthy. The old version must be healthy only if it was before, and must otherwise be loaded.</summary>
+    private string? FindOwnTrouble(DeployStep step)
+    {
+        if (!state.Jobs.TryGetValue(step.Unit, out var job))
+        {
+            bool isStopping = deployment.IsRestoring && state.HoldersOf(step.Unit).Any(state.HasAgent);
+            return isStopping ? $"{step.Unit} is still stopping" : null;
+        }
+
+        bool wasHealthy = step.Healthy.Contains(step.Unit);
+        if (!deployment.IsRestoring)
+        {
+            // An instance for which no machine fits cannot show its health. It is excused if another instance tests the file.
+            bool isExcused = !wasHealthy && step.From is not null && HasNoPlace(job) && IsTestedByOthers(step);
+            return isExcused ? null : FindTrouble(job, step.Machine);
+        }
+
+        // The last step of a global unit is undone first, and changes no machine.
+        if (HasNoPlace(job) || (job.IsGlobal && step.Machine is null))
+        {
+            return null;
+        }
+
+        string? machineId = step.Machine ?? job.TargetMachine;
+        bool isArriving = (machineId is null || state.HasAgent(machineId)) && state.StateOf(job, machineId) is null;
+        return wasHealthy || isArriving ? FindTrouble(job, step.Machine) : null;
+    }
+
+    /// <summary>The units that were displaced, stopped with the step's unit or are tied to it must recover.</summary>
+    private string? FindOthersTrouble(DeployStep step)
+    {
+        string? machineId = step.Machine ?? state.Jobs.GetValueOrDefault(step.Unit)?.TargetMachine;
+        return FirstOf(
+            from name in step.Healthy
+            where name != step.Unit && state.Jobs.ContainsKey(name)
+            let job = state.Jobs[name]
+            where !Readiness.IsLeftBehind(state, Instance.Of(job, machineId)) && !(deployment.IsRestoring && HasNoPlace(job))
+            select FindTrouble(job, machineId));
+    }
+
+    private bool HasNoPlace(Job job) => job.TargetMachine is null && Schedule.HasNoPlace(job, state, _board.Value);
+
+    private bool IsTestedByOthers(DeployStep step) => deployment.Plan.Steps.Any(other =>
+        other.To == step.To && state.Jobs.GetValueOrDefault(other.Unit) is { TargetMachine: not null } job && job.Service == Instance.ServiceOf(step.Unit));
+
+    private string? FindTrouble(Job job, string? only) =>
+        FirstOf(PlacesOf(job, only).Select(id => Describe(job, id, Readiness.FindTrouble(state, job, id))));
+
+    /// <summary>Returns the machines of a unit. The only item is null if it has none.</summary>
+    /// <param name="only">Selects one machine of a global unit.</param>
+    private IEnumerable<string?> PlacesOf(Job job, string? only)
+    {
+        if (!job.IsGlobal)
+        {
+            return [job.TargetMachine];
+        }
+
+        return only is null ? _board.Value.MachinesOf(job).DefaultIfEmpty() : [only];
+    }
+
+    private static string? Describe(Job job, string? machineId, string? trouble) =>
+        trouble is null ? null : $"{Instance.Of(job, machineId)} {trouble}";
+
+    private static string? FirstOf(IEnumerable<string?> reasons) => reasons.FirstOrDefault(reason => reason is not null);
+}
