@@ -13,6 +13,9 @@ public sealed record Member(ulong Id, string Name, ImmutableArray<string> PeerUr
     /// <summary>The id in lower-case hex without padding, as everywhere in the API.</summary>
     public string IdText => Id.ToString("x", CultureInfo.InvariantCulture);
 
+    /// <summary>The host of the first peer URL, or an empty text. It tells members apart whose client URLs all name localhost.</summary>
+    public string PeerHost => Uri.TryCreate(PeerUrls.FirstOrDefault(), UriKind.Absolute, out var url) ? url.DnsSafeHost : "";
+
     public void WriteTo(Utf8JsonWriter writer)
     {
         writer.WriteStartObject();

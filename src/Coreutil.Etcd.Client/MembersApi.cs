@@ -17,6 +17,13 @@ public sealed class MembersApi(EtcdHttpClient http) : IMembersApi
     /// <summary>The members that count for the quorum. Upstream etcd does not have this request.</summary>
     public Task<ImmutableArray<Member>> ListVotersAsync(CancellationToken cancel) => ListAsync(Path + "/voters", cancel);
 
+    /// <summary>The ID of the member that answers.</summary>
+    public async Task<string> IdentifyAsync(CancellationToken cancel)
+    {
+        using var self = await http.SendJsonAsync(new(HttpMethod.Get, "/v2/stats/self"), cancel);
+        return Read(self.RootElement).IdText;
+    }
+
     public async Task<Member> LeaderAsync(CancellationToken cancel)
     {
         using var leader = await http.SendJsonAsync(new(HttpMethod.Get, Path + "/leader"), cancel);

@@ -38,8 +38,9 @@ internal sealed class MemberPorts
         }
 
         var members = new MembersHandler(member, _access, config.IsReconfigurationStrict, log);
-        var status = new StatusHandlers(member, watchers, statistics, Corruption, config.ElectionTimeout, log);
-        var streams = new PeerStreamHandler(member, Corruption, config.ProtectedKeys, snapshotDirectory, log, stopping);
+        var health = new HealthCheck(member, Corruption, config.ElectionTimeout);
+        var status = new StatusHandlers(member, watchers, statistics, health, log);
+        var streams = new PeerStreamHandler(member, Corruption, health, config.ProtectedKeys, snapshotDirectory, log, stopping);
         Clients = new ClientHandler(
             guard, new(member, auth, _access), new(member.Store, _access), Discovery(ClientHandler.DiscoveryPrefix), keys, members,
             measured, status, new FormatsHandler(member.Store), draining).HandleAsync;

@@ -89,6 +89,7 @@ internal sealed class ClientHandler(
         "/v2/stats/self" => status.SelfStatisticsAsync(context),
         "/v2/stats/leader" => status.LeaderStatisticsAsync(context),
         "/v2/stats/store" => status.StoreStatisticsAsync(context),
+        "/v2/stats/health" => status.ClusterHealthAsync(context),
         "/v2/stats/formats" => Reply.ByMethodAsync(context, ("GET", () => formats.SendAsync(context))),
         "/config/local/log" => status.LogLevelAsync(context),
         _ when path.StartsWith(AuthPrefix + "/", StringComparison.Ordinal) => auth.HandleAsync(context, path[AuthPrefix.Length..]),

@@ -99,6 +99,7 @@ internal sealed partial class ConsensusLoop
             _reads.Sweep(now - Ticks(times.Election), now);
             Progress = node.Peers;
             PromoteLearner();
+            storage.RetryRefused();
         }
 
         RetryHeld(now);

@@ -183,6 +183,7 @@ internal sealed partial class ConsensusLoop
     {
         Volatile.Write(ref _pendingCount, _pending.Count + _held.Count);
         Volatile.Write(ref _committedIndex, node.CommitIndex);
+        Volatile.Write(ref _awaitedIndex, _reads.AwaitedIndex);
         var before = _status;
         if (node.Role == before.Role && node.Leader == before.Leader && node.Term == before.Term)
         {

@@ -39,6 +39,7 @@ internal sealed partial class ConsensusLoop(
     private LogPosition _applied = node.Snapshot.Position;
     private ulong _appliedIndex = node.Snapshot.Index;
     private ulong _committedIndex;
+    private ulong _awaitedIndex;
     private ulong _committedAtSweep = ulong.MaxValue;
     private ulong _coveredBefore = node.Snapshot.Index;
     private long _nextSweep;
@@ -67,7 +68,16 @@ internal sealed partial class ConsensusLoop(
 
     public ulong CommittedIndex => Volatile.Read(ref _committedIndex);
 
+    /// <inheritdoc cref="PendingReads.AwaitedIndex"/>
+    public ulong AwaitedIndex => Volatile.Read(ref _awaitedIndex);
+
     public ulong Term => Status.Term;
+
+    /// <inheritdoc cref="LogStorage.IsFull"/>
+    public bool IsDiskFull => storage.IsFull;
+
+    /// <summary>How long the present write of the log has lasted. Zero between writes.</summary>
+    public TimeSpan DiskWait => Interlocked.Read(ref _persistingSince) is > 0 and var since ? time.GetElapsedTime(since) : TimeSpan.Zero;
 
     /// <summary>The leader's knowledge about the other members at the last sweep. Empty on all other members.</summary>
     public IReadOnlyList<MemberProgress> Progress { get; private set; } = [];
@@ -297,8 +307,7 @@ internal sealed partial class ConsensusLoop(
     }
 
     /// <summary>True if a disk write has lasted longer than a heartbeat, but not so long that another member should take over.</summary>
-    private bool DoesDiskHoldUp =>
-        Interlocked.Read(ref _persistingSince) is > 0 and var since && time.GetElapsedTime(since) is var stuck && stuck > times.Tick && stuck < times.LongestDiskWait;
+    private bool DoesDiskHoldUp => DiskWait is var stuck && stuck > times.Tick && stuck < times.LongestDiskWait;
 
     /// <summary>
     /// Answers the leader's heartbeat while the disk blocks the loop. Otherwise slow disks of followers would cost the leader its quorum. The answer confirms

@@ -7,11 +7,46 @@ namespace Coreutil.Etcd.Server.Consensus;
 /// <summary>Writes the core's state to the disk: the log, and the snapshots that the leader sends.</summary>
 internal sealed partial class LogStorage(WriteAheadLog log, HardState state, ILogger logger, CancellationToken stopping)
 {
+    /// <summary>The retry after a refusal asks for no more than this, so that one huge batch does not keep the disk full.</summary>
+    private const int LargestRetry = 1 << 20;
+
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(500);
     private HardState _state = state;
 
+    /// <summary>The size of the records for which the disk had no room, until it has room for as many. Otherwise 0.</summary>
+    private volatile int _refusedBytes;
+
+    /// <summary>
+    /// True if the log cannot grow, even while its reserve still takes entries. A refusal counts too, because the free space shows neither
+    /// a quota nor the size of a batch. Any thread may read it.
+    /// </summary>
+    public bool IsFull => _refusedBytes > 0 || !log.CanGrow;
+
     /// <summary>False if the disk has no room for records of this size.</summary>
-    public bool TryReserve(int recordBytes) => log.TryReserve(recordBytes);
+    public bool TryReserve(int recordBytes)
+    {
+        if (!log.TryReserve(recordBytes))
+        {
+            _refusedBytes = Math.Clamp(recordBytes, 1, LargestRetry);
+            return false;
+        }
+
+        if (recordBytes >= _refusedBytes)
+        {
+            _refusedBytes = 0;
+        }
+
+        return true;
+    }
+
+    /// <summary>Notices room after a refusal, even if no client writes.</summary>
+    public void RetryRefused()
+    {
+        if (_refusedBytes > 0)
+        {
+            TryReserve(_refusedBytes);
+        }
+    }
 
     /// <exception cref="IOException">The disk is full.</exception>
     public void ReserveAtStart()
@@ -56,7 +91,7 @@ internal sealed partial class LogStorage(WriteAheadLog log, HardState state, ILo
     /// </summary>
     private void WaitForRoom(int recordBytes)
     {
-        for (bool isTold = false; !log.TryReserve(recordBytes); isTold = true)
+        for (bool isTold = false; !TryReserve(recordBytes); isTold = true)
         {
             if (!isTold)
             {

@@ -14,6 +14,9 @@ internal sealed class PendingReads(ulong firstId)
     private readonly List<(ulong Index, List<Input.Read> Reads)> _confirmed = [];
     private ulong _nextId = firstId;
 
+    /// <summary>The index that this member must apply for the read that the leader confirmed last. 0 if no confirmed read waits.</summary>
+    public ulong AwaitedIndex => _confirmed.Count > 0 ? _confirmed[^1].Index : 0;
+
     public void Add(Input.Read read) => _new.Add(read);
 
     /// <summary>Asks the leader about all collected reads. They stay collected while no leader is known.</summary>

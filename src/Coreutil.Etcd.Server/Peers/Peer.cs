@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.IO.Pipelines;
+using System.Net;
 using System.Net.Sockets;
 using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Metrics;
@@ -103,7 +104,11 @@ internal sealed partial class Peer : IAsyncDisposable
     }
 
     /// <summary>Sends a request to the peer's port. Null if the peer does not answer or refuses.</summary>
-    public async Task<string?> AskAsync(HttpMethod method, string path, CancellationToken cancel)
+    public async Task<string?> AskAsync(HttpMethod method, string path, CancellationToken cancel) =>
+        await RequestAsync(method, path, cancel) is (HttpStatusCode.OK, var body) ? body : null;
+
+    /// <summary>Sends a request to the peer's port, and returns its answer with any status. Null if the peer does not answer.</summary>
+    public async Task<(HttpStatusCode Status, string Body)?> RequestAsync(HttpMethod method, string path, CancellationToken cancel)
     {
         if (Urls.FirstOrDefault() is not { } url)
         {
@@ -116,7 +121,7 @@ internal sealed partial class Peer : IAsyncDisposable
         {
             using var request = PeerHeaders.Request(method, url + path, _context.Cluster, _context.Self, Id);
             using var reply = await _context.Http.SendAsync(request, patience.Token);
-            return reply.IsSuccessStatusCode ? await reply.Content.ReadAsStringAsync(patience.Token) : null;
+            return (reply.StatusCode, await reply.Content.ReadAsStringAsync(patience.Token));
         }
         catch (Exception failure) when (!cancel.IsCancellationRequested && failure is HttpRequestException or IOException or OperationCanceledException)
         {
@@ -333,7 +338,7 @@ internal sealed partial class Peer : IAsyncDisposable
     {
         string text = (await reply.Content.ReadAsStringAsync(cancel)).Trim();
         bool isOfOurs = reply.Headers.Contains(PeerHeaders.Wire);
-        if (isOfOurs && reply.StatusCode == System.Net.HttpStatusCode.Gone)
+        if (isOfOurs && reply.StatusCode == HttpStatusCode.Gone)
         {
             _context.OnRemoved();
         }

@@ -22,6 +22,7 @@ internal static class PeerHeaders
     public const string StreamPath = "/coreutil/stream/";
     public const string SnapshotPath = "/coreutil/snapshot";
     public const string LeaderPath = "/coreutil/leader/";
+    public const string HealthPath = "/coreutil/health";
 
     /// <summary>The path before the index of a mark. It contains the snapshot format, because members with another format have other checksums.</summary>
     public const string ChecksumPath = $"/coreutil/checksum/{SnapshotFile.Format}/";

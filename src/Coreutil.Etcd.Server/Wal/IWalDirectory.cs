@@ -14,4 +14,7 @@ internal interface IWalDirectory
     void Sync(string name);
 
     void Delete(string name);
+
+    /// <summary>False if the disk cannot take this many further bytes. Any thread may call it.</summary>
+    bool HasRoomFor(int bytes);
 }

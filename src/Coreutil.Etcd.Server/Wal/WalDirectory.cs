@@ -56,6 +56,28 @@ internal sealed class WalDirectory(string path) : IWalDirectory, IDisposable
         _namesChanged = true;
     }
 
+    public bool HasRoomFor(int bytes)
+    {
+        try
+        {
+            // The figure alone can be too low, because root may use reserved blocks, and some file systems always report 0.
+            if (new DriveInfo(path).AvailableFreeSpace < bytes)
+            {
+                string probe = Path.Combine(path, $"room-{Guid.NewGuid():N}.tmp");
+                using var file = File.OpenHandle(probe, FileMode.CreateNew, FileAccess.Write);
+                File.Delete(probe);
+                RandomAccess.Write(file, new byte[bytes], fileOffset: 0);
+            }
+
+            return true;
+        }
+        catch (IOException failure)
+        {
+            // Any other failure is not about room. It ends the member at the next write of the log.
+            return !WriteAheadLog.IsDiskFull(failure);
+        }
+    }
+
     public void Dispose()
     {
         foreach (var file in _open.Values)

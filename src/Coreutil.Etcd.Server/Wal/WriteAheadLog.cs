@@ -53,6 +53,9 @@ internal sealed class WriteAheadLog
     /// <summary>The member and cluster id in the log's headers. An existing log keeps its own.</summary>
     public string Writer => _writer;
 
+    /// <summary>False if the disk has no room for the log's next reserve of zeros. Any thread may read it.</summary>
+    public bool CanGrow => _directory.HasRoomFor(Math.Min(ZeroStep, _segmentSize));
+
     /// <summary>
     /// Reserves disk space for a batch with records of this size. False if the disk is full. The log is then unchanged, and the batch must not be written.
     /// </summary>
@@ -110,7 +113,7 @@ internal sealed class WriteAheadLog
     private string Current => _segments[^1].Name;
 
     /// <summary>True for ENOSPC and EDQUOT, which .NET puts unchanged into HResult.</summary>
-    private static bool IsDiskFull(IOException failure) => failure.HResult is 28 or 122;
+    internal static bool IsDiskFull(IOException failure) => failure.HResult is 28 or 122;
 
     private WalContent Recover(LogPosition after, Action<string, Entry>? check)
     {

@@ -82,6 +82,7 @@ public sealed class HardshipTests
                 var full = isLeader ? leader : cluster.Members.First(member => member != leader);
                 var other = cluster.Members.First(member => member != full);
                 disks[full].FillUp();
+                await UntilOnlyUnhealthyAsync(cluster, full);
 
                 // The writes must also use up the space that the log has reserved in advance.
                 int written = 0;
@@ -101,6 +102,7 @@ public sealed class HardshipTests
                 }, TimeSpan.FromSeconds(60), $"the others do not go on beside {full.Name}");
                 Assert.Contains("no space left on the disk", full.Log, StringComparison.Ordinal);
                 Assert.Equal(HttpStatusCode.OK, (await ClusterTests.GetAsync(full, "/v2/keys/k0")).Status);
+                await UntilOnlyUnhealthyAsync(cluster, full);
 
                 disks[full].MakeRoom();
                 await cluster.UntilHealthyAsync();
@@ -118,6 +120,28 @@ public sealed class HardshipTests
             {
                 await disk.DisposeAsync();
             }
+        }
+    }
+
+    /// <summary>Waits until every member, also the one with the full disk, blames that disk and no other member.</summary>
+    private static async Task UntilOnlyUnhealthyAsync(TestCluster cluster, ClusterMember full)
+    {
+        Assert.Contains("\netcd_server_disk_full 1\n", (await ClusterTests.GetAsync(full, "/metrics")).Body, StringComparison.Ordinal);
+        foreach (var asked in cluster.Members)
+        {
+            await cluster.UntilAsync(
+                async () =>
+                {
+                    var (code, output) = await TestCluster.CtlAsync(asked, "--strict", "cluster-health");
+                    string collected = (await ClusterTests.GetAsync(asked, "/v2/stats/health")).Body;
+                    return code == 5
+                        && output.Contains($"{full.ClientUrl}: no space left", StringComparison.Ordinal)
+                        && output.Contains("2 of 3 members are healthy", StringComparison.Ordinal)
+                        && collected.Contains($"\"{full.Name}\",\"health\":\"false\",\"reason\":\"no space left", StringComparison.Ordinal)
+                        && collected.AsSpan().Count("\"health\":\"true\"") == 2;
+                },
+                TimeSpan.FromSeconds(60),
+                $"{asked.Name} does not name the full disk of {full.Name}");
         }
     }
 }

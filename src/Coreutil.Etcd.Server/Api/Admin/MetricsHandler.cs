@@ -107,6 +107,12 @@ internal sealed class MetricsHandler(
             corruption.Alarm is null ? 0 : 1);
         output.Gauge(
             "etcd_server_data_compared_index", "The index of the entry at which the members were last compared.", corruption.ComparedIndex);
+        output.Gauge(
+            "etcd_server_disk_full",
+            "Whether the disk of the log has no space left. 1 if it has none, 0 otherwise.",
+            member.Loop.IsDiskFull ? 1 : 0);
+        output.Gauge(
+            "etcd_wal_write_waiting_seconds", "How long the present write of the log has lasted.", member.Loop.DiskWait.TotalSeconds);
         if (member.Loop.Progress is { Count: > 0 } followers)
         {
             const string Lag = "etcd_server_follower_lag_entries";

@@ -1,4 +1,3 @@
-using System.Text.Encodings.Web;
 using System.Text.Json;
 using Coreutil.Core.Go;
 using Coreutil.Etcd.Api;
@@ -14,12 +13,9 @@ namespace Coreutil.Etcd.Server.Api.Admin;
 
 /// <summary>Version, health, statistics and the list of client URLs (etcd.md §2).</summary>
 internal sealed class StatusHandlers(
-    LocalMember member, WatcherHub watchers, StoreStatistics statistics, CorruptionCheck corruption, TimeSpan patience, MemberLog log)
+    LocalMember member, WatcherHub watchers, StoreStatistics statistics, HealthCheck health, MemberLog log)
 {
     public const string ServerVersion = "2.3.8";
-
-    /// <summary>Problems that an administrator must solve while the member serves. Null if there are none.</summary>
-    private string? Alarm => string.Join("; ", ((string?[])[member.Store.Quota.Alarm, corruption.Alarm]).OfType<string>()) is { Length: > 0 } alarms ? alarms : null;
 
     public Task VersionAsync(HttpContext context) => GetAsync(context, () => Reply.WriteAsync(
         context, StatusCodes.Status200OK, Reply.Json, EtcdJson.Write(writer =>
@@ -30,18 +26,37 @@ internal sealed class StatusHandlers(
             writer.WriteEndObject();
         })));
 
-    /// <summary>
-    /// Reports whether there is a leader and a quorum confirms it. Upstream etcd instead waits until the log grows (etcd.md §8.4). The blank in the JSON is
-    /// upstream's. With <c>?member=ID</c> the answer is about another member, for clients that cannot reach its addresses.
-    /// </summary>
+    /// <summary>With <c>?member=ID</c> the answer is about another member, for clients that cannot reach its addresses.</summary>
     public Task HealthAsync(HttpContext context, ReadOnlyMemory<byte> query) => GetAsync(context, async () =>
     {
-        string? trouble = member.Loop.Status.HasLeader
-            ? await IsConfirmedAsync(context.RequestAborted) ? TroubleWith(PeerHeaders.ParseId(FormValues.Parse([], query.Span)["member"])) : "the leader does not answer, or has no quorum"
-            : "there is no leader: too few members reach each other";
-        await (trouble is null
-            ? Reply.TextAsync(context, StatusCodes.Status200OK, Alarm is { } alarm ? $$"""{"health": "true", "alarm": "{{JsonEncodedText.Encode(alarm, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}}"}""" : """{"health": "true"}""")
-            : Reply.RefuseAsync(context, StatusCodes.Status503ServiceUnavailable, $$"""{"health": "false", "reason": "{{trouble}}"}"""));
+        ulong id = PeerHeaders.ParseId(FormValues.Parse([], query.Span)["member"]) ?? member.Self.Id;
+        var report = await health.OfAsync(id, context.RequestAborted);
+        await (report.IsHealthy
+            ? Reply.TextAsync(context, StatusCodes.Status200OK, report.ToBody())
+            : Reply.RefuseAsync(context, StatusCodes.Status503ServiceUnavailable, report.ToBody()));
+    });
+
+    /// <summary>The health of all members in one answer. Its status is 200 even if none of them is healthy.</summary>
+    public Task ClusterHealthAsync(HttpContext context) => GetAsync(context, async () =>
+    {
+        var members = member.All;
+        var reports = await Task.WhenAll(members.Select(known => health.OfAsync(known.Id, context.RequestAborted)));
+        await Reply.WriteAsync(context, StatusCodes.Status200OK, Reply.Json, EtcdJson.Write(writer =>
+        {
+            writer.WriteStartObject();
+            writer.WriteStartArray("members"u8);
+            foreach (var (known, report) in members.Zip(reports))
+            {
+                writer.WriteStartObject();
+                writer.WriteString("id"u8, known.IdText);
+                writer.WriteString("name"u8, known.Name);
+                report.WriteTo(writer);
+                writer.WriteEndObject();
+            }
+
+            writer.WriteEndArray();
+            writer.WriteEndObject();
+        }, endsLine: true));
     });
 
     /// <summary>
@@ -132,24 +147,6 @@ internal sealed class StatusHandlers(
         RaftRole.Follower => "StateFollower",
         _ => "StateCandidate",
     };
-
-    private string? TroubleWith(ulong? asked) => asked is { } id && !member.IsConnectedTo(id)
-        ? $"member {new NodeId(id)} does not answer member {member.Self.IdText}"
-        : null;
-
-    private async Task<bool> IsConfirmedAsync(CancellationToken cancel)
-    {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(patience);
-        try
-        {
-            return await member.Store.ReadIndexAsync(limit.Token) is null;
-        }
-        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
-        {
-            return false;
-        }
-    }
 
     /// <summary>Writes a rate only if it is not zero, as in upstream etcd.</summary>
     private static void WriteRates(Utf8JsonWriter writer, string direction, IEnumerable<PackageRate> rates)

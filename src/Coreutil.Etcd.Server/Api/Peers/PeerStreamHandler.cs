@@ -18,7 +18,8 @@ namespace Coreutil.Etcd.Server.Api.Peers;
 /// a peer with another protocol are refused, and both sides log it.
 /// </summary>
 internal sealed partial class PeerStreamHandler(
-    LocalMember member, CorruptionCheck corruption, ImmutableArray<string> protectedKeys, string snapshotDirectory, ILogger log, CancellationToken stopping)
+    LocalMember member, CorruptionCheck corruption, HealthCheck health, ImmutableArray<string> protectedKeys, string snapshotDirectory,
+    ILogger log, CancellationToken stopping)
 {
     private static readonly TimeSpan _tellInterval = TimeSpan.FromMinutes(1);
     private readonly ConcurrentDictionary<string, DateTimeOffset> _told = new(StringComparer.Ordinal);
@@ -31,6 +32,12 @@ internal sealed partial class PeerStreamHandler(
         context.Response.Headers[PeerHeaders.ProtectedKeys] = PeerHeaders.TextOf(protectedKeys);
         if (await AdmitAsync(context) is not { } peer)
         {
+            return;
+        }
+
+        if (path == PeerHeaders.HealthPath)
+        {
+            await Reply.ByMethodAsync(context, ("GET", () => SendHealthAsync(context)));
             return;
         }
 
@@ -84,6 +91,9 @@ internal sealed partial class PeerStreamHandler(
         await Reply.RefuseAsync(context, refused.Status, refused.Text);
         return null;
     }
+
+    private async Task SendHealthAsync(HttpContext context) =>
+        await Reply.TextAsync(context, StatusCodes.Status200OK, (await health.OfSelfAsync(context.RequestAborted)).ToBody());
 
     private async Task HandOverAsync(HttpContext context, NodeId heir)
     {

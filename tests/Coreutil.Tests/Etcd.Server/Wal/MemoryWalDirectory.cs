@@ -29,6 +29,8 @@ internal sealed class MemoryWalDirectory : IWalDirectory
 
     public byte[] Read(string name) => [.. _written[name]];
 
+    public bool HasRoomFor(int bytes) => FreeBytes >= bytes;
+
     public void Write(string name, long offset, ReadOnlySpan<byte> bytes)
     {
         if (IsOff)

@@ -4,6 +4,7 @@ using System.Text.Json;
 using Coreutil.Core.CommandLine;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
+using Coreutil.Etcd.Client.Health;
 
 namespace Coreutil.Applets.Etcdctl.Commands;
 
@@ -35,6 +36,11 @@ internal static class ClusterHealthCommand
             {
                 using var step = session.Context.Progress?.Begin(() => $"Checking member {member.IdText}");
                 report.Add(await CheckAsync(client.Http, member, members, cancel));
+            }
+
+            foreach (var doubted in report.Where(member => member.Doubt is not null))
+            {
+                await session.Context.Error.WriteLineAsync($"member {doubted.Member.IdText} was not fully checked: {doubted.Doubt}");
             }
 
             bool isHealthy = IsHealthy(report, parsed.GetValue(session.Options.Strict));
@@ -79,14 +85,18 @@ internal static class ClusterHealthCommand
             try
             {
                 var endpoint = EtcdctlEndpoints.ParseAll([url])[0];
-                var reply = await client.SendToAsync(endpoint, new(HttpMethod.Get, PathOf(member, url, members)), cancel);
-                var (isHealthy, alarm) = Read(reply.Body);
-                if (alarm is not null)
+                var request = new EtcdRequest(HttpMethod.Get, PathOf(member, url, members)) { Patience = ClusterHealth.Patience };
+                var report = HealthReport.Parse((await client.SendToAsync(endpoint, request, cancel)).Body);
+                if (report.Alarm is { } alarm)
                 {
                     failures.Add($"alarm of member {member.IdText}: {alarm}");
                 }
 
-                return new(member, isHealthy ? Healthy : "unhealthy", url, failures.ToImmutable());
+                return new(member, report.IsHealthy ? Healthy : "unhealthy", url, failures.ToImmutable())
+                {
+                    Reason = report.Reason,
+                    Doubt = report.Doubt,
+                };
             }
             catch (Exception failure) when (!cancel.IsCancellationRequested && failure is HttpRequestException or IOException or OperationCanceledException or JsonException)
             {
@@ -104,19 +114,6 @@ internal static class ClusterHealthCommand
     internal static string PathOf(Member member, string url, ImmutableArray<Member> members) =>
         members.Length > 1 && new Uri(url).IsLoopback ? $"/health?member={member.IdText}" : "/health";
 
-    /// <summary>Reads the answer. etcd 2 sends a text, some later releases a boolean. The alarm is an addition of coreutil.</summary>
-    private static (bool IsHealthy, string? Alarm) Read(byte[] reply)
-    {
-        using var document = JsonDocument.Parse(reply);
-        return document.RootElement.ValueKind == JsonValueKind.Object
-            ? (Text(document.RootElement, "health"u8) is "true", Text(document.RootElement, "alarm"u8))
-            : (false, null);
-
-        static string? Text(JsonElement answer, ReadOnlySpan<byte> name) => answer.TryGetProperty(name, out var value)
-            ? value.ValueKind switch { JsonValueKind.True => "true", JsonValueKind.String => value.GetString(), _ => null }
-            : null;
-    }
-
     internal static string Text(IReadOnlyCollection<MemberHealth> report, bool isHealthy)
     {
         int healthy = report.Count(member => member.State == Healthy);
@@ -131,22 +128,33 @@ internal static class ClusterHealthCommand
         {
             { Member.ClientUrls.Length: 0 } => $"member {report.Member.IdText} is unreachable: no available published client urls",
             { Url: "" } => $"member {report.Member.IdText} is unreachable: [{string.Join(' ', report.Member.ClientUrls)}] are all unreachable",
-            _ => $"member {report.Member.IdText} is {report.State}: got {report.State} result from {report.Url}",
+            _ => $"member {report.Member.IdText} is {report.State}: got {report.State} result from {report.Url}{Cause(report)}",
         },
     ];
+
+    /// <summary>Names the host too, because the client URL of each member may be localhost.</summary>
+    private static string Cause(MemberHealth report) => report switch
+    {
+        { Reason: null } => "",
+        { Member.PeerHost: "" } => $": {report.Reason}",
+        _ => $": {report.Reason} (host {report.Member.PeerHost})",
+    };
 
     private static void Write(Utf8JsonWriter writer, IEnumerable<MemberHealth> report, bool isHealthy)
     {
         writer.WriteBoolean("healthy"u8, isHealthy);
         writer.WriteStartArray("members"u8);
-        foreach (var (member, state, url, failures) in report)
+        foreach (var health in report)
         {
+            var (member, state, url, failures) = health;
             writer.WriteStartObject();
             writer.WriteString("id"u8, member.IdText);
             writer.WriteString("name"u8, member.Name);
             writer.WriteString("health"u8, state);
             writer.WriteString("url"u8, url);
             Member.WriteUrls(writer, "failures", failures);
+            writer.WriteString("reason"u8, health.Reason ?? "");
+            writer.WriteString("doubt"u8, health.Doubt ?? "");
             writer.WriteEndObject();
         }
 
@@ -156,5 +164,12 @@ internal static class ClusterHealthCommand
     private const string Healthy = "healthy";
 
     /// <summary>The health of a member. <see cref="Url"/> is empty if it did not answer.</summary>
-    internal sealed record MemberHealth(Member Member, string State, string Url, ImmutableArray<string> Failures);
+    internal sealed record MemberHealth(Member Member, string State, string Url, ImmutableArray<string> Failures)
+    {
+        /// <inheritdoc cref="HealthReport.Reason"/>
+        public string? Reason { get; init; }
+
+        /// <inheritdoc cref="HealthReport.Doubt"/>
+        public string? Doubt { get; init; }
+    }
 }

@@ -1,0 +1,68 @@
+using System.Text.Encodings.Web;
+using System.Text.Json;
+
+namespace Coreutil.Etcd.Api;
+
+/// <summary>The health of one member, as <c>/health</c> gives it.</summary>
+public sealed record HealthReport(bool IsHealthy)
+{
+    /// <summary>Why the member is not healthy. Null for a healthy member, and in the answers of upstream etcd before 3.5.</summary>
+    public string? Reason { get; init; }
+
+    /// <summary>Problems that an administrator must solve while the member serves, or null.</summary>
+    public string? Alarm { get; init; }
+
+    /// <summary>Set if another member made this report and knows only that this one is connected. The text says why.</summary>
+    public string? Doubt { get; init; }
+
+    public static HealthReport Unhealthy(string reason) => new(IsHealthy: false) { Reason = reason };
+
+    /// <exception cref="JsonException">The body is not JSON.</exception>
+    public static HealthReport Parse(byte[] body)
+    {
+        using var document = JsonDocument.Parse(body);
+        return Read(document.RootElement);
+    }
+
+    /// <summary>etcd 2 sends the health as a text, and some later releases send a boolean.</summary>
+    public static HealthReport Read(JsonElement answer)
+    {
+        if (answer.ValueKind != JsonValueKind.Object)
+        {
+            return new(IsHealthy: false);
+        }
+
+        return new(Text("health") == "true") { Reason = Text("reason"), Alarm = Text("alarm"), Doubt = Text("doubt") };
+
+        string? Text(string name) => JsonFields.Member(answer, name) switch
+        {
+            { ValueKind: JsonValueKind.True } => "true",
+            { ValueKind: JsonValueKind.String } text when text.GetString() is { Length: > 0 } words => words,
+            _ => null,
+        };
+    }
+
+    /// <summary>Writes the fields into an open object.</summary>
+    public void WriteTo(Utf8JsonWriter writer)
+    {
+        foreach (var (name, text) in Fields())
+        {
+            writer.WriteString(name, text);
+        }
+    }
+
+    /// <summary>The body of <c>/health</c>. It has upstream etcd's blank after the colon, because scripts compare the whole body.</summary>
+    public string ToBody()
+    {
+        var encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping;
+        var fields = Fields().Select(pair => $"\"{pair.Name}\": \"{JsonEncodedText.Encode(pair.Text!, encoder)}\"");
+        return $"{{{string.Join(", ", fields)}}}";
+    }
+
+    private IEnumerable<(string Name, string? Text)> Fields()
+    {
+        string health = IsHealthy ? "true" : "false";
+        (string Name, string? Text)[] all = [("health", health), ("reason", Reason), ("alarm", Alarm), ("doubt", Doubt)];
+        return all.Where(pair => pair.Text is not null);
+    }
+}

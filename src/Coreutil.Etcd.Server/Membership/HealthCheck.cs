@@ -1,0 +1,129 @@
+using System.Globalization;
+using System.Net;
+using System.Text;
+using System.Text.Json;
+using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Server.Peers;
+using Coreutil.Raft;
+
+namespace Coreutil.Etcd.Server.Membership;
+
+/// <summary>
+/// Finds out whether a member can serve writes. Each member judges only itself, and the others ask it over the peer port. A connection
+/// proves nothing, because a member with a full or hanging disk stays connected. And the trouble of one member says nothing about another.
+/// </summary>
+/// <param name="patience">How long a quorum may take to confirm the leader.</param>
+internal sealed class HealthCheck(LocalMember member, CorruptionCheck corruption, TimeSpan patience)
+{
+    private const string DiskIsFull = "no space left on the disk of the log: make room, and the member continues by itself";
+
+    private string? Alarm
+    {
+        get
+        {
+            string?[] alarms = [member.Store.Quota.Alarm, corruption.Alarm];
+            string text = string.Join("; ", alarms.OfType<string>());
+            return text.Length > 0 ? text : null;
+        }
+    }
+
+    /// <summary>Asks a quorum to confirm the leader. Upstream etcd instead waits until the log grows (etcd.md §8.4).</summary>
+    public async Task<HealthReport> OfSelfAsync(CancellationToken cancel)
+    {
+        // This comes first, because a loop that waits for room neither follows the elections nor answers reads.
+        if (member.Loop.IsDiskFull)
+        {
+            return HealthReport.Unhealthy(DiskIsFull);
+        }
+
+        if (!member.Loop.Status.HasLeader)
+        {
+            return HealthReport.Unhealthy(DescribeHangingDisk() ?? "there is no leader: too few members reach each other");
+        }
+
+        if (!await IsConfirmedAsync(cancel))
+        {
+            return HealthReport.Unhealthy(DescribeHangingDisk() ?? DescribeLag() ?? "the leader does not answer, or has no quorum");
+        }
+
+        return new(IsHealthy: true) { Alarm = Alarm };
+    }
+
+    public async Task<HealthReport> OfAsync(ulong id, CancellationToken cancel)
+    {
+        if (id == member.Self.Id)
+        {
+            return await OfSelfAsync(cancel);
+        }
+
+        var silent = HealthReport.Unhealthy($"member {new NodeId(id)} does not answer member {member.Self.IdText}");
+        if (member.Transport.Find(new NodeId(id)) is not { ActiveSince: not null } peer)
+        {
+            return silent;
+        }
+
+        return await peer.RequestAsync(HttpMethod.Get, PeerHeaders.HealthPath, cancel) switch
+        {
+            (HttpStatusCode.OK, var body) => Read(body) ?? silent,
+            (HttpStatusCode.NotFound, _) => await OfEarlierReleaseAsync(cancel),
+            _ => silent,
+        };
+    }
+
+    private static HealthReport? Read(string body)
+    {
+        try
+        {
+            return HealthReport.Parse(Encoding.UTF8.GetBytes(body));
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>
+    /// A member of release caacb7b cannot be asked. It passes while it is connected to a cluster with a quorum, because an upgrade waits
+    /// for the health of all members before each of its steps.
+    /// </summary>
+    private async Task<HealthReport> OfEarlierReleaseAsync(CancellationToken cancel)
+    {
+        var own = await OfSelfAsync(cancel);
+        bool passes = own.IsHealthy || own.Reason == DiskIsFull;
+        return new(passes)
+        {
+            Reason = passes ? null : $"member {member.Self.IdText} cannot confirm a quorum",
+            Doubt = "it is connected, but its release tells its health only on its own machine",
+        };
+    }
+
+    private string? DescribeHangingDisk()
+    {
+        var wait = member.Loop.DiskWait;
+        return wait > patience / 2
+            ? string.Create(CultureInfo.InvariantCulture, $"the disk of the log has not completed a write for {wait.TotalSeconds:0.0} s")
+            : null;
+    }
+
+    private string? DescribeLag()
+    {
+        var (applied, awaited) = (member.Loop.AppliedIndex, member.Loop.AwaitedIndex);
+        return awaited > applied
+            ? string.Create(CultureInfo.InvariantCulture, $"it does not keep up with the leader: it has {applied} of {awaited} entries")
+            : null;
+    }
+
+    private async Task<bool> IsConfirmedAsync(CancellationToken cancel)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        limit.CancelAfter(patience);
+        try
+        {
+            return await member.Store.ReadIndexAsync(limit.Token) is null;
+        }
+        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
+        {
+            return false;
+        }
+    }
+}
