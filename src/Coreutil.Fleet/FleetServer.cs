@@ -29,6 +29,7 @@ public sealed class FleetServer : IAsyncDisposable
     private readonly MachineForwarder _forwarder;
     private readonly FleetApi _api;
     private readonly EventRecorder _events;
+    private readonly Func<CancellationToken, Task> _recordHost;
     private readonly CancellationTokenSource _stopWatches = new();
     private readonly CancellationTokenSource _stopLoops = new();
     private Task _watching = Task.CompletedTask;
@@ -49,13 +50,16 @@ public sealed class FleetServer : IAsyncDisposable
 
         // EngineLease.IsHeld does not fit here, because it is false during each renewal.
         _events = new(registry, keys, new(config.EtcdKeyPrefix), () => Metrics.Current.LeaderSince > 0, _id, time, log);
+        var hosts = new MemberHosts(_http, keys, new(config.EtcdKeyPrefix));
+        _recordHost = cancel => hosts.RunAsync(_member.Registered, ReadMachine, time, cancel);
+        var etcd = new EtcdSurvey(new(_http), hosts, time);
         var parts = new FleetApiParts(
             registry,
             new(registry, config.TokenLimit),
             new(registry, config.TokenLimit, log),
             new(registry, manager, _member.Units, _containers, _forwarder, _id, _member.Agent.RestartAsync),
             new(registry, _member.Agent.LastFailureOf, _id),
-            new(registry, async cancel => !_isStopped && await IsAvailableAsync(config.EtcdRequestTimeout, cancel), time),
+            new(registry, etcd, async cancel => !_isStopped && await IsAvailableAsync(config.EtcdRequestTimeout, cancel), time),
             Metrics);
         _api = new(parts, cancel => IsAvailableAsync(config.EtcdRequestTimeout, cancel), log);
 
@@ -197,6 +201,7 @@ public sealed class FleetServer : IAsyncDisposable
     {
         using var together = CancellationTokenSource.CreateLinkedTokenSource(stop);
         List<Task> parts = [_watching, .. _member.Run(together.Token), _containers.RunAsync(together.Token), _events.RunAsync(together.Token)];
+        parts.Add(_recordHost(together.Token));
 
         // No part ends by itself. The first one that ends has failed, or all parts were cancelled.
         var first = await Task.WhenAny(parts);

@@ -9,6 +9,9 @@ public sealed record ClusterOverview(ImmutableArray<MachineRow> Machines, Immuta
     /// <summary>The number and the phase of the last deployment, such as <c>3 done</c>.</summary>
     public string Deployment { get; init; } = "";
 
+    /// <summary>Null in the answer of a fleetd of an earlier release.</summary>
+    public EtcdHealth? Etcd { get; init; }
+
     /// <summary>The number of wanted units, and the number of units in each state.</summary>
     public IReadOnlyDictionary<string, int> Counts => new OrderedDictionary<string, int>(
         UnitRow.States.Select(state => KeyValuePair.Create(state, Units.Count(unit => unit.CountsAs(state)))).Prepend(new("wanted", Units.Count(unit => unit.IsWanted))));
@@ -19,6 +22,9 @@ public sealed record MachineRow(string Id, string Ip, string State, int Wanted, 
     public const string Up = "up";
     public const string Drained = "drained";
     public const string Lost = "lost";
+
+    /// <summary>The machine's fleetd has ended, or the host of an etcd member lacks its fleetd.</summary>
+    public const string Away = "away";
 }
 
 /// <summary>A unit on one machine, or a unit without a machine. A global unit has one row for each of its machines.</summary>
@@ -55,11 +61,11 @@ public sealed record EventBatch(ulong Number, ImmutableArray<ClusterEvent> Event
 /// <summary>One message of the stream to a web page. The page removes the old rows, and then adds the new ones.</summary>
 public sealed record OverviewChange(
     bool CanWrite, IEnumerable<MachineRow> OldMachines, IEnumerable<MachineRow> NewMachines, IEnumerable<UnitRow> OldUnits, IEnumerable<UnitRow> NewUnits,
-    IReadOnlyDictionary<string, int> Counts, ImmutableArray<ClusterEvent> Events)
+    IReadOnlyDictionary<string, int> Counts, ImmutableArray<ClusterEvent> Events, EtcdHealth? Etcd)
 {
     public static OverviewChange Between(ClusterOverview before, ClusterOverview after, bool canWrite) => new(
         canWrite, before.Machines.Except(after.Machines), after.Machines.Except(before.Machines), before.Units.Except(after.Units), after.Units.Except(before.Units),
-        after.Counts, after.Events);
+        after.Counts, after.Events, after.Etcd);
 }
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]

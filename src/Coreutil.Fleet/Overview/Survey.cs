@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
-using Coreutil.Units;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Overview;
@@ -35,11 +34,38 @@ internal static class Survey
         };
     }
 
+    /// <summary>
+    /// Adds the members of etcd, and shows the machine of a member as away if its fleetd is missing. A machine that vanished together with
+    /// its member stays lost, because nothing shows that its host still runs.
+    /// </summary>
+    public static ClusterOverview WithEtcd(ClusterOverview overview, EtcdHealth etcd)
+    {
+        var machines = overview.Machines.ToImmutableSortedDictionary(machine => machine.Id, machine => machine, StringComparer.Ordinal);
+        foreach (var member in etcd.Members.Where(member => member.Machine.Length > 0))
+        {
+            if (!machines.TryGetValue(member.Machine, out var machine))
+            {
+                machines = machines.Add(member.Machine, new(member.Machine, member.Address, MachineRow.Away, 0, 0, "", null));
+            }
+            else if (machine.State == MachineRow.Lost && member.State == MemberRow.Healthy)
+            {
+                machines = machines.SetItem(machine.Id, machine with { State = MachineRow.Away });
+            }
+        }
+
+        return overview with { Machines = [.. machines.Values], Etcd = etcd };
+    }
+
     private static MachineRow MachineOf(RegistrySnapshot snapshot, string id, UnitRow[] units)
     {
         int wanted = units.Count(unit => unit.IsWanted);
         int running = units.Count(unit => unit.CountsAs(UnitRow.Running));
         string state = snapshot.Drained.Contains(id) ? MachineRow.Drained : MachineRow.Up;
+        if (snapshot.Machines.GetValueOrDefault(id)?.LeavesWith is not null)
+        {
+            state = MachineRow.Away;
+        }
+
         var sight = snapshot.Absent.GetValueOrDefault(id)?.LastSight;
         return snapshot.Machines.TryGetValue(id, out var machine)
             ? new(id, machine.PublicIp, state, wanted, running, string.Join(',', machine.Metadata.Select(pair => $"{pair.Key}={pair.Value}")), null)
@@ -66,14 +92,14 @@ internal static class Survey
             foreach (string id in places)
             {
                 shown.Add((job.Name, id));
-                yield return UnitOn(snapshot, job.Name, id, isWanted, isLaunched: job.IsGlobal || job.LaunchedOn == id);
+                yield return UnitOn(snapshot, board, job.Name, id, isWanted, isLaunched: job.IsGlobal || job.LaunchedOn == id);
             }
         }
 
         // A unit that was moved or destroyed may still run on its old machine.
         foreach (var state in snapshot.States.Where(state => !shown.Contains((state.UnitName, state.MachineId)) && (snapshot.Machines.ContainsKey(state.MachineId) || lost.Contains(state.MachineId))))
         {
-            yield return UnitOn(snapshot, state.UnitName, state.MachineId, isWanted: false, isLaunched: false);
+            yield return UnitOn(snapshot, board, state.UnitName, state.MachineId, isWanted: false, isLaunched: false);
         }
 
         foreach (var (name, broken) in snapshot.BrokenJobs)
@@ -82,29 +108,18 @@ internal static class Survey
         }
     }
 
-    private static UnitRow UnitOn(RegistrySnapshot snapshot, string name, string id, bool isWanted, bool isLaunched)
+    private static UnitRow UnitOn(RegistrySnapshot snapshot, Board board, string name, string id, bool isWanted, bool isLaunched)
     {
         if (!snapshot.Machines.ContainsKey(id))
         {
             return new(name, id, isWanted, UnitRow.Lost, 0, "the machine does not answer");
         }
 
-        if (snapshot.StatesByUnit.GetValueOrDefault(name)?.GetValueOrDefault(id) is not { State: var state } published)
+        if (snapshot.StatesByUnit.GetValueOrDefault(name)?.GetValueOrDefault(id) is not { } published)
         {
             return new(name, id, isWanted, isWanted ? UnitRow.Starting : UnitRow.Stopped, 0, "not loaded");
         }
 
-        string word = state.Activity switch
-        {
-            Activity.Active or Activity.Reloading => published.Trouble is null ? UnitRow.Running : UnitRow.Unready,
-            Activity.Activating => state.Restarts > 0 || state.SubState.StartsWith("auto-restart", StringComparison.Ordinal) ? UnitRow.Restarting : UnitRow.Starting,
-            Activity.Deactivating => UnitRow.Stopping,
-            _ when !isWanted => UnitRow.Stopped,
-            Activity.Failed => UnitRow.Failed,
-            _ when state.Loading is LoadStatus.BadSetting or LoadStatus.Error or LoadStatus.Masked => UnitRow.Failed,
-            _ => isLaunched ? UnitRow.Inactive : UnitRow.Starting,
-        };
-        string detail = state.Loading == LoadStatus.Loaded ? published.Trouble ?? $"{state.ActiveState} ({state.SubState})" : state.LoadState;
-        return new(name, id, isWanted, word, state.Restarts, published.Container is { } container ? $"{detail}, container {container}" : detail);
+        return UnitRows.Of(published, isWanted, isLaunched, board.UnitsOn(id));
     }
 }

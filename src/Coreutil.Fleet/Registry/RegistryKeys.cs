@@ -46,6 +46,11 @@ public sealed class RegistryKeys(string prefix)
     /// <summary>One slot in the ring of recent events.</summary>
     public string Events(ulong slot) => $"{Root}/x-events/{slot}";
 
+    public string Members => $"{Root}/x-members";
+
+    /// <summary>The ID of the machine on the host of an etcd member. It stays when the machine leaves.</summary>
+    public string Member(string memberId) => $"{Members}/{memberId}";
+
     /// <summary>The assignment of one machine. Its agent watches only this key.</summary>
     public string Assignment(string machineId) => $"{Root}/x-assigned/{machineId}";
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 using Coreutil.FunctionalTests.Cluster;
 
 namespace Coreutil.FunctionalTests.Fleet;
@@ -45,12 +46,15 @@ public sealed class Etcd3ClusterTests : IDisposable
             Assert.True(started.ExitCode == 0, started.Error);
             var before = await MainPidsAsync(machines);
             Assert.Equal(3, before.Count);
+            await UntilStatusAsync(machines[0], "Machines: 3 up, 0 lost\n(.*\n)+etcd: 3 of 3 members healthy\n");
 
             foreach (var member in members)
             {
                 // Four times the TTL of the machines.
                 await member.SignalAsync("STOP");
-                await Task.Delay(TimeSpan.FromSeconds(12));
+                await Task.WhenAll(
+                    Task.Delay(TimeSpan.FromSeconds(12)),
+                    UntilStatusAsync(machines[0], $@"etcd: 2 of 3 members healthy\n\n.*\n\w+\s+{member.Name}\s.*unhealthy"));
                 await member.SignalAsync("CONT");
                 await UntilUndisturbedAsync(machines, before, $"the pause of {member.Name}");
 
@@ -95,6 +99,11 @@ public sealed class Etcd3ClusterTests : IDisposable
 
         return all;
     }
+
+    private static Task UntilStatusAsync(FleetMachine machine, string pattern) => machine.Process.UntilAsync(
+        async () => Regex.IsMatch((await machine.FleetctlAsync("status")).Output, pattern),
+        TimeSpan.FromMinutes(2),
+        $"status lacks {pattern}");
 
     private static async Task UntilUndisturbedAsync(List<FleetMachine> machines, SortedDictionary<string, string> before, string after)
     {

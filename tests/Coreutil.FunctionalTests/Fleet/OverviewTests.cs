@@ -76,6 +76,7 @@ public sealed class OverviewTests : IAsyncLifetime
         await StartUnitsAsync(cluster);
         await browser.UntilAsync("#counts", "wanted 5 Units running 3 Units pending 1 Units restarting 1");
         await browser.UntilAsync("#events", "restarting");
+        await browser.UntilAsync("#etcd", "etcd: 1 of 1 member healthy");
 
         string[] spoken = await browser.ReadAccessibleAsync();
         Assert.All(

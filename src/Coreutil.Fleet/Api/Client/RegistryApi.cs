@@ -20,6 +20,7 @@ public sealed class RegistryApi : IFleetApi, IDisposable
     private readonly EtcdRegistry _registry;
     private readonly TimeProvider _time = TimeProvider.System;
     private readonly Func<CancellationToken, Task<RegistrySnapshot>>? _read;
+    private readonly EtcdSurvey _etcd;
 
     /// <exception cref="FleetApiException">The TLS files cannot be used.</exception>
     public RegistryApi(EtcdClientOptions options, ApiVersion api, string prefix)
@@ -38,6 +39,7 @@ public sealed class RegistryApi : IFleetApi, IDisposable
 
         // The mirror does not run. This class reads the registry itself, and its writes do not wait for the mirror.
         _registry = new(_keys, _layout, new(_keys, _layout, TimeProvider.System, NullLogger.Instance));
+        _etcd = new(new(_http), new(_http, _keys, _layout), TimeProvider.System);
     }
 
     /// <summary>Works on a simulated store.</summary>
@@ -46,6 +48,7 @@ public sealed class RegistryApi : IFleetApi, IDisposable
     {
         (_keys, _layout, _time, _read) = (keys, layout, time, read);
         _registry = new(keys, layout, new(keys, layout, time, NullLogger.Instance));
+        _etcd = new(_ => Task.FromResult(EtcdHealth.Unknown("a simulated store has no members")), time);
     }
 
     public IOperationsApi Operations => new RegistryOperations(_registry, ReadAsync, _time);
@@ -124,7 +127,8 @@ public sealed class RegistryApi : IFleetApi, IDisposable
         return PlacementReports.Of(snapshot, job);
     }
 
-    public async Task<ClusterOverview?> ReadOverviewAsync(CancellationToken cancel) => Survey.Of(await ReadAsync(cancel));
+    public async Task<ClusterOverview?> ReadOverviewAsync(CancellationToken cancel) =>
+        Survey.WithEtcd(Survey.Of(await ReadAsync(cancel)), await _etcd.ReadAsync(cancel));
 
     public async Task<Availability?> ReadAvailabilityAsync(CancellationToken cancel) => Availability.Of(await ReadAsync(cancel));
 

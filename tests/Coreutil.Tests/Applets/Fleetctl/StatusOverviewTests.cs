@@ -1,4 +1,5 @@
 using Coreutil.Applets.Fleetctl.Commands;
+using Coreutil.Fleet.Overview;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 
@@ -13,7 +14,29 @@ public sealed class StatusOverviewTests
         var api = new FakeFleetApi { Overview = new([], [new("a.service", "m1", true, "running", 0, ""), new("b.service", "m1", true, "running", 3, "\e[2J\n")], []) };
 
         Assert.Equal(0, await StatusOverview.PrintAsync(api, _screen.Context, isJson: false, TestContext.Current.CancellationToken));
-        Assert.Matches(@"2 wanted, 2 running, 0 pending, 0 restarting\n\nUNIT.*\nb.service\t+m1\t+running\t+3\t+\?\[2J\?\n$", _screen.Output);
+        Assert.Contains("2 wanted, 2 running, 0 pending, 0 restarting\n", _screen.Output, StringComparison.Ordinal);
+        Assert.Matches(@"\n\nUNIT.*\nb.service\t+m1\t+running\t+3\t+\?\[2J\?\n$", _screen.Output);
+    }
+
+    [Fact]
+    public async Task Members_that_need_attention_and_machines_that_are_away_are_named()
+    {
+        var etcd = EtcdHealth.Of([new("a1", "n1", "10.0.0.1", "", "healthy", ""), new("b2", "n2", "10.0.0.2", "m2", "unhealthy", "full")]);
+        var api = new FakeFleetApi { Overview = Survey.WithEtcd(new([], [], []), etcd) };
+
+        Assert.Equal(0, await StatusOverview.PrintAsync(api, _screen.Context, isJson: false, TestContext.Current.CancellationToken));
+        Assert.StartsWith("Machines: 0 up, 0 lost, 1 away\n", _screen.Output, StringComparison.Ordinal);
+        Assert.Matches(@"\netcd: 1 of 2 members healthy\n\nMEMBER.*\nb2\t+n2\t+10.0.0.2\t+unhealthy\t+full\n\n", _screen.Output);
+        Assert.Matches(@"\nm2\t+10.0.0.2\t+away\t+0/0\t+-\n", _screen.Output);
+    }
+
+    [Fact]
+    public async Task The_health_of_etcd_is_unknown_with_a_fleetd_of_an_earlier_release()
+    {
+        var api = new FakeFleetApi { Overview = new([], [], []) };
+
+        Assert.Equal(0, await StatusOverview.PrintAsync(api, _screen.Context, isJson: false, TestContext.Current.CancellationToken));
+        Assert.Contains("\netcd: health unknown: this fleetd is of an earlier release", _screen.Output, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -17,6 +17,7 @@ public sealed class SurveyTests
     [InlineData(TargetState.Launched, "bad-setting", "inactive", "dead", 0, "failed")]
     [InlineData(TargetState.Launched, "loaded", "inactive", "dead", 0, "inactive")]
     [InlineData(TargetState.Loaded, "loaded", "deactivating", "stop", 0, "stopping")]
+    [InlineData(TargetState.Loaded, "loaded", "failed", "failed", 0, "stopped")] // it ended badly while a user stopped it
     [InlineData(TargetState.Loaded, "loaded", "inactive", "dead", 0, "stopped")]
     public void The_state_combines_the_target_and_the_report_of_the_machine(TargetState target, string load, string active, string sub, int restarts, string state)
     {
@@ -47,12 +48,73 @@ public sealed class SurveyTests
         new("a.service", "m1", IsWanted: false, "stopping", 0, "deactivating (stop)"),
         Assert.Single(Survey.Of(With(Snapshot(), "m1", new("loaded", "deactivating", "stop"))).Units));
 
+    [Theory]
+    [InlineData("a.timer", "[Timer]\nOnCalendar=daily", TargetState.Launched, "failed")]
+    [InlineData("a.timer", "[Timer]\nOnCalendar=daily", TargetState.Loaded, "stopped")]
+    [InlineData("a.timer", "[Timer]\nUnit=b.service", TargetState.Launched, "stopped")]
+    [InlineData("b@a.timer", "[Timer]\nUnit=%i.service", TargetState.Launched, "failed")]
+    [InlineData("a.path", "[Path]\nPathExists=/a", TargetState.Launched, "failed")]
+    [InlineData("b.socket", "[Socket]\nService=a.service", TargetState.Launched, "failed")]
+    [InlineData("b.service", "[Unit]\nWants=c.service a.service", TargetState.Launched, "failed")]
+    [InlineData("b.service", "[Unit]\nAfter=a.service", TargetState.Launched, "stopped")]
+    public void A_loaded_unit_counts_as_failed_while_a_wanted_unit_starts_it(string name, string text, TargetState target, string state)
+    {
+        var starter = Fleets.Job(name, "m1", target) with { Unit = new("01", $"{text}\n") };
+        var snapshot = Snapshot(Fleets.Job("a.service", "m1", TargetState.Loaded), starter);
+        var before = Survey.Of(With(snapshot, "m1", new("loaded", "activating", "start")));
+
+        var after = Survey.Of(With(snapshot, "m1", new("loaded", "failed", "failed")));
+
+        Assert.Equal(state, after.Units.Single(unit => unit.Name == "a.service").State);
+        Assert.Equal(state == "failed" ? 1 : 0, after.Counts["failed"]);
+        Assert.Equal(state, Assert.Single(ClusterEvents.Between(before, after, default)).Text);
+    }
+
+    [Theory]
+    [InlineData(StartResult.Failed, "failed")]
+    [InlineData(StartResult.Done, "inactive")]
+    public void A_wanted_unit_whose_start_was_prevented_has_failed(StartResult start, string state)
+    {
+        var snapshot = Snapshot(Fleets.Job("a.service", "m1") with { LaunchedOn = "m1" });
+
+        Assert.Equal(state, Assert.Single(Survey.Of(With(snapshot, "m1", new("loaded", "inactive", "dead"), start)).Units).State);
+    }
+
+    [Fact]
+    public void A_machine_whose_fleetd_has_ended_is_away_while_it_is_still_registered()
+    {
+        var snapshot = Snapshot();
+        snapshot = snapshot with { Machines = snapshot.Machines.SetItem("m2", snapshot.Machines["m2"] with { LeavesWith = [] }) };
+
+        Assert.Equal(["up", "away", "up"], Survey.Of(snapshot).Machines.Select(machine => machine.State));
+    }
+
+    // m1 is registered, m8 has left the registry, and m9 has vanished with a unit.
+    [Theory]
+    [InlineData("m1", "unhealthy", "m1 up, m9 lost")]
+    [InlineData("m8", "unhealthy", "m1 up, m8 away, m9 lost")]
+    [InlineData("m9", "unhealthy", "m1 up, m9 lost")]
+    [InlineData("m9", "healthy", "m1 up, m9 away")]
+    [InlineData("", "healthy", "m1 up, m9 lost")] // no fleetd ever ran beside this member
+    public void The_machine_of_a_member_is_away_without_its_fleetd(string machine, string health, string machines)
+    {
+        var snapshot = Snapshot(Fleets.Job("a.service", "m9"));
+        var overview = Survey.Of(snapshot with { Machines = snapshot.Machines.RemoveRange(["m2", "m3"]) });
+
+        overview = Survey.WithEtcd(overview, EtcdHealth.Of([new("1", "n", "10.0.0.8", machine, health, "")]));
+
+        Assert.Equal(machines, string.Join(", ", overview.Machines.Select(row => $"{row.Id} {row.State}")));
+    }
+
     private static RegistrySnapshot Snapshot(params Job[] jobs)
     {
         var cluster = Fleets.ClusterOf([Fleets.Machine("m1", "disk=ssd"), Fleets.Machine("m2", "disk=ssd"), Fleets.Machine("m3")], jobs);
         return new() { Machines = cluster.Machines, Jobs = cluster.Jobs };
     }
 
-    private static RegistrySnapshot With(RegistrySnapshot snapshot, string machine, UnitState state) =>
-        snapshot with { StatesByUnit = snapshot.StatesByUnit.Add("a.service", RegistrySnapshot.Sorted<PublishedState>().Add(machine, new("a.service", machine, state, "00"))) };
+    private static RegistrySnapshot With(RegistrySnapshot snapshot, string machine, UnitState state, StartResult? start = null)
+    {
+        var states = RegistrySnapshot.Sorted<PublishedState>().Add(machine, new("a.service", machine, state, "00") { Start = start });
+        return snapshot with { StatesByUnit = snapshot.StatesByUnit.Add("a.service", states) };
+    }
 }

@@ -4,7 +4,8 @@ const longestLog = 200_000;
 const longestSilence = 20_000;
 const retryPause = 2_000;
 const tones = {
-  failed: 'bad', lost: 'bad', drained: 'busy', unready: 'busy', pending: 'busy', restarting: 'busy', starting: 'busy', stopping: 'busy', running: 'good', up: 'good',
+  failed: 'bad', lost: 'bad', running: 'good', up: 'good',
+  away: 'busy', drained: 'busy', unready: 'busy', pending: 'busy', restarting: 'busy', starting: 'busy', stopping: 'busy',
 };
 const compare = new Intl.Collator('en', { numeric: true }).compare;
 const clock = new Intl.DateTimeFormat('en', { month: 'short', day: 'numeric', hour: '2-digit', minute: '2-digit', second: '2-digit', hourCycle: 'h23' });
@@ -146,20 +147,36 @@ function apply(change) {
   tables.events.rows = change.events;
   for (const table of Object.values(tables)) table.draw();
   drawCounts(change.counts);
+  drawEtcd(change.etcd);
   if (opened) drawUnit(opened);
 }
 
 function drawCounts(counts) {
-  const lost = tables.machines.rows.filter(machine => machine.state === 'lost').length;
+  const [lost, away] = ['lost', 'away'].map(state => tables.machines.rows.filter(machine => machine.state === state).length);
   const tiles = [
-    ['Machines', 'up', machines.size - lost],
+    ['Machines', 'up', machines.size - lost - away],
     ['Machines', 'lost', lost],
+    ['Machines', 'away', away],
     ...['wanted', 'running', 'pending', 'restarting', 'unready', 'failed', 'lost'].map(state => ['Units', state, counts[state]]),
   ];
   tiles.forEach(([subject, state, count], index) => {
     if (!$('counts').children[index]) $('counts').appendChild(make('div')).append(make('dt', { textContent: `${subject} ${state}` }), make('dd'));
     write($('counts').children[index].lastChild, number(count), count && tones[state] || '');
+    $('counts').children[index].hidden = state === 'away' && count === 0;
   });
+}
+
+function etcdTone(members) {
+  if (members.some(member => member.state === 'unhealthy')) return 'bad';
+  return members.length === 0 || members.some(member => member.detail) ? 'busy' : 'good';
+}
+
+function drawEtcd({ summary, members }) {
+  $('etcd').hidden = false;
+  write($('etcd-summary'), `etcd: ${summary}`, `state ${etcdTone(members)}`);
+  const lines = members.filter(member => member.detail)
+    .map(member => `${shorten(member.name) || member.id} at ${member.address}, ${member.state}: ${member.detail}`);
+  if ($('members').textContent !== lines.join('')) $('members').replaceChildren(...lines.map(textContent => make('li', { textContent })));
 }
 
 function showConnection(text, tone) {

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Overview;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
 
@@ -25,7 +26,8 @@ internal static class ListMachinesCommand
         var rows = machines.Select(machine => new Row(machine, "now"));
         if (request.IsAll)
         {
-            rows = rows.Concat(lost.Select(machine => new Row(MachineLegend.EntryOf(machine), TimeText(machine.LastSeen)))).OrderBy(row => row.Machine.Id, StringComparer.Ordinal);
+            rows = rows.Concat(lost.Select(machine => new Row(MachineLegend.EntryOf(machine), TimeText(machine.LastSeen))));
+            rows = WithAway([.. rows], await api.ReadOverviewAsync(cancel)).OrderBy(row => row.Machine.Id, StringComparer.Ordinal);
         }
         else if (lost.Length > 0)
         {
@@ -48,6 +50,17 @@ internal static class ListMachinesCommand
         ["lastseen"] = row => row.LastSeen,
         ["drained"] = row => row.IsDrained ? "yes" : "no",
     };
+
+    /// <summary>The word stands in the column lastseen, so that the list keeps its columns for scripts.</summary>
+    private static IEnumerable<Row> WithAway(Row[] rows, ClusterOverview? overview)
+    {
+        var away = (overview?.Machines ?? []).Where(machine => machine.State == MachineRow.Away).Select(machine =>
+        {
+            var listed = rows.FirstOrDefault(row => row.Machine.Id == machine.Id)?.Machine;
+            return new Row(listed ?? MachineLegend.EntryOf(new(machine.Id, machine.Ip, machine.LastSeen)), MachineRow.Away);
+        });
+        return away.UnionBy(rows, row => row.Machine.Id, StringComparer.Ordinal);
+    }
 
     private static Dictionary<string, Func<Row, JsonNode?>> JsonValues() => new()
     {

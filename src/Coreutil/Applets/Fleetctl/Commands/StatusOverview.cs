@@ -56,22 +56,38 @@ internal sealed partial class StatusOverview
 
     private static string Write(ClusterOverview overview, Terminal? terminal)
     {
-        int lost = overview.Machines.Count(machine => machine.State == MachineRow.Lost);
+        var etcd = overview.Etcd ?? EtcdHealth.Unknown("this fleetd is of an earlier release: ask another one, or use --driver=etcd");
+        var members = etcd.Members.Where(member => member.Detail.Length > 0)
+            .Select(member => (string[])[member.Id, member.Name, member.Address, member.State, member.Detail]);
         var counts = overview.Counts.Where(count => count.Value > 0 || count.Key is "wanted" or UnitRow.Running or UnitRow.Pending or UnitRow.Restarting);
         var machines = overview.Machines.OrderBy(machine => machine.State == MachineRow.Up).ThenBy(machine => machine.Running >= machine.Wanted).Select(machine => (string[])
         [
-            machine.Id, machine.Ip, machine.State, $"{machine.Running}/{machine.Wanted}", machine.State == MachineRow.Lost ? ListMachinesCommand.TimeText(machine.LastSeen) : "now",
+            machine.Id, machine.Ip, machine.State, $"{machine.Running}/{machine.Wanted}", LastSeenOf(machine),
         ]);
         var units = overview.Units.Where(unit => unit is not ({ State: UnitRow.Running, Restarts: 0 } or { State: UnitRow.Stopped }))
             .OrderBy(unit => unit.State is UnitRow.Running or UnitRow.Inactive)
+            .ThenBy(unit => unit.State is not (UnitRow.Failed or UnitRow.Lost))
             .Select(unit => (string[])[unit.Name, unit.Machine, unit.State, $"{unit.Restarts}", DetailOf(unit)]);
         var events = overview.Events.Take(LongestTable).Reverse().Select(happened => (string[])[ListMachinesCommand.TimeText(happened.Time), happened.Unit, happened.Machine, happened.Text]);
-        return $"Machines: {overview.Machines.Length - lost} up, {lost} lost\nUnits: {string.Join(", ", counts.Select(count => $"{count.Value} {count.Key}"))}\n"
+        return $"Machines: {CountMachines(overview)}\nUnits: {string.Join(", ", counts.Select(count => $"{count.Value} {count.Key}"))}\n"
             + (overview.Deployment is { Length: > 0 } last ? $"Last deployment: {Cell(last)}\n" : "")
+            + $"etcd: {PlainText.Of(etcd.Summary)}\n"
+            + Table(["MEMBER", "NAME", "ADDRESS", "STATE", "DETAIL"], [.. members], terminal)
             + Table(["MACHINE", "IP", "STATE", "RUNNING", "LASTSEEN"], [.. machines], terminal)
             + Table(["UNIT", "MACHINE", "STATE", "RESTARTS", "DETAIL"], [.. units], terminal)
             + Table(["TIME", "UNIT", "MACHINE", "EVENT"], [.. events], terminal);
     }
+
+    private static string CountMachines(ClusterOverview overview)
+    {
+        int lost = overview.Machines.Count(machine => machine.State == MachineRow.Lost);
+        int away = overview.Machines.Count(machine => machine.State == MachineRow.Away);
+        string counts = $"{overview.Machines.Length - lost - away} up, {lost} lost";
+        return away > 0 ? $"{counts}, {away} away" : counts;
+    }
+
+    private static string LastSeenOf(MachineRow machine) =>
+        machine.State is MachineRow.Lost or MachineRow.Away ? ListMachinesCommand.TimeText(machine.LastSeen) : "now";
 
     /// <summary>The reason of a pending unit has a part for each machine. One part is enough here.</summary>
     private static string DetailOf(UnitRow unit) => unit.State == UnitRow.Pending ? $"{unit.Detail.Split("; ")[0]}; see 'fleetctl why'" : unit.Detail;

@@ -8,6 +8,7 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Api.Server;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
 using Coreutil.Tests.Etcd.Client;
@@ -588,7 +589,9 @@ public sealed class FleetApiTests : IAsyncLifetime
             new(_machine.Registry, tokenLimit: 2, _machine.Log),
             new(_machine.Registry, manager, _machine.Units, _machine.Containers, _forwarder, machineId, restart ?? _agent.RestartAsync),
             new(_machine.Registry, findFailure ?? (_ => _failure), machineId),
-            new(_machine.Registry, _ => Task.FromResult(_isAvailable), _machine.Time),
+            new(
+                _machine.Registry, new(_ => Task.FromResult(EtcdHealth.Of([])), _machine.Time),
+                _ => Task.FromResult(_isAvailable), _machine.Time),
             new()),
         _ => Task.FromResult(_isAvailable),
         _machine.Log);

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Api.Server;
+using Coreutil.Fleet.Overview;
 using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Tests.Fleet.Api.Server;
@@ -43,7 +44,8 @@ public sealed class WebPageTests
     public async Task Streams_are_limited_and_closed_ones_make_room()
     {
         await using var machine = new FakeMachine();
-        var handler = new OverviewHandler(machine.Registry, _ => Task.FromResult(true), machine.Time);
+        var etcd = new EtcdSurvey(_ => Task.FromResult(EtcdHealth.Of([])), machine.Time);
+        var handler = new OverviewHandler(machine.Registry, etcd, _ => Task.FromResult(true), machine.Time);
         for (int round = 0; round < 2; round++)
         {
             using var close = new CancellationTokenSource();

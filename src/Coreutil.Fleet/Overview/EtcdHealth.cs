@@ -1,0 +1,51 @@
+using System.Collections.Immutable;
+using Coreutil.Etcd.Client.Health;
+
+namespace Coreutil.Fleet.Overview;
+
+/// <summary>The members of etcd in the overview.</summary>
+/// <param name="Summary">The words after "etcd:", such as "2 of 3 members healthy".</param>
+/// <param name="Members">Empty if the members could not be listed.</param>
+public sealed record EtcdHealth(string Summary, ImmutableArray<MemberRow> Members)
+{
+    public static EtcdHealth Unknown(string why) => new($"health unknown: {why}", []);
+
+    public static EtcdHealth Of(IEnumerable<MemberRow> rows)
+    {
+        ImmutableArray<MemberRow> members = [.. rows.OrderBy(member => member.Id, StringComparer.Ordinal)];
+        int healthy = members.Count(member => member.State == MemberRow.Healthy);
+        int unknown = members.Count(member => member.State == MemberRow.Unknown);
+        string all = members.Length == 1 ? "1 member" : $"{members.Length} members";
+        if (unknown == members.Length)
+        {
+            return new($"health of {all} unknown", members);
+        }
+
+        return new(unknown == 0 ? $"{healthy} of {all} healthy" : $"{healthy} of {all} healthy, {unknown} unknown", members);
+    }
+
+    public bool Equals(EtcdHealth? other) => other is not null && Summary == other.Summary && Members.SequenceEqual(other.Members);
+
+    public override int GetHashCode() => Summary.GetHashCode(StringComparison.Ordinal);
+}
+
+/// <param name="Address">The host of the member's peer URL, because its client URLs may all name localhost.</param>
+/// <param name="Machine">The ID of the machine on the member's host. Empty if no fleetd is known to have run there.</param>
+/// <param name="Detail">Why the member is not healthy, why that is unknown, or the alarm of a healthy member.</param>
+public sealed record MemberRow(string Id, string Name, string Address, string Machine, string State, string Detail)
+{
+    public const string Healthy = "healthy";
+    public const string Unhealthy = "unhealthy";
+    public const string Unknown = "unknown";
+
+    internal static MemberRow Of(CheckedMember found, string machine)
+    {
+        var (state, detail) = found.Report switch
+        {
+            { Doubt: { } doubt } => (Unknown, doubt),
+            { IsHealthy: true, Alarm: var alarm } => (Healthy, alarm ?? ""),
+            { Reason: var reason } => (Unhealthy, reason ?? "it gives no reason: see its log"),
+        };
+        return new(found.Member.IdText, found.Member.Name, found.Member.PeerHost, machine, state, detail);
+    }
+}

@@ -1,0 +1,104 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using Coreutil.Core.Net;
+using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Client;
+using Coreutil.Etcd.Client.Health;
+using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Fleet.Overview;
+
+/// <summary>
+/// Remembers which machine runs on the host of which etcd member. A machine that shuts down removes itself from the registry, and the
+/// members alone do not tell whether a fleetd belongs beside them, because an etcd may have hosts of its own. So each fleetd that finds a
+/// member on its host writes a key that outlasts it. The key counts for as long as etcd lists the member.
+/// </summary>
+internal sealed class MemberHosts(EtcdHttpClient http, IKeysApi keys, RegistryKeys paths)
+{
+    private static readonly TimeSpan _retry = TimeSpan.FromSeconds(30);
+
+    /// <summary>A host may become a member, and etcd may lose its data, while fleetd runs.</summary>
+    private static readonly TimeSpan _patrol = TimeSpan.FromHours(1);
+
+    /// <summary>Returns the machine ID for each member ID.</summary>
+    public async Task<Dictionary<string, string>> ReadAsync(CancellationToken cancel)
+    {
+        try
+        {
+            var listed = await keys.GetAsync(paths.Members, new(IsRecursive: true), cancel);
+            var records = listed.Node.Nodes.IsDefault ? [] : listed.Node.Nodes;
+            return records.ToDictionary(key => Path.GetFileName(key.Key), key => key.Value ?? "", StringComparer.Ordinal);
+        }
+        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
+        {
+            return [];
+        }
+    }
+
+    /// <summary>Keeps the key of this machine, from its registration on.</summary>
+    public async Task RunAsync(Task registered, Func<MachineState> readMachine, TimeProvider time, CancellationToken cancel)
+    {
+        await registered.WaitAsync(cancel);
+        for (; ; )
+        {
+            var pause = _patrol;
+            try
+            {
+                await RecordAsync(readMachine(), cancel);
+            }
+            catch (Exception failure) when (ExpectedFailure.Is(failure) || failure is JsonException)
+            {
+                // The heartbeats log the failures of etcd, and the overview says if the members cannot be listed.
+                pause = _retry;
+            }
+
+            await Task.Delay(pause, time, cancel);
+        }
+    }
+
+    /// <summary>
+    /// The packaged etcd has the machine's ID as its name. Other members are recognised by their address, unless several have it. 127.0.0.1
+    /// does not count, because every host has it.
+    /// </summary>
+    internal static Member? FindMemberOn(MachineState machine, ImmutableArray<Member> members)
+    {
+        if (members.FirstOrDefault(member => member.Name == machine.Id) is { } named)
+        {
+            return named;
+        }
+
+        if (machine.PublicIp is "" or "127.0.0.1" or "::1")
+        {
+            return null;
+        }
+
+        Member[] here = [.. members.Where(member => member.PeerHost == machine.PublicIp)];
+        return here is [var only] ? only : null;
+    }
+
+    private async Task RecordAsync(MachineState machine, CancellationToken cancel)
+    {
+        if (await FindMemberAsync(machine, cancel) is not { } memberId)
+        {
+            return;
+        }
+
+        string key = paths.Member(memberId);
+        if ((await keys.FindAsync(key, cancel))?.Value != machine.Id)
+        {
+            await keys.SetAsync(key, machine.Id, new(), cancel);
+        }
+    }
+
+    private async Task<string?> FindMemberAsync(MachineState machine, CancellationToken cancel)
+    {
+        // A node uses only the socket of its own member. Its name is free, and several nodes may share an address.
+        if (http.Endpoints is [var only] && UnixUrl.Is(only))
+        {
+            return await new MembersApi(http).IdentifyAsync(cancel);
+        }
+
+        return FindMemberOn(machine, await new ClusterHealth(http).ListAsync(cancel))?.IdText;
+    }
+}

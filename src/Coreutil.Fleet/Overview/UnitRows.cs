@@ -1,0 +1,85 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Units;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Fleet.Overview;
+
+/// <summary>Gives a unit on a live machine its state in the overview. docs/overview.md defines the states.</summary>
+internal static class UnitRows
+{
+    /// <param name="published">The state that the machine has published.</param>
+    /// <param name="isWanted">The desired state is launched.</param>
+    /// <param name="isLaunched">The machine has asked its unit manager for the start.</param>
+    /// <param name="neighbours">All units that belong on the machine.</param>
+    public static UnitRow Of(PublishedState published, bool isWanted, bool isLaunched, IEnumerable<Job> neighbours)
+    {
+        string state = StateOf(published, isWanted, isLaunched, neighbours);
+        string detail = DetailOf(published, state);
+        return new(
+            published.UnitName, published.MachineId, isWanted, state, published.State.Restarts,
+            published.Container is { } container ? $"{detail}, container {container}" : detail);
+    }
+
+    private static string StateOf(PublishedState published, bool isWanted, bool isLaunched, IEnumerable<Job> neighbours)
+    {
+        var unit = published.State;
+        switch (unit.Activity)
+        {
+            case Activity.Active or Activity.Reloading:
+                return published.Trouble is null ? UnitRow.Running : UnitRow.Unready;
+            case Activity.Activating:
+                bool hasEnded = unit.Restarts > 0 || unit.SubState.StartsWith("auto-restart", StringComparison.Ordinal);
+                return hasEnded ? UnitRow.Restarting : UnitRow.Starting;
+            case Activity.Deactivating:
+                return UnitRow.Stopping;
+        }
+
+        bool isBroken = unit.Activity == Activity.Failed || unit.Loading is LoadStatus.BadSetting or LoadStatus.Error or LoadStatus.Masked;
+        if (!isWanted)
+        {
+            // A unit that ended badly while a user stopped it also stays failed. So the failure counts only while a wanted unit starts it.
+            bool isMissed = isBroken && neighbours.Any(job => job.TargetState == TargetState.Launched && Starts(job, published.UnitName));
+            return isMissed ? UnitRow.Failed : UnitRow.Stopped;
+        }
+
+        if (isBroken || published.Start == StartResult.Failed)
+        {
+            return UnitRow.Failed;
+        }
+
+        return isLaunched ? UnitRow.Inactive : UnitRow.Starting;
+    }
+
+    private static string DetailOf(PublishedState published, string state)
+    {
+        var unit = published.State;
+        if (unit.Loading != LoadStatus.Loaded)
+        {
+            return unit.LoadState;
+        }
+
+        if (state == UnitRow.Failed && unit.Activity == Activity.Inactive)
+        {
+            return "its start has failed, or that of a unit that it needs";
+        }
+
+        return published.Trouble ?? $"{unit.ActiveState} ({unit.SubState})";
+    }
+
+    /// <summary>True if the unit manager starts the named unit for this job: as its dependency, or when the job triggers it.</summary>
+    private static bool Starts(Job job, string name)
+    {
+        var file = new UnitFile(UnitText.Read(job.Unit.Text));
+        string? triggered = file.Value("Timer", "Unit") ?? file.Value("Path", "Unit") ?? file.Value("Socket", "Service");
+        if (triggered is null ? Dependents.TriggersOf(name).Contains(job.Name) : XFleetSpecifiers.Expand(triggered, job.Name) == name)
+        {
+            return true;
+        }
+
+        return file.Options.Where(option => option is { Section: "Unit", Name: "Requires" or "Wants" or "BindsTo" or "OnFailure" })
+            .Select(option => XFleetSpecifiers.Expand(option.Value, job.Name))
+            .SelectMany(names => names.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
+            .Contains(name);
+    }
+}
