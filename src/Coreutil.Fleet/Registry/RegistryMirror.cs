@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Registry.Watching;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Fleet.Registry;

@@ -461,7 +461,9 @@ public sealed class EtcdctlRequestTests
     public async Task A_watch_waits_for_its_event()
     {
         Assert.Equal((0, "[set] /a\nv\n", ""), await RunAsync("watch --recursive --after-index 4 /a", "", _ => Leaf));
-        Assert.Equal(["GET /v2/keys/a?recursive=true&wait=true&waitIndex=5 "], _asked);
+        Assert.Equal(
+            ["GET /v2/keys/a/_index?quorum=true&recursive=false&sorted=false ", "GET /v2/keys/a?recursive=true&wait=true&waitIndex=5 "],
+            _asked);
     }
 
     [Fact]

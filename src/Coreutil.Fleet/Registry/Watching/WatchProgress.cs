@@ -1,4 +1,4 @@
-namespace Coreutil.Fleet.Registry;
+namespace Coreutil.Fleet.Registry.Watching;
 
 /// <summary>
 /// Judges the watch of a mirror by this machine's own writes, which must come back as events. That finds a silent watch even if its
@@ -7,7 +7,7 @@ namespace Coreutil.Fleet.Registry;
 internal sealed class WatchProgress(TimeProvider time)
 {
     /// <summary>The leader renews its lease twice in this time, unless its interval was raised.</summary>
-    public static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan _longestSilence = TimeSpan.FromSeconds(5);
 
     private bool _isOpen;
     private long _heardAt;
@@ -16,7 +16,7 @@ internal sealed class WatchProgress(TimeProvider time)
     /// <summary>False from a stall until the next event. A listing does not count, because the next watch may be silent too.</summary>
     public bool IsTrusted { get; private set; } = true;
 
-    public bool IsQuiet => _isOpen && time.GetElapsedTime(_heardAt) > LongestSilence;
+    public bool IsQuiet => _isOpen && time.GetElapsedTime(_heardAt) > _longestSilence;
 
     public void OnListed() => (_isOpen, _heardAt, _behindSince) = (true, time.GetTimestamp(), null);
 
@@ -28,7 +28,7 @@ internal sealed class WatchProgress(TimeProvider time)
     public bool OnBehind()
     {
         _behindSince ??= time.GetTimestamp();
-        if (!_isOpen || time.GetElapsedTime(_behindSince.Value) < LongestSilence)
+        if (!_isOpen || time.GetElapsedTime(_behindSince.Value) < _longestSilence)
         {
             return false;
         }
