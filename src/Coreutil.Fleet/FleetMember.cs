@@ -91,7 +91,7 @@ internal sealed class FleetMember
         {
             Promise = _promise,
         };
-        var stops = new UnitStops(Registry, Watch, ground.Manager, Units, health, _id, _time, _log);
+        var stops = new UnitStops(Watch, ground.Manager, Units, health, _publisher, _time, _log);
         Agent = new(
             Registry, Watch, ground.Manager, Units, _publisher, new(Registry, _publisher, _promise, _id), stops, known,
             new(_id, config.Fence ? config.AgentTtl + config.FenceMargin : null), _time, _log);

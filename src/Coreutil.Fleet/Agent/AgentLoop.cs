@@ -386,7 +386,6 @@ public sealed class AgentLoop(
         {
             case AgentTask.Unload unload:
                 await stops.UnloadAsync(name, unload.IsReplacing, IsCutOff, cancel);
-                await publisher.WithdrawAsync(name, cancel);
                 return true;
             case AgentTask.Load load:
                 // The instances of a template share one text.

@@ -41,11 +41,16 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
             var known = Current;
             var units = texts.Where(unit => known.ContainsKey(unit.Key) || !before.ContainsKey(unit.Key)).ToImmutableSortedDictionary(
                 unit => unit.Key,
-                unit => Recall(unit.Key, unit.Value, known.GetValueOrDefault(unit.Key), states.GetValueOrDefault(unit.Key, UnitState.NotFound)),
+                unit => Recall(unit.Key, unit.Value, states.GetValueOrDefault(unit.Key, UnitState.NotFound)),
                 StringComparer.Ordinal);
             Volatile.Write(ref _units, units);
-            return units;
+
+            // No unit waits for one that has been started, whichever process has started it.
+            ChangeInterruptions(units.Keys, waitsFor => waitsFor?.RemoveAll(IsStarted));
+            return Current;
         }
+
+        bool IsStarted(string name) => Current.GetValueOrDefault(name) is { IsStarted: true };
     }
 
     /// <summary>Returns a unit with this text that is not launched.</summary>
@@ -89,12 +94,13 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
         }
     }
 
-    /// <summary>Starts a unit and records that. The units that were stopped with it may then start too.</summary>
+    /// <summary>Starts a unit and records that.</summary>
     public async Task LaunchAsync(string name, CancellationToken cancel)
     {
+        cancel.ThrowIfCancellationRequested();
         lock (_lock)
         {
-            // A command that has ended leaves no state that shows its start. So it is recorded first, or the next fleetd could run it again.
+            // The state of a finished command does not show its start. It is recorded first, or the next fleetd could run it again.
             if (Current.GetValueOrDefault(name) is { IsOneTime: true })
             {
                 record.Set(name, isLaunched: true);
@@ -115,14 +121,7 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
             throw;
         }
 
-        try
-        {
-            SetLaunched(name, isLaunched: true);
-        }
-        finally
-        {
-            ChangeInterruptions(Current.Keys, waitsFor => waitsFor?.Remove(name));
-        }
+        SetLaunched(name, isLaunched: true);
     }
 
     /// <summary>Records that the agent stops these units and owes them a start. Units that are not launched stay as they are.</summary>
@@ -156,8 +155,9 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
         }
     }
 
-    private LocalUnit Recall(string name, string text, LocalUnit? known, UnitState state)
+    private LocalUnit Recall(string name, string text, UnitState state)
     {
+        var known = Current.GetValueOrDefault(name);
         if (known?.Text == text)
         {
             return known;

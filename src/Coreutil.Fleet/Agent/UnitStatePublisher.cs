@@ -22,6 +22,9 @@ public sealed class UnitStatePublisher(
 
     // The time of the last launch key by unit. Frequent state changes must not delay the next refresh.
     private readonly ConcurrentDictionary<string, (long Stamp, RegistryLayout Layout)> _beats = new(StringComparer.Ordinal);
+
+    // The units whose launch key was removed for their stop. It stays removed until their next start.
+    private readonly ConcurrentDictionary<string, bool> _cleared = new(StringComparer.Ordinal);
     private readonly HashSet<string> _withdrawn = new(StringComparer.Ordinal);
 
     // For each unit that was started here: whether it was in trouble when it was last seen before a stop.
@@ -75,6 +78,7 @@ public sealed class UnitStatePublisher(
                 await registry.RemoveStateAsync(gone, machineId, layout, cancel);
                 _published.Remove(gone);
                 _beats.TryRemove(gone, out _);
+                _cleared.TryRemove(gone, out _);
             }
 
             _withdrawn.Clear();
@@ -107,6 +111,14 @@ public sealed class UnitStatePublisher(
         long stamp = time.GetTimestamp();
         await registry.BeatLaunchedAsync(name, machineId, layout.StateTtl(agentTtl), cancel);
         _beats[name] = (stamp, layout);
+        _cleared.TryRemove(name, out _);
+    }
+
+    /// <summary>Publishes that a unit is not launched on this machine any more.</summary>
+    public async Task ClearLaunchedAsync(string name, CancellationToken cancel)
+    {
+        await registry.ClearLaunchedAsync(name, machineId, cancel);
+        _cleared[name] = true;
     }
 
     /// <summary>Marks a removed unit. The next publication deletes its state, even if an earlier process published it.</summary>
@@ -145,8 +157,11 @@ public sealed class UnitStatePublisher(
             state = state with { Trouble = await health.ObserveAsync(unit, state, cancel) };
             NoteRun(unit, state);
 
+            // A unit that was only stopped with another one stays launched, as in upstream fleet.
+            bool isLaunched = unit.IsStarted || (unit.IsWaiting && !_cleared.ContainsKey(name));
+
             // No client needs to know where a global unit was launched, and all machines would write the same key.
-            await PublishUnitAsync(new(state, unit is { NeedsStart: false, IsGlobal: false }, layout), cancel);
+            await PublishUnitAsync(new(state, isLaunched && !unit.IsGlobal, layout), cancel);
         }
     }
 
@@ -180,8 +195,8 @@ public sealed class UnitStatePublisher(
     }
 
     /// <summary>
-    /// The TTL of a state in upstream's layout. With a fence the state must outlast the machine's object and its hold, because it is the only
-    /// sign of a unit that was destroyed and created again.
+    /// The TTL of a state in upstream's layout. With a fence the state must outlast the machine's object and its hold, because it is
+    /// the only sign of a unit that was destroyed and created again.
     /// </summary>
     private TimeSpan ShortestLife
     {

@@ -8,16 +8,16 @@ using Microsoft.Extensions.Logging;
 namespace Coreutil.Fleet.Agent;
 
 /// <summary>
-/// Stops, unloads and restarts the units of this machine. The unit manager also stops the dependents of a unit, so each stop has three steps:
+/// Stops, unloads and restarts the units of this machine. The unit manager also stops a unit's dependents, so a stop has three steps:
 /// <list type="number">
 /// <item>The keys of the unit and its dependents are withdrawn, and their <c>AnnounceDelaySec=</c> passes.</item>
-/// <item>They are recorded as interrupted. So their end is not published as the result of a start, and no crash loses their next start.</item>
+/// <item>They are recorded as interrupted, so their end counts as no result of a start, and no crash loses their next start.</item>
 /// <item>The unit manager is asked.</item>
 /// </list>
 /// </summary>
 public sealed class UnitStops(
-    IRegistry registry, AssignmentWatch watch, IUnitManager manager, LocalUnits units, UnitHealth health, string machineId,
-    TimeProvider time, ILogger log)
+    AssignmentWatch watch, IUnitManager manager, LocalUnits units, UnitHealth health, UnitStatePublisher publisher, TimeProvider time,
+    ILogger log)
 {
     private static readonly TimeSpan _longestRestart = TimeSpan.FromSeconds(100);
     private static readonly TimeSpan _poll = TimeSpan.FromMilliseconds(100);
@@ -52,7 +52,7 @@ public sealed class UnitStops(
             return false;
         }
 
-        await registry.ClearLaunchedAsync(name, machineId, cancel);
+        await publisher.ClearLaunchedAsync(name, cancel);
         using (await _turns.TakeAsync(cancel))
         {
             units.Interrupt([name]);
@@ -78,16 +78,17 @@ public sealed class UnitStops(
 
         using (await _turns.TakeAsync(cancel))
         {
-            // A socket fails if its service cannot start. It gets another try with the service's next file.
-            units.Interrupt(isReplacing ? Dependents.TriggersOf(name) : []);
+            // The stop may outlast this call. If the unit is wanted again meanwhile, the agent then starts it again.
+            units.Interrupt([name]);
             units.Interrupt(StartedAgainAfter(name), waitFor: isReplacing ? null : name);
 
-            // The stop may outlast this call. If the unit is wanted again meanwhile, the agent then starts it again.
-            units.SetLaunched(name, isLaunched: false);
+            // A socket fails if its service cannot start. It gets another try with the service's next file.
+            units.Interrupt(isReplacing ? Dependents.TriggersOf(name) : []);
         }
 
         await manager.UnloadAsync(name, cancel);
         units.Set(name, null);
+        await publisher.WithdrawAsync(name, cancel);
     }
 
     /// <summary>
@@ -145,7 +146,8 @@ public sealed class UnitStops(
             units.SetLaunched(name, isLaunched: false);
         })));
 
-        bool HasEnded(string name) => states.TryGetValue(name, out var state) && state.Activity.IsDown() && state.LastStart == StartResult.Done;
+        bool HasEnded(string name) =>
+            states.TryGetValue(name, out var state) && state.Activity.IsDown() && state.LastStart != StartResult.Pending;
     }
 
     /// <summary>Stops the unit for a restart. Returns its record when it is down, or null if it is not launched or does not stop.</summary>
@@ -183,7 +185,7 @@ public sealed class UnitStops(
     {
         try
         {
-            await registry.ClearLaunchedAsync(name, machineId, cancel);
+            await publisher.ClearLaunchedAsync(name, cancel);
         }
         catch (Exception failure) when (ExpectedFailure.Is(failure))
         {
@@ -192,7 +194,8 @@ public sealed class UnitStops(
         }
     }
 
-    private ImmutableArray<string> DependentsOf(string name) => Dependents.Of(name, units.Current.Select(unit => (unit.Key, unit.Value.Needs)));
+    private ImmutableArray<string> DependentsOf(string name) =>
+        Dependents.Of(name, units.Current.Select(unit => (unit.Key, unit.Value.Needs)));
 
     /// <summary>A command that runs once passes the stop on to its own dependents, but must not run again.</summary>
     private string[] StartedAgainAfter(string name) =>
@@ -201,6 +204,7 @@ public sealed class UnitStops(
     private KeyValuePair<string, LocalUnit>[] GroupOf(string name)
     {
         var current = units.Current;
-        return [.. DependentsOf(name).Prepend(name).Where(current.ContainsKey).Select(member => KeyValuePair.Create(member, current[member]))];
+        var members = DependentsOf(name).Prepend(name).Where(current.ContainsKey);
+        return [.. members.Select(member => KeyValuePair.Create(member, current[member]))];
     }
 }

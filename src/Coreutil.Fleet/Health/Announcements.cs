@@ -66,7 +66,7 @@ public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string mach
         }
     }
 
-    /// <summary>Removes the key if it announces the unit on this machine. It asks the store only once until the key is written again.</summary>
+    /// <summary>Removes the key if it announces the unit on this machine. A repeated call sends no request.</summary>
     /// <param name="unit">The name of the unit.</param>
     /// <param name="key">Null: only a key that this process has written.</param>
     /// <param name="cancel">Cancels the requests.</param>

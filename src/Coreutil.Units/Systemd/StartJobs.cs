@@ -71,8 +71,8 @@ internal sealed class StartJobs(string directory)
     {
         lock (_lock)
         {
-            var result = _removed.Where(removed => removed.Job == job).Select(removed => removed.Result).FirstOrDefault(StartResult.Pending);
-            Replace(unit, expected ?? Of(unit), new(job, result));
+            var results = _removed.Where(removed => removed.Job == job).Select(removed => removed.Result);
+            Replace(unit, expected ?? Of(unit), new(job, results.FirstOrDefault(StartResult.Pending)));
         }
     }
 

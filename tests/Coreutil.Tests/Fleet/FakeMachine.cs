@@ -38,7 +38,7 @@ internal sealed class FakeMachine : IAsyncDisposable
 
     public AgentLoop NewAgent(TimeSpan? fence = null) => new(
         Registry, Watch, Manager, Units, Publisher, new(Registry, Publisher, fence is null ? null : new(Registry, Units, Id, fence.Value), Id),
-        new(Registry, Watch, Manager, Units, Health, Id, Time, Log), Known, new(Id, fence), Time, Log);
+        new(Watch, Manager, Units, Health, Publisher, Time, Log), Known, new(Id, fence), Time, Log);
 
     /// <summary>agent_ttl.</summary>
     public static TimeSpan Ttl { get; } = TimeSpan.FromSeconds(30);

@@ -74,7 +74,7 @@ public sealed class UnitdClientTests : IDisposable
     [Theory]
     [InlineData(0, "", StartResult.Done)]
     [InlineData(1, "A dependency job for a.service failed.", StartResult.Failed)]
-    public async Task The_result_of_a_start_comes_from_an_older_unitd_as_the_answer_to_a_waiting_request(int code, string error, StartResult result)
+    public async Task An_older_unitd_tells_the_result_of_a_start_to_a_waiting_request(int code, string error, StartResult result)
     {
         var older = new UnitdReply { Units = [new("a.service", "loaded", "inactive", "dead", "A", Job: "start")] };
         var asked = AnswerAsync(older);
@@ -90,7 +90,8 @@ public sealed class UnitdClientTests : IDisposable
         await starting.Soon();
         Assert.Equal(StartResult.Pending, await ReadAsync());
 
-        await start.WriteAsync(JsonSerializer.SerializeToUtf8Bytes(new() { ExitCode = code, Error = error }, UnitdJson.Default.UnitdReply), Cancel);
+        var reply = new UnitdReply { ExitCode = code, Error = error };
+        await start.WriteAsync(JsonSerializer.SerializeToUtf8Bytes(reply, UnitdJson.Default.UnitdReply), Cancel);
         await start.WriteAsync("\n"u8.ToArray(), Cancel);
         StartResult seen;
         do

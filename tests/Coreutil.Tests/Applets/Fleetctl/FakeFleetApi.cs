@@ -79,7 +79,8 @@ internal sealed class FakeFleetApi : IFleetApi
 
     public Dictionary<string, Departure> Departures { get; } = [];
 
-    public Task<Departure?> FindDepartureAsync(string name, CancellationToken cancel) => Task.FromResult(Departures.GetValueOrDefault(name));
+    public Task<Departure?> FindDepartureAsync(string name, CancellationToken cancel) =>
+        Task.FromResult(Departures.GetValueOrDefault(name));
 
     public Task<bool> RestartOnAsync(string name, string machineId, CancellationToken cancel)
     {

@@ -89,7 +89,8 @@ public sealed class UnitHealthTests : IAsyncDisposable
     {
         var cancel = TestContext.Current.CancellationToken;
         var unit = _machine.Units.Recognise(Name, "[Service]\nExecStart=/a\n[X-Fleet]\nAnnounce=/a\nCheck=http://:1/\n");
-        await _machine.Keys.SetAsync("/a", """{"host":"m1","port":1,"health":"healthy","unit":"a.service","machine":"m1"}""", new(), cancel);
+        const string Own = """{"host":"m1","port":1,"health":"healthy","unit":"a.service","machine":"m1"}""";
+        await _machine.Keys.SetAsync("/a", Own, new(), cancel);
         ObserveLater(unit);
         Assert.NotNull(_machine.Keys["/a"]);
 

@@ -240,8 +240,8 @@ public sealed class UnitStatePublisherTests : IAsyncLifetime
         Assert.Equal(1, CountWrites(_machine.Layout.State(Unit, FakeMachine.Id)));
     }
 
-    // The machine shuts down, and its unit stops slowly. The user destroys the unit and creates it again, so the engine removes the machine's
-    // assignment. Then the machine is cut off. Only the state keeps the new unit from starting elsewhere.
+    // The machine shuts down, and its unit stops slowly. The user destroys the unit and creates it again, so the engine removes the
+    // machine's assignment. Then the machine is cut off. Only the state keeps the new unit from starting elsewhere.
     [Fact]
     public async Task A_state_does_not_expire_early_because_its_machine_has_lost_its_assignment()
     {
@@ -293,6 +293,21 @@ public sealed class UnitStatePublisherTests : IAsyncLifetime
         await _machine.Publisher.PublishAsync(CancellationToken.None);
 
         Assert.Equal(new(FakeMachine.Id, hadTrouble), await _machine.Registry.FindDepartureAsync(Unit, CancellationToken.None));
+    }
+
+    [Fact]
+    public async Task A_unit_that_was_stopped_with_another_one_stays_launched_until_its_own_stop()
+    {
+        _machine.FollowEngine(RegistryLayout.Original);
+        _machine.Units.Interrupt([Unit], waitFor: "b.service");
+        await _machine.Publisher.PublishAsync(CancellationToken.None);
+        Assert.Equal(FakeMachine.Id, Launched);
+
+        await _machine.Publisher.ClearLaunchedAsync(Unit, CancellationToken.None);
+        _machine.Time.Advance(FakeMachine.Ttl);
+        await _machine.Publisher.PublishAsync(CancellationToken.None);
+
+        Assert.Null(Launched);
     }
 
     private async Task<StartResult?> PublishStartAsync()

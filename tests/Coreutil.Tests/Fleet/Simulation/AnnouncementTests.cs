@@ -55,11 +55,12 @@ public sealed class AnnouncementTests : IDisposable
     {
         _fleet.Start(Text("v"), "app");
         _fleet.Start(Text("v", $"{Announce}\nAnnounceDelaySec=9\nMachineOf=app.service", "[Unit]\nBindsTo=app.service\n"), "proxy");
+        var next = new StoredUnit(UnitText.HashOf(Text("w")), Text("w"));
         _fleet.Do(cancel => kind switch
         {
             "stop" => _fleet.User.SetTargetStateAsync("app.service", TargetState.Loaded, cancel),
             "unload" => _fleet.User.SetTargetStateAsync("app.service", TargetState.Inactive, cancel),
-            "replace" => _fleet.User.CreateJobAsync("app.service", new(UnitText.HashOf(Text("w")), Text("w")), TargetState.Launched, cancel),
+            "replace" => _fleet.User.CreateJobAsync("app.service", next, TargetState.Launched, cancel),
             "drain" => _fleet.Operations.DrainAsync("m1", StopLimits.Default, cancel),
             "purge" => Task.FromResult(_fleet.Machines[0].StopAsync()),
             _ => Task.FromResult(_fleet.Machines[0].Fleetd!.Agent.RestartAsync("app.service", cancel)),

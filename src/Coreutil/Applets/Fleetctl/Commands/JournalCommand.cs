@@ -26,7 +26,7 @@ internal static class JournalCommand
         var output = new Option<string>("--output") { Description = "Output mode. This will be passed unaltered to journalctl on the remote host.", DefaultValueFactory = _ => ShortOutput };
         var sudo = new Option<bool>("--sudo") { Description = "Execute journal command with sudo" };
         var port = new Option<int>("--ssh-port") { Description = "Connect to remote hosts over SSH using this TCP port", DefaultValueFactory = _ => SshSettings.DefaultPort };
-        var machine = new Option<string?>("--machine") { Description = "Only on this machine of a global unit, or on the one that it has left." };
+        var machine = new Option<string?>("--machine") { Description = "One machine of a global unit, or the one a unit has left." };
         var command = new Command("journal", "Print the journal of a unit in the cluster to stdout") { units, lines, isFollowing, output, sudo, port, machine };
         command.SetAction((parsed, cancel) => session.RunConnectedAsync(
             parsed,
