@@ -34,7 +34,7 @@ public static class AgentTasks
         ];
     }
 
-    private static IEnumerable<AgentTask> PlanUnit(string name, DesiredUnit? wanted, LocalUnit? local)
+    private static AgentTask[] PlanUnit(string name, DesiredUnit? wanted, LocalUnit? local)
     {
         if (wanted is null)
         {
