@@ -110,6 +110,55 @@ public sealed class SystemdFleetTests
         }
     }
 
+    // systemd has forgotten both units by the time fleetd is back. Only its journal has their results.
+    [Fact]
+    public async Task A_command_that_ends_while_fleetd_is_away_runs_once_and_keeps_its_result_and_its_journal()
+    {
+        NspawnHost.SkipUnlessPossible();
+        string directory = Directory.CreateTempSubdirectory("coreutil-fleet-").FullName;
+        await using var fleet = await SystemdFleet.StartAsync(directory, "leave_running=true");
+        await SucceedAsync($$"""
+            cd /root
+            here='[X-Fleet]\nMachineID={{fleet.Ids[0]}}\n'
+            oneshot='[Service]\nType=oneshot\nExecStart=/bin/sh'
+            echo 'until test -e /run/end; do sleep 0.1; done; echo "$1 has run" | tee -a /run/runs; test $1 = good' >command.sh
+            printf "$oneshot /root/command.sh good\n$here" >good.service
+            printf "$oneshot /root/command.sh db\n" >/run/systemd/system/db.service
+            printf "[Unit]\nRequires=db.service\nAfter=db.service\n$oneshot /root/command.sh never\n$here" >never.service
+            fleetctl start --no-block good.service never.service
+            """);
+        await UntilAsync("test $(ls /run/fleet/units/.starts | wc -l) = 2", "the commands do not begin");
+
+        await SucceedAsync("systemctl stop fleet.socket fleet-tcp.socket fleet.service; touch /run/end");
+        await UntilAsync("journalctl -q JOB_RESULT=done UNIT=good.service | grep .", "the command does not end");
+        await UntilAsync("journalctl -q JOB_RESULT=dependency UNIT=never.service | grep .", "the dependency does not fail");
+        await SucceedAsync("systemctl start fleet.service");
+
+        foreach (var (unit, result) in ((string, string)[])[("good", "Done"), ("never", "Failed")])
+        {
+            string key = $"/_coreos.com/fleet/states/{unit}.service/{fleet.Ids[0]}";
+            await UntilAsync($"etcdctl get {key} | grep '\"x-start\":\"{result}\"'", $"the start of {unit} is not {result}");
+        }
+
+        Assert.Equal("db has run\ngood has run\n", await SucceedAsync("sort /run/runs"));
+        await SucceedAsync("fleetctl destroy good.service");
+        await UntilAsync("! test -e /run/fleet/units/good.service", "the unit is not unloaded");
+        await fleet.UntilAsync(
+            async () => (await fleet.RunAsync(1, "fleetctl logs good")).Output.Contains("good has run", StringComparison.Ordinal),
+            60,
+            "another machine does not find the journal");
+
+        async Task<string> SucceedAsync(string script)
+        {
+            var outcome = await fleet.RunAsync(0, script);
+            Assert.True(outcome.ExitCode == 0, outcome.Output + outcome.Error);
+            return outcome.Output;
+        }
+
+        Task UntilAsync(string test, string failure) =>
+            fleet.UntilAsync(async () => (await fleet.RunAsync(0, test)).ExitCode == 0, 60, failure);
+    }
+
     // systemd has opened the sockets of the API. The hosts still publish the addresses to each other.
     [Fact]
     public async Task A_global_unit_is_restarted_on_every_host_without_ssh()
