@@ -37,7 +37,7 @@ Long tests:
   simulate [--seeds N] [--from S]
       run etcd clusters on simulated networks and disks, one for each seed (default: 10000 seeds from 1)
   simulate --target fleet [--seeds N] [--from S]
-      run simulated fleets, and check that no unit runs twice or is lost (default: 500 seeds from 1)
+      run simulated fleets, and check that no unit runs twice or is lost, and no operation harms a service (default: 500 seeds from 1)
   fuzz [--target etcd] [--operations N]
       send random requests, and compare the answers with upstream etcd (ORIGINALS names a directory with an etcd 2.3)
   fuzz --target template [--seconds N] [--seed S]
@@ -399,18 +399,22 @@ faults() {
 }
 
 simulate() {
-  local target seeds from prefix test
+  local target seeds from prefix tests
   options target=raft seeds= from=1 -- "$@"
   case $target in
-    raft) prefix=COREUTIL_SIMULATE seeds=${seeds:-10000} test='*.Raft.Simulation.SimulationTests.No_seed_breaks_an_invariant' ;;
-    fleet) prefix=COREUTIL_FLEETS seeds=${seeds:-500} test='*FleetSimulationTests.No_seed_runs_a_unit_twice_or_loses_one' ;;
+    raft)
+      prefix=COREUTIL_SIMULATE seeds=${seeds:-10000}
+      tests=(-method '*.Raft.Simulation.SimulationTests.No_seed_breaks_an_invariant') ;;
+    fleet)
+      prefix=COREUTIL_FLEETS seeds=${seeds:-500}
+      tests=(-method '*.FleetSimulationTests.No_seed_*' -method '*.OperationsSimulationTests.No_seed_*') ;;
     *) fail "simulate has no target '$target'; targets: raft fleet" ;;
   esac
   [[ "$seeds $from" =~ ^[1-9][0-9]{0,8}\ [0-9]{1,9}$ ]] || fail "--seeds and --from need numbers, and at least one seed"
   need_sdk
   dotnet build tests/Coreutil.Tests -c $configuration -nodeReuse:false -v quiet
   export "${prefix}_SEEDS=$seeds" "${prefix}_FROM=$from" "${prefix}_CORES=$(nproc)"
-  run_tests Coreutil.Tests -method "$test" -showliveoutput
+  run_tests Coreutil.Tests "${tests[@]}" -showliveoutput
   long_summary
 }
 

@@ -104,6 +104,6 @@ public sealed class FleetSimulationTests(ITestOutputHelper output)
             + $"the last {Math.Min(StepsShown, trace.Count)} of its {trace.Count} steps:\n{string.Join('\n', trace.TakeLast(StepsShown))}";
     }
 
-    private static int Setting(string name, int otherwise) =>
+    internal static int Setting(string name, int otherwise) =>
         Environment.GetEnvironmentVariable(name) is { Length: > 0 } text ? int.Parse(text, CultureInfo.InvariantCulture) : otherwise;
 }

@@ -1,7 +1,7 @@
 namespace Coreutil.Tests.Fleet.Simulation;
 
 /// <summary>
-/// Known ways to run a unit twice or not at all. The simulated hosts, clocks and connections cause them. fleetd itself contains no code for them.
+/// Known ways to break an invariant. The simulated hosts, connections and store cause them. fleetd itself contains no code for them.
 /// </summary>
 internal enum Mistake
 {
@@ -30,4 +30,25 @@ internal enum Mistake
 
     /// <summary>A new fleetd reads another text than the loaded one, and so replaces a healthy unit.</summary>
     MisreadAUnitFile,
+
+    /// <summary>A sick unit passes its check.</summary>
+    PassEveryCheck,
+
+    /// <summary>A command that never ran is reported as one that ended well.</summary>
+    ReportEveryStartAsDone,
+
+    /// <summary>A stop also stops units that do not depend on the stopped one.</summary>
+    StopTheNeighbours,
+
+    /// <summary>A failed deployment counts as restored before its units have their old files.</summary>
+    EndARestoreEarly,
+
+    /// <summary>A drain takes all units off the machine at once, including the sticky ones.</summary>
+    DrainStickyUnits,
+
+    /// <summary>The key of a healthy unit does not stay in the store.</summary>
+    LoseAnAnnouncement,
+
+    /// <summary>A machine overwrites the key of a unit that belongs to another machine.</summary>
+    TakeAnAnnouncement,
 }

@@ -59,7 +59,7 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
             return "connection refused";
         }
 
-        return listening.Any(IsServing) ? null : "status 500";
+        return listening.Any(IsServing) || mistake == Mistake.PassEveryCheck ? null : "status 500";
     }
 
     /// <summary>Lets the process of a unit die. With <c>Restart=</c> the unit starts again after a few seconds.</summary>
@@ -165,12 +165,13 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
         await WorkAsync(cancel);
         if (Find(name) is { } unit && !(mistake == Mistake.FenceTooLate && isCutOff()))
         {
-            Stop(unit, isRequested: true);
+            SimulatedUnit[] stopped = mistake == Mistake.StopTheNeighbours ? [.. Units] : [unit];
+            Array.ForEach(stopped, one => Stop(one, isRequested: true));
         }
     }
 
     public Task<ImmutableDictionary<string, UnitState>> ReadStatesAsync(ImmutableArray<string> names, CancellationToken cancel) =>
-        Task.FromResult(names.ToImmutableDictionary(name => name, name => Find(name)?.State ?? UnitState.NotFound));
+        Task.FromResult(names.ToImmutableDictionary(name => name, name => Find(name) is { } unit ? StateOf(unit) : UnitState.NotFound));
 
     public Task<ImmutableDictionary<string, string>> ReadLoadedUnitsAsync(CancellationToken cancel) =>
         Task.FromResult(_units.Where(unit => !unit.Value.IsForgotten).ToImmutableDictionary(unit => unit.Key, unit => FileOf(unit.Value)));
@@ -347,6 +348,9 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
             Change();
         }
     }
+
+    private UnitState StateOf(SimulatedUnit unit) =>
+        mistake == Mistake.ReportEveryStartAsDone ? unit.State with { LastStart = StartResult.Done } : unit.State;
 
     private string FileOf(SimulatedUnit unit) => mistake == Mistake.MisreadAUnitFile ? $"{unit.Text}\n[Unit]\nDescription=other\n" : unit.Text;
 

@@ -52,6 +52,9 @@ internal sealed class SimulatedMachine
 
     public bool HasFleetd => _fleetd is not null;
 
+    /// <summary>True while fleetd stops all units because its last heartbeat is too old.</summary>
+    public bool IsFenced => _fleetd is { Agent.IsCutOff: true };
+
     /// <summary>True while fleetd is stopping.</summary>
     public bool IsLeaving { get; private set; }
 

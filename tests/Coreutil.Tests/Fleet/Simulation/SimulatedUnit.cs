@@ -34,6 +34,8 @@ internal sealed class SimulatedUnit
 
     public string Text { get; }
 
+    public string Hash => field ??= UnitText.HashOf(Text);
+
     public string Program { get; }
 
     public bool IsOneshot { get; }
@@ -55,6 +57,9 @@ internal sealed class SimulatedUnit
     public int Changes { get; private set; }
 
     public bool HasProcess => Phase is UnitPhase.Starting or UnitPhase.Running or UnitPhase.Stopping;
+
+    /// <summary>True for a oneshot command that has run to its end without a failure.</summary>
+    public bool HasEndedWell => IsOneshot && Phase == UnitPhase.Dead && LastStart == StartResult.Done;
 
     public bool IsStartQueued { get; set; }
 

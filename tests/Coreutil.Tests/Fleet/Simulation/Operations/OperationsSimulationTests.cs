@@ -1,0 +1,104 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Globalization;
+using Coreutil.Tests.Raft.Simulation;
+
+namespace Coreutil.Tests.Fleet.Simulation.Operations;
+
+/// <summary>Simulates fleets with overlapping operations, each from one seed (../README.md).</summary>
+public sealed class OperationsSimulationTests(ITestOutputHelper output)
+{
+    private const int SeedsByDefault = 20;
+    private const int SeedsAtMost = 600;
+    private const int StepsShown = 200;
+
+    [Fact]
+    public void No_seed_lets_an_operation_harm_a_service()
+    {
+        int from = FleetSimulationTests.Setting("COREUTIL_FLEETS_FROM", 1);
+        int seeds = FleetSimulationTests.Setting("COREUTIL_FLEETS_SEEDS", SeedsByDefault);
+        var cores = new ParallelOptions { MaxDegreeOfParallelism = FleetSimulationTests.Setting("COREUTIL_FLEETS_CORES", 1) };
+        var failures = new ConcurrentDictionary<int, IReadOnlyList<SimulationFailure>>();
+        var watch = Stopwatch.StartNew();
+        Parallel.For(from, from + seeds, cores, seed =>
+        {
+            if (OperationsWorld.Run(OperationsWorld.PlanOf(seed)) is [_, ..] found)
+            {
+                failures[seed] = found;
+                KeepTrace(seed);
+            }
+        });
+
+        output.WriteLine(string.Create(
+            CultureInfo.InvariantCulture, $"{seeds} seeds from {from} in {watch.Elapsed.TotalSeconds:F1} s, {failures.Count} failed"));
+        if (!failures.IsEmpty)
+        {
+            var all = failures.OrderBy(seed => seed.Key).SelectMany(seed => seed.Value.Select(failure => $"{seed.Key}: {failure.Message}"));
+            Assert.Fail($"{ReportOf(failures.Keys.Min())}\nall that fail:\n{string.Join('\n', all)}");
+        }
+    }
+
+    [Fact]
+    public void A_seed_replays_exactly()
+    {
+        var once = TraceOf(3);
+
+        Assert.True(once.Count > 50);
+        Assert.Equal(once, TraceOf(3));
+    }
+
+    /// <param name="first">A seed that reveals the mistake, so that the test is quick. After a change of the fleet, a later one does.</param>
+    [Theory]
+    [InlineData("available", nameof(Mistake.PassEveryCheck), 1)]
+    [InlineData("available", nameof(Mistake.StopTheNeighbours), 1)]
+    [InlineData("scale", nameof(Mistake.PassEveryCheck), 1)]
+    [InlineData("done", nameof(Mistake.PassEveryCheck), 1)]
+    [InlineData("migrated", nameof(Mistake.ReportEveryStartAsDone), 1)]
+    [InlineData("restored", nameof(Mistake.EndARestoreEarly), 1)]
+    [InlineData("sticky", nameof(Mistake.DrainStickyUnits), 1)]
+    [InlineData("ends", nameof(Mistake.LoseAStart), 1)]
+    [InlineData("fresh", nameof(Mistake.LoseAStart), 1)]
+    [InlineData("withdrawn", nameof(Mistake.StopTheNeighbours), 1)]
+    [InlineData("stale", nameof(Mistake.PassEveryCheck), 1)]
+    [InlineData("announced", nameof(Mistake.LoseAnAnnouncement), 1)]
+    [InlineData("taken", nameof(Mistake.TakeAnAnnouncement), 1)]
+    [InlineData("twice", nameof(Mistake.LetGoBeforeStopped), 1)]
+    public void Each_invariant_detects_a_planted_mistake(string invariant, string name, int first)
+    {
+        for (int seed = first; seed < first + SeedsAtMost; seed++)
+        {
+            var failures = OperationsWorld.Run(OperationsWorld.PlanOf(seed, Enum.Parse<Mistake>(name)), until: invariant);
+            if (failures.FirstOrDefault(failure => failure.Invariant == invariant) is { } caught)
+            {
+                output.WriteLine($"{name} is caught by seed {seed}: {caught.Message}");
+                return;
+            }
+        }
+
+        Assert.Fail($"{SeedsAtMost} seeds with {name} do not break the invariant {invariant}");
+    }
+
+    private static List<string> TraceOf(int seed)
+    {
+        var trace = new List<string>();
+        OperationsWorld.Run(OperationsWorld.PlanOf(seed), trace);
+        return trace;
+    }
+
+    private static void KeepTrace(int seed)
+    {
+        if (Environment.GetEnvironmentVariable("COREUTIL_FLEETS_TRACES") is { Length: > 0 } directory)
+        {
+            string path = Path.Combine(Directory.CreateDirectory(directory).FullName, $"{seed}.txt");
+            File.WriteAllLines(path, TraceOf(seed).Prepend(OperationsWorld.PlanOf(seed).ToString()));
+        }
+    }
+
+    private static string ReportOf(int seed)
+    {
+        var trace = TraceOf(seed);
+        var steps = trace.Take(trace.FindIndex(line => line.Contains(" FAILED ", StringComparison.Ordinal)) + 1).TakeLast(StepsShown);
+        return $"{OperationsWorld.PlanOf(seed)}\nrun it again: ./build.sh simulate --target fleet --seeds 1 --from {seed}\n"
+            + $"the steps before its first failure:\n{string.Join('\n', steps)}";
+    }
+}

@@ -1,0 +1,101 @@
+using System.CommandLine.Invocation;
+using Coreutil.Applets.Fleetctl;
+using Coreutil.Core.CommandLine;
+using Coreutil.Fleet.Api.Client;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Tests.Fleet.Simulation.Operations;
+
+/// <summary>One process of the real fleetctl, with its own link to the simulated store.</summary>
+internal sealed class SimulatedFleetctl
+{
+    private readonly SimulatedCluster _cluster;
+    private readonly SimulatedLink _link;
+    private readonly CancellationTokenSource _interrupt = new();
+    private readonly StringWriter _output = new();
+    private (RegistrySnapshot? Source, RegistrySnapshot Shown) _seen = (null, RegistrySnapshot.Empty);
+    private int _noted;
+
+    public SimulatedFleetctl(SimulatedCluster cluster, string line)
+    {
+        (_cluster, Line) = (cluster, line.Replace($"{cluster.Directory}/", "", StringComparison.Ordinal));
+        _link = new(cluster.Store, cluster.Paths, "fleetctl", cluster.Time, cluster.Random, Mistake.None);
+        cluster.Note($"$ fleetctl {Line}");
+        Ended = RunAsync(line.Split(' ', StringSplitOptions.RemoveEmptyEntries));
+    }
+
+    public string Line { get; }
+
+    /// <summary>Completes with the exit code.</summary>
+    public Task<int> Ended { get; }
+
+    public string Output => _output.ToString().Replace($"{_cluster.Directory}/", "", StringComparison.Ordinal);
+
+    /// <summary>Ends the process like SIGKILL, so it can repair nothing.</summary>
+    public void Kill()
+    {
+        if (!Ended.IsCompleted)
+        {
+            _cluster.Note($"fleetctl {Line} is killed");
+            _link.Cut();
+            _interrupt.Cancel();
+        }
+    }
+
+    private async Task<int> RunAsync(string[] arguments)
+    {
+        var context = new AppletContext
+        {
+            Out = _output,
+            Error = _output,
+            In = TextReader.Null,
+            InvokedAs = "fleetctl",
+            ExecutablePath = "/nowhere/coreutil",
+            Environment = [],
+            Time = _cluster.Time,
+        };
+        var api = new RegistryApi(_link, _cluster.Paths, _cluster.Time, ReadAsync);
+        var parsed = FleetctlApplet.CreateCommand(new(context) { Api = api }).Parse(arguments);
+        try
+        {
+            Assert.Empty(parsed.Errors);
+            int code = await ((AsynchronousCommandLineAction)parsed.Action!).InvokeAsync(parsed, _interrupt.Token);
+            NoteOutput();
+            _cluster.Note($"fleetctl {Line} exits with {code}");
+            return code;
+        }
+        catch (OperationCanceledException) when (_interrupt.IsCancellationRequested)
+        {
+            return ExitCode.Interrupted;
+        }
+        catch (Exception crash)
+        {
+            _cluster.Fail("fault", $"fleetctl {Line} crashes: {crash}");
+            return ExitCode.Failure;
+        }
+    }
+
+    /// <summary>Returns the registry after one request. Its machines have no addresses, so that fleetctl never starts a real ssh.</summary>
+    private async Task<RegistrySnapshot> ReadAsync(CancellationToken cancel)
+    {
+        NoteOutput();
+        await _link.GetAsync(_cluster.Paths.Epoch, new(), cancel);
+        var registry = _cluster.Registry;
+        if (!ReferenceEquals(registry, _seen.Source))
+        {
+            var machines = registry.Machines.Select(machine => KeyValuePair.Create(machine.Key, machine.Value with { PublicIp = "" }));
+            _seen = (registry, registry with { Machines = registry.Machines.SetItems(machines) });
+        }
+
+        return _seen.Shown;
+    }
+
+    private void NoteOutput()
+    {
+        if (_cluster.IsTraced && Output is var output && output.Length > _noted)
+        {
+            _cluster.Note($"fleetctl {Line.Split(' ')[0]}: {output[_noted..].TrimEnd().Replace("\n", " | ", StringComparison.Ordinal)}");
+            _noted = output.Length;
+        }
+    }
+}
