@@ -512,15 +512,4 @@ internal sealed class FleetWorld
     private void Fail(string invariant, string what) => _failure ??= new(invariant, string.Create(CultureInfo.InvariantCulture, $"{what}, after {_time.Now}"));
 
     private void Note(string line) => _trace?.Add($"{_time.Now:hh\\:mm\\:ss\\.fff} {line}");
-
-    private sealed class TraceLog(Action<string> note, string machine) : ILogger
-    {
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => true;
-
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            note($"{machine}: {formatter(state, exception)}");
-    }
 }

@@ -20,7 +20,7 @@ internal sealed class Faults(SimulatedCluster cluster, Outages outages)
             return;
         }
 
-        switch (cluster.Random.Next(7))
+        switch (cluster.Random.Next(9))
         {
             case 0:
                 Cause(machine, "is cut off", duration, machine.Link.Cut, machine.Link.Mend);
@@ -28,7 +28,7 @@ internal sealed class Faults(SimulatedCluster cluster, Outages outages)
             case 1:
                 Cause(machine: null, "is away", duration / 2, cluster.Store.GoAway, cluster.Store.ComeBack);
                 break;
-            case 2:
+            case 2 or 6 or 7:
                 Cause(machine, "has its fleetd killed", cluster.Seconds(0, 10), machine.Kill, machine.Start);
                 break;
             case 3:
