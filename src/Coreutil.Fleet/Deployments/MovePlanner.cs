@@ -43,8 +43,9 @@ internal sealed class MovePlanner(ClusterState state)
             Board.Place(job, to);
         }
 
-        ImmutableArray<string> healthy = [.. group.Where(job => Readiness.IsHealthy(state, job)).Select(job => job.Name)];
-        return new([.. group.Select(job => job.Name)], healthy, from, to, IsDrain: state.Drains.ContainsKey(from), Limits: limits);
+        ImmutableArray<string> names = [.. group.Select(job => job.Name)];
+        ImmutableArray<string> healthy = [.. names.Where(name => Readiness.IsPresumedHealthy(state, new(name)))];
+        return new(names, healthy, from, to, IsDrain: state.Drains.ContainsKey(from), Limits: limits);
     }
 
     private bool Fits(ImmutableArray<Job> group, MachineState machine)

@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Health;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
@@ -61,8 +62,15 @@ public static class Readiness
     {
         string? machineId = instance.Machine ?? state.Jobs.GetValueOrDefault(instance.Unit)?.TargetMachine;
         bool isKnown = machineId is null || state.HasAgent(machineId);
-        return isKnown && FindTrouble(state, instance) is not null;
+        return isKnown && !IsPresumedHealthy(state, instance);
     }
+
+    /// <summary>
+    /// True if the instance is healthy, or lacks only the first answer of its check. A fleetd that has just started publishes all its units
+    /// in that way, so a stop must treat them as units that serve.
+    /// </summary>
+    public static bool IsPresumedHealthy(ClusterState state, Instance instance) =>
+        FindTrouble(state, instance) is null or HttpChecks.Unanswered;
 
     /// <summary>True if the instance is down because a user has stopped or removed a unit that it needs. Such an instance is no fault.</summary>
     public static bool IsLeftBehind(ClusterState state, Instance instance)

@@ -24,7 +24,9 @@ internal sealed class StepEffect
 
     /// <summary>Returns the names of the affected units that are healthy now.</summary>
     public ImmutableArray<string> FindHealthy(ClusterState state) =>
-        [.. Stops.Union(Tied).Where(instance => Readiness.FindTrouble(state, instance) is null).Select(instance => instance.Unit).Distinct()];
+    [
+        .. Stops.Union(Tied).Where(instance => Readiness.IsPresumedHealthy(state, instance)).Select(instance => instance.Unit).Distinct(),
+    ];
 }
 
 /// <summary>

@@ -232,6 +232,23 @@ public sealed class StopRuleTests : IDisposable
         Assert.Equal(0, _fleet.Fleetctl("restart --timeout 10s w@1").Exit);
     }
 
+    // A new fleetd publishes its units before their first checks. One of the two machines is not the leader, so the engine sees that.
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public void An_instance_whose_fleetd_has_just_started_is_not_taken_for_down(int machine)
+    {
+        _fleet.Machines[1].Host.Sick = "/bin/";
+        _fleet.Start(Text("v", Check), "w@1", "w@2", "w@3");
+        _fleet.Drain(_fleet.Machines[machine].Id);
+        _fleet.Pass(5);
+        _fleet.Do(_fleet.Machines[machine].Kill);
+        _fleet.Do(_fleet.Machines[machine].Start);
+        _fleet.Pass(30);
+
+        Assert.Empty(_fleet.Stops);
+    }
+
     private void StartTwoWithSecondSick()
     {
         _fleet.Machines[1].Host.Sick = "/bin/";
