@@ -257,6 +257,19 @@ public sealed class DeploymentStepTests : IDisposable
     }
 
     [Fact]
+    public void A_restore_waits_for_a_unit_whose_restart_the_deployment_has_interrupted()
+    {
+        _fleet.Start(Text("slow"), "a");
+        _fleet.Pass(10);
+        _fleet.Deploy(("migrate", Text("m", "", Oneshot)), ("a", Text("false")));
+        _fleet.Pass(4);
+        _fleet.Do(cancel => _fleet.Operations.RestartAsync("a.service", new("id", "m1", StopLimits.Default), cancel));
+
+        Assert.Equal(DeployPhase.Restored, _fleet.Finish());
+        Assert.Equal(UnitPhase.Running, _fleet.Machines[0].Host.Find("a.service")?.Phase);
+    }
+
+    [Fact]
     public void A_deployment_that_caacb7b_has_begun_continues()
     {
         _fleet.Start(Text("v1"), "a");
