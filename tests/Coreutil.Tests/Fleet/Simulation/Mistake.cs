@@ -43,7 +43,7 @@ internal enum Mistake
     /// <summary>A failed deployment counts as restored before its units have their old files.</summary>
     EndARestoreEarly,
 
-    /// <summary>A drain takes all units off the machine at once, including the sticky ones.</summary>
+    /// <summary>A drain gives all units to another machine at once, including the sticky ones.</summary>
     DrainStickyUnits,
 
     /// <summary>The key of a healthy unit does not stay in the store.</summary>

@@ -9,7 +9,7 @@ namespace Coreutil.Tests.Fleet.Simulation.Operations;
 public sealed class OperationsSimulationTests(ITestOutputHelper output)
 {
     private const int SeedsByDefault = 20;
-    private const int SeedsAtMost = 600;
+    private const int SeedsAtMost = 400;
     private const int StepsShown = 200;
 
     [Fact]
@@ -49,20 +49,20 @@ public sealed class OperationsSimulationTests(ITestOutputHelper output)
 
     /// <param name="first">A seed that reveals the mistake, so that the test is quick. After a change of the fleet, a later one does.</param>
     [Theory]
-    [InlineData("available", nameof(Mistake.PassEveryCheck), 1)]
+    [InlineData("available", nameof(Mistake.PassEveryCheck), 5)]
     [InlineData("available", nameof(Mistake.StopTheNeighbours), 1)]
-    [InlineData("scale", nameof(Mistake.PassEveryCheck), 1)]
-    [InlineData("done", nameof(Mistake.PassEveryCheck), 1)]
-    [InlineData("migrated", nameof(Mistake.ReportEveryStartAsDone), 1)]
+    [InlineData("scale", nameof(Mistake.PassEveryCheck), 21)]
+    [InlineData("done", nameof(Mistake.PassEveryCheck), 11)]
+    [InlineData("migrated", nameof(Mistake.ReportEveryStartAsDone), 62)]
     [InlineData("restored", nameof(Mistake.EndARestoreEarly), 1)]
     [InlineData("sticky", nameof(Mistake.DrainStickyUnits), 1)]
-    [InlineData("ends", nameof(Mistake.LoseAStart), 1)]
-    [InlineData("fresh", nameof(Mistake.LoseAStart), 1)]
-    [InlineData("withdrawn", nameof(Mistake.StopTheNeighbours), 1)]
-    [InlineData("stale", nameof(Mistake.PassEveryCheck), 1)]
+    [InlineData("ends", nameof(Mistake.LoseAStart), 5)]
+    [InlineData("fresh", nameof(Mistake.LoseAStart), 3)]
+    [InlineData("withdrawn", nameof(Mistake.StopTheNeighbours), 2)]
+    [InlineData("stale", nameof(Mistake.PassEveryCheck), 3)]
     [InlineData("announced", nameof(Mistake.LoseAnAnnouncement), 1)]
     [InlineData("taken", nameof(Mistake.TakeAnAnnouncement), 1)]
-    [InlineData("twice", nameof(Mistake.LetGoBeforeStopped), 1)]
+    [InlineData("twice", nameof(Mistake.LetGoBeforeStopped), 7)]
     public void Each_invariant_detects_a_planted_mistake(string invariant, string name, int first)
     {
         for (int seed = first; seed < first + SeedsAtMost; seed++)

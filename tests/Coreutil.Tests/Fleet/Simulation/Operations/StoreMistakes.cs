@@ -36,7 +36,7 @@ internal sealed class StoreMistakes(SimulatedCluster cluster)
             case Mistake.DrainStickyUnits:
                 foreach (var job in cluster.Registry.Jobs.Values.Where(job => key == cluster.Paths.Drained(job.TargetMachine ?? "")))
                 {
-                    cluster.Store.Expire(cluster.Paths.Target(job.Name));
+                    await WriteAsync(cluster.Paths.Target(job.Name), job.TargetMachine == "m1" ? "m2" : "m1");
                 }
 
                 break;
