@@ -49,9 +49,10 @@ internal sealed class Faults(SimulatedCluster cluster, Outages outages)
     /// <summary>Lets an instance crash, or makes a host bad for all instances with the same version.</summary>
     public void HarmUnit()
     {
-        var host = cluster.AnyMachine();
-        SimulatedUnit[] all = [.. cluster.Machines.SelectMany(machine => machine.Host.Units).Where(unit => unit.Phase == UnitPhase.Running)];
-        SimulatedUnit[] own = [.. all.Intersect(host.Host.Units)];
+        var machine = cluster.AnyMachine();
+        var loaded = cluster.Machines.SelectMany(other => other.Host.Units);
+        SimulatedUnit[] all = [.. loaded.Where(unit => unit.Phase == UnitPhase.Running)];
+        SimulatedUnit[] own = [.. all.Intersect(machine.Host.Units)];
         if (own.Length == 0)
         {
             return;
@@ -61,20 +62,20 @@ internal sealed class Faults(SimulatedCluster cluster, Outages outages)
         {
             case 0:
                 string name = cluster.Random.Of<SimulatedUnit>(own).Name;
-                cluster.Note($"{name} crashes on {host.Id}");
-                host.Host.Crash(name);
+                cluster.Note($"{name} crashes on {machine.Id}");
+                machine.Host.Crash(name);
                 break;
             case 1:
-                host.Host.Poison = LineOf(cluster.Random.Of<SimulatedUnit>(all));
-                cluster.Note($"{host.Id} cannot start {host.Host.Poison.Trim()}");
+                machine.Host.Poison = LineOf(cluster.Random.Of<SimulatedUnit>(all));
+                cluster.Note($"{machine.Id} cannot start {machine.Host.Poison.Trim()}");
                 break;
             default:
-                _ = MakeSickAsync(host, LineOf(cluster.Random.Of<SimulatedUnit>(cluster.Random.Chance(60) ? own : all)));
+                _ = MakeSickAsync(machine, LineOf(cluster.Random.Of<SimulatedUnit>(cluster.Random.Chance(60) ? own : all)));
                 break;
         }
     }
 
-    /// <summary>The machine must leave a frozen member of etcd within one TTL, so the outage ends then, although the member stays frozen.</summary>
+    /// <summary>The member stays frozen. The outage ends after one TTL, because the machine must have left the member by then.</summary>
     private void Freeze(SimulatedMachine machine) => Cause(
         machine, "has its etcd member frozen", TimeSpan.FromSeconds(30), () => machine.Link.FreezeMember(TimeSpan.FromDays(1)), () => { });
 

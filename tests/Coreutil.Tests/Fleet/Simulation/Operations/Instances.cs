@@ -25,7 +25,7 @@ internal sealed class Instances(SimulatedCluster cluster)
     public InstanceRecord? Find(string unit, SimulatedMachine? machine) =>
         _all.Find(instance => instance.Name == unit && (instance.Machine is null || instance.Machine == machine));
 
-    /// <summary>True if the machine was not registered at some moment from that time on, so that its units may have been given away.</summary>
+    /// <summary>True if the machine was not registered at some moment from that time on. Its units may then belong elsewhere.</summary>
     public bool WasAbsent(SimulatedMachine machine, TimeSpan since) =>
         !_registry.Machines.ContainsKey(machine.Id) || _lastAbsence.GetValueOrDefault(machine.Id) >= since;
 

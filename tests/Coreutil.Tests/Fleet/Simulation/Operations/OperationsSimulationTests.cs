@@ -47,7 +47,7 @@ public sealed class OperationsSimulationTests(ITestOutputHelper output)
         Assert.Equal(once, TraceOf(3));
     }
 
-    /// <param name="first">A seed that reveals the mistake, so that the test is quick. After a change of the fleet, a later one does.</param>
+    /// <param name="first">A seed that reveals the mistake at once. After a change of the fleet, a later one may be needed.</param>
     [Theory]
     [InlineData("available", nameof(Mistake.PassEveryCheck), 5)]
     [InlineData("available", nameof(Mistake.StopTheNeighbours), 1)]

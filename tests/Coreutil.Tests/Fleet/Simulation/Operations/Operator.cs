@@ -16,8 +16,8 @@ internal sealed class Operator(SimulatedCluster cluster)
     private bool _hasGoneHome;
 
     /// <summary>True while a command runs that may destroy any instance of the service, whatever the health of the others.</summary>
-    public bool MayDestroyAll(string service) => _commands.Exists(command => !command.Ended.IsCompleted
-        && (command.Line.StartsWith("destroy ", StringComparison.Ordinal) || command.Line.EndsWith($"{service} 0", StringComparison.Ordinal)));
+    public bool MayDestroyAll(string service) => _commands.Where(command => !command.Ended.IsCompleted).Select(command => command.Line)
+        .Any(line => line.StartsWith("destroy ", StringComparison.Ordinal) || line.EndsWith($"{service} 0", StringComparison.Ordinal));
 
     /// <summary>Starts the first version of each service.</summary>
     public async Task SetUpAsync()
@@ -130,7 +130,7 @@ internal sealed class Operator(SimulatedCluster cluster)
         return $"deploy {Pace()} {string.Join(' ', files)}";
     }
 
-    /// <summary>Returns the name of a unit that is missing, or that is loaded on all machines and fails when a migration needs it.</summary>
+    /// <summary>Returns the name of a unit that is missing, or that is loaded everywhere and fails when a migration needs it.</summary>
     private string ProvideBadDatabase()
     {
         const string Name = "database.service";

@@ -82,7 +82,7 @@ internal sealed class OutcomeCheck(SimulatedCluster cluster, Instances instances
         where cluster.Registry.Jobs.GetValueOrDefault(template)?.Unit.Hash == step.To
         select template).FirstOrDefault();
 
-    /// <summary>True if an instance without a step of its own should have got a file. A rollback covers only the file that it undoes.</summary>
+    /// <summary>True if an instance without a step should have got a file. A rollback covers only the file that it undoes.</summary>
     private bool IsLeftOut(Deployment deployment, InstanceRecord instance)
     {
         if (deployment.Plan.Undoes is not { } number)
@@ -131,7 +131,8 @@ internal sealed class OutcomeCheck(SimulatedCluster cluster, Instances instances
             ? null
             : deployment.Plan.Steps.FirstOrDefault(step => IsStepOf(step, instance));
 
-    private static bool IsStepOf(DeployStep step, InstanceRecord instance) => step.Unit == instance.Name && step.Machine == instance.Machine?.Id;
+    private static bool IsStepOf(DeployStep step, InstanceRecord instance) =>
+        step.Unit == instance.Name && step.Machine == instance.Machine?.Id;
 
     private static string? FileOf(Deployment deployment, string service) =>
         deployment.Plan.Steps.LastOrDefault(step => InstanceRecord.ServiceOf(step.Unit) == service)?.To;

@@ -33,7 +33,8 @@ internal sealed class PlacementCheck(SimulatedCluster cluster)
                 }
 
                 bool isPlacedHere = registry.Jobs.GetValueOrDefault(unit.Name)?.TargetMachine == machine.Id;
-                if (isPlacedHere && unit.Contains("Sticky=true") && !_homes.TryAdd(unit.Name, machine.Id) && _homes[unit.Name] != machine.Id)
+                bool isSticky = unit.Contains("Sticky=true");
+                if (isPlacedHere && isSticky && !_homes.TryAdd(unit.Name, machine.Id) && _homes[unit.Name] != machine.Id)
                 {
                     cluster.Fail("sticky", $"the sticky {unit.Name} of {_homes[unit.Name]} runs on {machine.Id}");
                 }

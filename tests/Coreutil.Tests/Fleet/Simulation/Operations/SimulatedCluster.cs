@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Tests.Fleet.Simulation.Operations;
 
-/// <summary>What the actors and the checks of one simulation share: the clock, the store, the machines, the trace and the verdict.</summary>
+/// <summary>What the actors and the checks of a simulation share: clock, store, machines, trace and verdict.</summary>
 internal sealed partial class SimulatedCluster
 {
     private readonly RegistryView _view = new();
@@ -50,7 +50,7 @@ internal sealed partial class SimulatedCluster
     /// <summary>Counts the changes of the hosts, so that the checks can rest while nothing happens.</summary>
     public int HostChanges { get; set; }
 
-    /// <summary>The units for which a user has asked for a stop at some time. For all others, only a restart lowers the desired state.</summary>
+    /// <summary>The units that a user has stopped at some time. All others must keep their desired state.</summary>
     public HashSet<string> EverStopped { get; } = new(StringComparer.Ordinal);
 
     public bool IsTraced => _trace is not null;
