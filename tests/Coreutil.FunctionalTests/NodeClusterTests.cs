@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 
 namespace Coreutil.FunctionalTests;
 
@@ -28,6 +29,13 @@ public sealed class NodeClusterTests : IDisposable
             Assert.Contains("another machine has used this token", reused.Error, StringComparison.Ordinal);
             (token, join) = await InviteAsync("b");
             nodes["c"] = await StartAsync("c", token, join);
+
+            // The nodes share their address, and each one still finds its own member.
+            const string HealthyWithMachine = """machine":\s*"\w+",\s*"state":\s*"healthy""";
+            await nodes["a"].UntilAsync(
+                async () => Regex.Count((await FleetctlAsync("a", "status", "-o", "json")).Output, HealthyWithMachine) == 3,
+                _patience,
+                "not every member is healthy and has a machine");
 
             await File.WriteAllTextAsync(_directory["spread@.service"], Unit);
             await FleetctlAsync("a", "start", _directory["spread@1.service"], _directory["spread@2.service"], _directory["spread@3.service"]);

@@ -56,6 +56,14 @@ public sealed class SetupTests
         await hosts[2].RestartAsync();
         await hosts[2].UntilAsync("for unit in etcd fleet confd all; do systemctl is-active $unit || exit; done");
 
+        // The client URL of each member is localhost. A machine that has left the registry is known only as the host of its member.
+        await hosts[0].UntilAsync("/opt/bin/fleetctl status | grep -x 'etcd: 3 of 3 members healthy'");
+        await hosts[0].UntilAsync("[ $(/opt/bin/etcdctl ls /_coreos.com/fleet/x-members | wc -l) = 3 ]");
+        await hosts[2].ShellAsync("echo FLEET_LEAVE_RUNNING=false >>/etc/default/fleet && systemctl restart fleet");
+        await hosts[2].UntilAsync($"PATH=$PATH:/opt/bin; [ $({Machines}) = 3 ]");
+        await hosts[2].ShellAsync("systemctl stop fleet etcd");
+        await hosts[0].UntilAsync("/opt/bin/fleetctl status | grep -zP '2 up, 0 lost, 1 away\\n.*\\netcd: 2 of 3 members healthy'");
+
         async Task<string[]> PidsAsync() => await Task.WhenAll(hosts.Select(host => host.UntilAsync("[ $(pgrep -cx sleep -P 1) = 2 ] && pgrep -x sleep -P 1")));
     }
 

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Client.Health;
 using Coreutil.Fleet.Registry;
 
