@@ -26,7 +26,8 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
 
         int number = snapshot.Deployments.Keys.LastOrDefault() + 1;
         ulong knownIndex = snapshot.Jobs.Values.Select(job => job.CreatedIndex).DefaultIfEmpty().Max();
-        var deployment = new Deployment(number, new(time.GetUtcNow(), request.Pace, steps, request.Undoes, knownIndex), DeployProgress.Start);
+        var plan = new DeployPlan(time.GetUtcNow(), request.Pace, steps, request.Undoes, knownIndex);
+        var deployment = new Deployment(number, plan, DeployProgress.Start);
         if (request.IsDryRun || steps.IsEmpty)
         {
             return deployment;
@@ -74,7 +75,8 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
         var state = ClusterState.Of(await read(cancel));
         if (machineIds.Length == 0)
         {
-            return most == 0 ? Report(state) : Report(state, [.. new Rebalancer(state, limits, []).Plan().Take(Math.Min(most, MaxListedMoves))]);
+            var planned = most == 0 ? [] : new Rebalancer(state, limits, moved: []).Plan();
+            return Report(state, [.. planned.Take(Math.Min(most, MaxListedMoves))]);
         }
 
         var imagined = machineIds.Except(state.Drains.Keys).Select(id => KeyValuePair.Create(id, new Drain(limits)));
@@ -169,7 +171,8 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
 
     private static MoveReport Report(ClusterState state)
     {
-        var halted = state.Drains.Where(drain => drain.Value.Failure is not null).Select(drain => new HaltedDrain(drain.Key, drain.Value.Failure!));
+        var halted = state.Drains.Where(drain => drain.Value.Failure is not null)
+            .Select(drain => new HaltedDrain(drain.Key, drain.Value.Failure!));
         return new([.. state.Drains.Keys], Planned: [], Stays: [], state.Move, OperationRules.WhyNoNextMove(state), Halted: [.. halted]);
     }
 

@@ -43,7 +43,8 @@ public static class Drains
     {
         var board = new Board(state);
         var present = machineIds.Where(state.Machines.ContainsKey).ToHashSet(StringComparer.Ordinal);
-        return state.States.FirstOrDefault(unit => unit.Value.Keys.Any(id => present.Contains(id) && board.UnitsOn(id).All(job => job.Name != unit.Key))).Key;
+        var states = state.States.Values.SelectMany(copies => copies.Values).Where(copy => present.Contains(copy.MachineId));
+        return states.FirstOrDefault(copy => board.UnitsOn(copy.MachineId).All(job => job.Name != copy.UnitName))?.UnitName;
     }
 
     /// <summary>Returns the part that the drain of its machine plays for a unit, or null.</summary>
@@ -75,7 +76,8 @@ public static class Drains
             var drain = state.Drains[from];
             var stops = MovePlanner.StopsOf(group.Select(job => job.Name), from, state, rule);
             string? fixture = MovePlanner.WhyFixed(group);
-            string? hindrance = fixture ?? WhyStuck(state, from) ?? planner.WhyBusy(group) ?? rule.WhyNever(stops, drain.Limits.MaxUnavailable);
+            string? hindrance = fixture ?? WhyStuck(state, from) ?? planner.WhyBusy(group);
+            hindrance ??= rule.WhyNever(stops, drain.Limits.MaxUnavailable);
             if (hindrance is null && planner.Choose(group, _ => true) is { } to)
             {
                 moves.Add(planner.Apply(group, from, to.Id, drain.Limits));

@@ -122,5 +122,6 @@ public static class MoveStages
     }
 
     private static bool IsOn(string unit, string machineId, ClusterState state) =>
-        state.Jobs.GetValueOrDefault(unit) is { IsGlobal: false } job && (job.TargetMachine == machineId || state.HoldersOf(unit).Contains(machineId));
+        state.Jobs.GetValueOrDefault(unit) is { IsGlobal: false } job
+        && (job.TargetMachine == machineId || state.HoldersOf(unit).Contains(machineId));
 }

@@ -30,7 +30,8 @@ public static class Readiness
 
         if (!state.HasAgent(machineId))
         {
-            return state.Machines.ContainsKey(machineId) ? "is on a machine whose fleetd has ended" : "is on a machine that does not answer";
+            bool isRegistered = state.Machines.ContainsKey(machineId);
+            return isRegistered ? "is on a machine whose fleetd has ended" : "is on a machine that does not answer";
         }
 
         if (state.StateOf(job, machineId) is not { State: var unit } published)
@@ -80,8 +81,9 @@ public static class Readiness
             return false;
         }
 
-        bool lacksPeer = job.Requirements.Peers.Any(name => state.Jobs.GetValueOrDefault(name) is null or { TargetState: TargetState.Inactive });
-        return lacksPeer || job.Requirements.Needs.Any(name => state.Jobs.GetValueOrDefault(name) is { TargetState: not TargetState.Launched });
+        TargetState? TargetOf(string name) => state.Jobs.GetValueOrDefault(name)?.TargetState;
+        bool lacksPeer = job.Requirements.Peers.Any(name => TargetOf(name) is null or TargetState.Inactive);
+        return lacksPeer || job.Requirements.Needs.Any(name => TargetOf(name) is TargetState.Inactive or TargetState.Loaded);
     }
 
     /// <summary>Returns a reason if the instance is a command that is running now, such as a backup. It must end before it is stopped.</summary>

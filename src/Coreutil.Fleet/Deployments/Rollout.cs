@@ -97,7 +97,8 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
         }
 
         var observation = deployment.IsRestoring ? Readiness.Settling : deployment.Plan.Pace.Wait + _stateDelay;
-        return new RolloutAction.Advance(_progress with { Checked = _progress.Applied }, batch.All(_changes.IsIdle) ? default : observation);
+        bool isIdle = batch.All(_changes.IsIdle);
+        return new RolloutAction.Advance(_progress with { Checked = _progress.Applied }, isIdle ? TimeSpan.Zero : observation);
     }
 
     private RolloutAction StepForward()

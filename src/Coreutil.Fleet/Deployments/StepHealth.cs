@@ -97,8 +97,9 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
 
     private bool HasNoPlace(Job job) => job.TargetMachine is null && Schedule.HasNoPlace(job, state, _board.Value);
 
-    private bool IsTestedByOthers(DeployStep step) => deployment.Plan.Steps.Any(other =>
-        other.To == step.To && state.Jobs.GetValueOrDefault(other.Unit) is { TargetMachine: not null } job && job.Service == Instance.ServiceOf(step.Unit));
+    private bool IsTestedByOthers(DeployStep step) => deployment.Plan.Steps
+        .Where(other => other.To == step.To && Instance.ServiceOf(other.Unit) == Instance.ServiceOf(step.Unit))
+        .Any(other => state.Jobs.GetValueOrDefault(other.Unit) is { TargetMachine: not null });
 
     private string? FindTrouble(Job job, string? only) =>
         FirstOf(PlacesOf(job, only).Select(id => Describe(job, id, Readiness.FindTrouble(state, job, id))));

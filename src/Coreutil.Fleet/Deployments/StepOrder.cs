@@ -25,7 +25,7 @@ internal sealed class StepOrder(ClusterState state, IReadOnlyDictionary<string, 
         while (services is [var first, ..])
         {
             // Other steps may rely on a command such as a migration, and it may rely on them. So no step overtakes it, and it overtakes none.
-            var candidates = first.Exists(step => step.RunsOnce) ? [first] : services.TakeWhile(steps => !steps.Exists(step => step.RunsOnce));
+            var candidates = HasCommand(first) ? [first] : services.TakeWhile(steps => !HasCommand(steps));
             if (!candidates.Any(TakePossible))
             {
                 return ([], $"{first[0].Unit}: in every order of the steps, {_obstacles[first[0]]}");
@@ -36,6 +36,8 @@ internal sealed class StepOrder(ClusterState state, IReadOnlyDictionary<string, 
 
         return ([.. _ordered], null);
     }
+
+    private static bool HasCommand(List<DeployStep> steps) => steps.Exists(step => step.RunsOnce);
 
     /// <summary>Moves the steps that can be taken now from the list to the order. Returns false if there is none.</summary>
     private bool TakePossible(List<DeployStep> open)

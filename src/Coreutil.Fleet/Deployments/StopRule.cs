@@ -90,8 +90,8 @@ public sealed class StopRule
 
     /// <summary>Returns why the instances may not stop together even when all others are healthy, or null.</summary>
     public string? WhyNever(IReadOnlyCollection<Instance> stops, int maxUnavailable) => ServingIn(stops)
-        .Where(service => service.Instances.Length > maxUnavailable)
-        .Select(service => $"{string.Join(", ", service.Instances)} would stop together, which needs --max-unavailable {service.Instances.Length}")
+        .Select(service => service.Instances).Where(instances => instances.Length > maxUnavailable)
+        .Select(instances => $"{string.Join(", ", instances)} would stop together, which needs --max-unavailable {instances.Length}")
         .FirstOrDefault();
 
     /// <summary>A command and a unit that is only loaded have no instances that could be missing.</summary>

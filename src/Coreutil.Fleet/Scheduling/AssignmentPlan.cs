@@ -43,7 +43,8 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
     {
         var stopping = state.Restarts.Where(restart => restart.Stage == RestartStage.Stopping && restart.Machine == machineId);
         string[] stopped = [.. stopping.SelectMany(restart => restart.Units)];
-        return [.. board.UnitsOn(machineId).Select(job => stopped.Contains(job.Name) ? job with { TargetState = TargetState.Loaded } : job)];
+        var units = board.UnitsOn(machineId);
+        return [.. units.Select(job => stopped.Contains(job.Name) ? job with { TargetState = TargetState.Loaded } : job)];
     }
 
     /// <summary>

@@ -77,7 +77,7 @@ internal sealed class Board
     {
         var units = UnitsOn(machineId);
         var names = Dependents.Of(job.Name, units.Select(unit => (unit.Name, unit.Requirements.Needs)));
-        return [Instance.Of(job, machineId), .. units.Where(unit => names.Contains(unit.Name)).Select(unit => Instance.Of(unit, machineId))];
+        return [.. units.Where(unit => names.Contains(unit.Name)).Prepend(job).Select(unit => Instance.Of(unit, machineId))];
     }
 
     /// <summary>Returns the number of the service's instances that are scheduled to the machine.</summary>

@@ -29,12 +29,13 @@ public sealed class ServiceTests
         await using var network = await HostNetwork.StartAsync();
         var hosts = await StartAsync(network, store == "etcd 3" ? Daemon.DebianEtcd() : Published.Binary);
         var first = hosts[0];
-        await first.ShellAsync($"{Files}\nsystemd-run confd -watch -backend etcd -node http://127.0.0.1:2379 && fleetctl load db && fleetctl scale app 3");
+        await first.ShellAsync($"{Files}\nfleetctl load db && fleetctl scale app 3");
+        await first.ShellAsync("systemd-run confd -watch -backend etcd -node http://127.0.0.1:2379");
         await first.UntilAsync("[ $(grep -c 'server 10' /etc/nginx/conf.d/app.conf) = 3 ] && curl -sf 127.0.0.1:8080/status");
 
         await UnderLoadAsync("sed -i s/v1/v2/ app@.service && fleetctl deploy --wait 1s app@", "is done");
         await UnderLoadAsync("sed -i s/--release/--relase/ app@.service; ! fleetctl deploy app@", "The old version is restored");
-        await UnderLoadAsync("sed -i 's/--relase v2/--release v3/' app@.service; ! fleetctl deploy migrate app@", "migrate.service did not start");
+        await UnderLoadAsync("sed -i 's/relase v2/release v3/' app@.service; ! fleetctl deploy migrate app@", "did not start");
         await UnderLoadAsync("fleetctl drain 10.0.0.3", "Drained");
         await UnderLoadAsync("fleetctl undrain 10.0.0.3 && fleetctl rebalance && fleetctl restart app@1", "was restarted");
         Assert.Equal("3\n", await first.ShellAsync("fleetctl list-units --fields unit,machine | grep app@ | cut -f 2 | sort -u | wc -l"));

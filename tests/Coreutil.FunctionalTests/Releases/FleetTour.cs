@@ -152,7 +152,7 @@ internal static class FleetTour
 
         const string request = """{"id":"tour","machine":"m1","limits":{"maxUnavailable":1,"timeout":"00:01:00"}}""";
         await tour.AskAsync("fleet", $"POST /fleet/v1/x-restarts/a.service {request}");
-        await tour.UntilAsync(
-            async () => await tour.AskAsync("fleet", "GET /fleet/v1/x-restarts/a.service?machineID=m1") is not null, "fleetd has no restart");
+        const string question = "GET /fleet/v1/x-restarts/a.service?machineID=m1";
+        await tour.UntilAsync(async () => await tour.AskAsync("fleet", question) is not null, "fleetd has no restart");
     }
 }

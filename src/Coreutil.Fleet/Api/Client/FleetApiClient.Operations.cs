@@ -35,8 +35,8 @@ public sealed partial class FleetApiClient : IOperationsApi
     public Task<Restart> RestartAsync(string unit, RestartRequest request, CancellationToken cancel) =>
         CallAsync<Restart>(HttpMethod.Post, $"x-restarts/{Uri.EscapeDataString(unit)}", request, cancel);
 
-    public Task<Restart> ReadRestartAsync(string unit, string machineId, CancellationToken cancel) =>
-        CallAsync<Restart>(HttpMethod.Get, $"x-restarts/{Uri.EscapeDataString(unit)}?machineID={Uri.EscapeDataString(machineId)}", null, cancel);
+    public Task<Restart> ReadRestartAsync(string unit, string machineId, CancellationToken cancel) => CallAsync<Restart>(
+        HttpMethod.Get, $"x-restarts/{Uri.EscapeDataString(unit)}?machineID={Uri.EscapeDataString(machineId)}", null, cancel);
 
     public Task<Availability?> ReadAvailabilityAsync(CancellationToken cancel) =>
         TryCallAsync<Availability>(HttpMethod.Get, "x-availability", null, cancel);

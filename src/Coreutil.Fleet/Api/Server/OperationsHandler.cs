@@ -27,9 +27,10 @@ internal sealed class OperationsHandler(IOperationsApi operations)
                 ("GET", ["x-deployments", var number]) => await operations.ReadDeploymentAsync(Number(number), cancel),
                 ("POST", ["x-deployments", var number, "abort"]) => await operations.AbortDeploymentAsync(Number(number), cancel),
                 ("GET", ["x-moves"]) => await PlanMovesAsync(query, cancel),
-                ("POST", ["x-moves"]) => await WithBodyAsync(http, json.RebalanceRequest, operations.RebalanceAsync, new(StopLimits.Default, [])),
-                ("PUT", ["x-drained", var id]) =>
-                    await WithBodyAsync(http, json.StopLimits, (limits, stop) => operations.DrainAsync(id, limits, stop), StopLimits.Default),
+                ("POST", ["x-moves"]) =>
+                    await WithBodyAsync(http, json.RebalanceRequest, operations.RebalanceAsync, new(StopLimits.Default, [])),
+                ("PUT", ["x-drained", var id]) => await WithBodyAsync(
+                    http, json.StopLimits, (limits, stop) => operations.DrainAsync(id, limits, stop), StopLimits.Default),
                 ("DELETE", ["x-drained", var id]) => await operations.UndrainAsync(id, cancel),
                 ("POST", ["x-restarts", var unit]) =>
                     await WithBodyAsync(http, json.RestartRequest, (request, stop) => operations.RestartAsync(unit, request, stop)),

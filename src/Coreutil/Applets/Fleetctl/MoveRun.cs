@@ -6,7 +6,8 @@ using Coreutil.Fleet.Registry;
 namespace Coreutil.Applets.Fleetctl;
 
 /// <summary>Follows the moves of a drain or a rebalance, and prints each one.</summary>
-internal sealed class MoveRun(IFleetApi api, AppletContext context, ImmutableArray<MachineEntry> machines, StopLimits limits, CancellationToken cancel)
+internal sealed class MoveRun(
+    IFleetApi api, AppletContext context, ImmutableArray<MachineEntry> machines, StopLimits limits, CancellationToken cancel)
 {
     /// <summary>The engine enforces the timeout, and fleetctl waits this much longer for its verdict.</summary>
     private static readonly TimeSpan _margin = TimeSpan.FromSeconds(10);
@@ -23,7 +24,7 @@ internal sealed class MoveRun(IFleetApi api, AppletContext context, ImmutableArr
         {
             var report = await watch.UntilAsync(
                 limit => api.Operations.PlanMovesAsync(ids, most: 1, limits.MaxUnavailable, limit),
-                now => IsUndrained(now) || FindHalt(now, ids) is not null || IsEmpty(now) || IsNews(now.Current, seen) ? null : WhyOpen(now),
+                now => IsOver(now) || IsNews(now.Current, seen) ? null : WhyOpen(now),
                 limits.Timeout + _margin,
                 cancel);
             if (IsUndrained(report))
@@ -33,8 +34,10 @@ internal sealed class MoveRun(IFleetApi api, AppletContext context, ImmutableArr
 
             if (FindHalt(report, ids) is { } halt)
             {
-                string cause = await DescribeHaltAsync(halt, report, watch);
-                throw new FleetApiException(cause) { Advice = "The drain is halted, and the machine takes no units. Remove the cause, then drain again." };
+                throw new FleetApiException(await DescribeHaltAsync(halt, report, watch))
+                {
+                    Advice = "The drain is halted, and the machine takes no units. Remove the cause, then drain again.",
+                };
             }
 
             if (IsEmpty(report))
@@ -51,6 +54,8 @@ internal sealed class MoveRun(IFleetApi api, AppletContext context, ImmutableArr
 
             seen = move;
         }
+
+        bool IsOver(MoveReport report) => IsUndrained(report) || FindHalt(report, ids) is not null || IsEmpty(report);
 
         bool IsUndrained(MoveReport report) => !ids.All(report.Drained.Contains);
 
@@ -79,7 +84,8 @@ internal sealed class MoveRun(IFleetApi api, AppletContext context, ImmutableArr
     private static string Legend(string id, ImmutableArray<MachineEntry> machines) => MachineLegend.Of(id, machines, isFull: false);
 
     /// <summary>Each stage of a move has the whole timeout.</summary>
-    private static bool IsNews(Move? move, Move? seen) => move is { IsProposed: false } && !(move.IsSame(seen) && move.HasLeft == seen!.HasLeft);
+    private static bool IsNews(Move? move, Move? seen) =>
+        move is { IsProposed: false } && !(move.IsSame(seen) && move.HasLeft == seen!.HasLeft);
 
     /// <summary>An engine of caacb7b halts no drain, and keeps the failed move instead.</summary>
     private static HaltedDrain? FindHalt(MoveReport report, string[] ids) => report switch
@@ -139,7 +145,10 @@ internal sealed class MoveRun(IFleetApi api, AppletContext context, ImmutableArr
         report = await UntilAsync(watch, now => move.IsSame(now.Current));
         if (report.Current is { Failure: not null } back)
         {
-            throw new FleetApiException(await FollowBackAsync(back, watch)) { Advice = $"'fleetctl logs --machine {move.To} UNIT' shows the cause." };
+            throw new FleetApiException(await FollowBackAsync(back, watch))
+            {
+                Advice = $"'fleetctl logs --machine {move.To} UNIT' shows the cause.",
+            };
         }
 
         return await IsOnOldMachineAsync(move)

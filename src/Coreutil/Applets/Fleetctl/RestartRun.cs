@@ -27,7 +27,8 @@ internal sealed class RestartRun(IFleetApi api, AppletContext context, StopLimit
             throw new FleetApiException($"{restart.Reason}");
         }
 
-        return before is null ? null : before with { ActiveState = stopped.ActiveState, SubState = stopped.SubState, Restarts = stopped.Restarts };
+        var (activeState, subState, restarts) = stopped;
+        return before is null ? null : before with { ActiveState = activeState, SubState = subState, Restarts = restarts };
 
         // Only a refused restart is proposed again, so that no unit is restarted twice.
         async Task<Restart> AskAsync(CancellationToken limit)

@@ -13,7 +13,8 @@ public sealed class ScheduleTests
         var leaving = Fleets.Machine("m1") with { LeavesWith = ["a.service"] };
         Job[] others = [Fleets.Job("x.service", "m2"), Fleets.Job("y.service", "m2")];
         var cluster = Fleets.ClusterOf(
-            [leaving, Fleets.Machine("m2")], [Fleets.Job("a.service", "m1"), Fleets.Job("b.service", "m1"), Fleets.Job("c.service"), .. others]);
+            [leaving, Fleets.Machine("m2")],
+            [Fleets.Job("a.service", "m1"), Fleets.Job("b.service", "m1"), Fleets.Job("c.service"), .. others]);
 
         var decisions = Schedule.Decide(cluster);
 

@@ -125,7 +125,7 @@ public sealed class DeploymentStepTests : IDisposable
         _fleet.Start(Text("v1", "MachineOf=db.service", "\n[Unit]\nRequires=db.service\n"), "w@1", "w@2");
 
         var refusal = Assert.Throws<FleetApiException>(() => _fleet.Deploy("db", Text("v2")));
-        Assert.EndsWith("w@1.service, w@2.service would stop together, which needs --max-unavailable 2", refusal.Message, StringComparison.Ordinal);
+        Assert.Matches("w@1.service, w@2.service would stop together, which needs --max-unavailable 2$", refusal.Message);
 
         _fleet.Deploy("db", Text("v2"), maxUnavailable: 2);
         Assert.Equal((DeployPhase.Done, "db/m1/v2 w@1/m1/v1 w@2/m1/v1"), (_fleet.Finish(), _fleet.Running));
@@ -223,7 +223,8 @@ public sealed class DeploymentStepTests : IDisposable
         _fleet.Start(Text("v1"), "w@1", "w@2");
         _fleet.Deploy("w@", Text("v2"));
         _fleet.Until(() => _fleet.Stops.Count == 1);
-        _fleet.Do(cancel => _fleet.User.CreateJobAsync("w@3.service", new(UnitText.HashOf(Text("v2")), Text("v2")), TargetState.Launched, cancel));
+        var file = new StoredUnit(UnitText.HashOf(Text("v2")), Text("v2"));
+        _fleet.Do(cancel => _fleet.User.CreateJobAsync("w@3.service", file, TargetState.Launched, cancel));
         _fleet.Do(cancel => _fleet.Operations.AbortDeploymentAsync(1, cancel));
 
         Assert.Equal((DeployPhase.Restored, "w@1/m1/v1 w@2/m2/v1 w@3/m3/v1"), (_fleet.Finish(), _fleet.Running));

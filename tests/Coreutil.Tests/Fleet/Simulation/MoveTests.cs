@@ -85,9 +85,9 @@ public sealed class MoveTests : IDisposable
     {
         StartOnFirst(Text("v", "Sticky=true"), "x", "y");
         StartOnFirst(Text("v"), "a", "b", "c", "d");
-        string planned = _fleet.Fleetctl("rebalance --dry-run").Text;
+        string planned = _fleet.Fleetctl("rebalance --dry-run").Text.Replace("Would move", "Moving", StringComparison.Ordinal);
 
-        Assert.Equal((0, $"{planned.Replace("Would move", "Moving", StringComparison.Ordinal)}No further move improves the balance.\n"), _fleet.Fleetctl("rebalance"));
+        Assert.Equal((0, $"{planned}No further move improves the balance.\n"), _fleet.Fleetctl("rebalance"));
         Assert.Equal(("a/m3/v b/m2/v c/m3/v d/m2/v x/m1/v y/m1/v", 5), (_fleet.Running, _fleet.FewestRunning));
     }
 

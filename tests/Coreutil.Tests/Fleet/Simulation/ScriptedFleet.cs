@@ -76,9 +76,12 @@ internal sealed class ScriptedFleet : IDisposable
         new([new($"{unit}.service", text)], new(batch, maxUnavailable ?? batch, TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(60))), cancel));
 
     /// <summary>Deploys several files together. A name without a type is a service.</summary>
-    public void Deploy(params (string Unit, string Text)[] files) => Do(cancel => Operations.DeployAsync(
-        new([.. files.Select(file => new DeployFile(UnitName.Mangle(file.Unit), file.Text))], new(1, 1, TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(60))),
-        cancel));
+    public void Deploy(params (string Unit, string Text)[] files)
+    {
+        var pace = new DeployPace(Batch: 1, MaxUnavailable: 1, TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(60));
+        var request = new DeployRequest([.. files.Select(file => new DeployFile(UnitName.Mangle(file.Unit), file.Text))], pace);
+        Do(cancel => Operations.DeployAsync(request, cancel));
+    }
 
     public void Drain(string machineId, bool isDrained = true, int maxUnavailable = 1) => Do(cancel => isDrained
         ? Operations.DrainAsync(machineId, new(maxUnavailable, TimeSpan.FromSeconds(60)), cancel)
@@ -88,7 +91,8 @@ internal sealed class ScriptedFleet : IDisposable
     public void StartOn(string machineId, string text, params string[] units)
     {
         string[] others = [.. _machines.Select(machine => machine.Id).Where(id => id != machineId)];
-        Array.ForEach(others, id => Do(cancel => User.SetDrainAsync(id, new(StopLimits.Default, Failure: "the test keeps its units"), cancel)));
+        var halted = new Drain(StopLimits.Default, Failure: "the test keeps its units");
+        Array.ForEach(others, id => Do(cancel => User.SetDrainAsync(id, halted, cancel)));
         Start(text, units);
         Array.ForEach(others, id => Drain(id, isDrained: false));
     }

@@ -9,7 +9,8 @@ namespace Coreutil.Tests.Fleet.Simulation;
 public sealed class StopRuleTests : IDisposable
 {
     private const string Check = "Check=http://:808%i/";
-    private const string Held = "w@2.service fails its check http://m2:8082/: status 500, and --max-unavailable 1 lets no other instance stop";
+    private const string Held =
+        "w@2.service fails its check http://m2:8082/: status 500, and --max-unavailable 1 lets no other instance stop";
     private const string Sidekick = "\n[Unit]\nBindsTo=w@%i.service\n";
     private readonly ScriptedFleet _fleet = new();
 
@@ -161,7 +162,8 @@ public sealed class StopRuleTests : IDisposable
         _fleet.Start(Text("slow"), "w@1", "w@2", "w@3");
         _fleet.Pass(20);
         _fleet.FewestServing = 3;
-        Task<int>[] exits = [.. Enumerable.Range(1, 3).Select(number => _fleet.Begin($"restart w@{number}", TestContext.Current.CancellationToken).Exit)];
+        var cancel = TestContext.Current.CancellationToken;
+        Task<int>[] exits = [.. Enumerable.Range(1, 3).Select(number => _fleet.Begin($"restart w@{number}", cancel).Exit)];
         _fleet.Until(() => exits.All(exit => exit.IsCompleted));
 
         Assert.Equal((3, 3, 2), (exits.Count(exit => exit.Result == 0), _fleet.Stops.Count, _fleet.FewestServing));

@@ -15,7 +15,9 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
         var command = new Command("drain", "Move all units away from machines, and keep new ones away") { words, isDryRun };
         limits.AddTo(command);
         return Bind(
-            session, command, (moves, parsed) => moves.DrainAsync(parsed.GetRequiredValue(words), parsed.GetValue(isDryRun), limits.Read(parsed)));
+            session,
+            command,
+            (moves, parsed) => moves.DrainAsync(parsed.GetRequiredValue(words), parsed.GetValue(isDryRun), limits.Read(parsed)));
     }
 
     public static Command CreateUndrain(FleetctlSession session)
@@ -28,7 +30,7 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
     {
         var most = new Option<int?>("--max") { Description = "Make at most this many moves" };
         var (isDryRun, limits) = (DryRunOption(), new StopOptions());
-        var command = new Command("rebalance", "Move units until services are spread and the machines have equally many") { isDryRun, most };
+        var command = new Command("rebalance", "Spread services, and even out the units of the machines") { isDryRun, most };
         limits.AddTo(command);
         return Bind(
             session,

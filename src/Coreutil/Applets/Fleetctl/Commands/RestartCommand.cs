@@ -36,7 +36,9 @@ internal static class RestartCommand
             async connection => await RunAsync(
                 connection.Api,
                 session.Context,
-                new(await force.ExpandAsync(connection.Api, parsed, units, cancel), new(parsed.GetValue(attempts), IsNotWaiting: false) { Watch = watch.Read(parsed) })
+                new(
+                    await force.ExpandAsync(connection.Api, parsed, units, cancel),
+                    new(parsed.GetValue(attempts), IsNotWaiting: false) { Watch = watch.Read(parsed) })
                 {
                     Limits = limits.Read(parsed),
                 },
