@@ -13,6 +13,8 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
     : IOperationsApi
 {
     private const int MaxListedMoves = 1000;
+    private const int AbortAttempts = 10;
+    private static readonly TimeSpan _abortPause = TimeSpan.FromMilliseconds(100);
 
     public async Task<Deployment> DeployAsync(DeployRequest request, CancellationToken cancel)
     {
@@ -48,24 +50,30 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
 
     public async Task<DeployStatus> AbortDeploymentAsync(int number, CancellationToken cancel)
     {
-        var deployment = Find(await read(cancel), number);
-        if (deployment.Progress.Failure is not null)
+        // The engine advances several times in the first moments of a deployment, and each of its writes can come between.
+        for (int attempt = 0; attempt < AbortAttempts; attempt++)
         {
-            return new(deployment.Progress, Revision: deployment.Plan.Revision);
+            var deployment = Find(await read(cancel), number);
+            if (deployment.Progress.Failure is not null)
+            {
+                return new(deployment.Progress, Revision: deployment.Plan.Revision);
+            }
+
+            if (deployment.Progress.IsOver)
+            {
+                throw new FleetApiException($"deployment {number} is done: undo it with 'fleetctl rollback {number}'");
+            }
+
+            var next = deployment.Progress.Fail("a user aborted it");
+            if (await RegistryCall.RunAsync(registry.AdvanceDeploymentAsync(deployment, next, cancel)) > 0)
+            {
+                return new(next, Revision: deployment.Plan.Revision);
+            }
+
+            await Task.Delay(_abortPause, time, cancel);
         }
 
-        if (deployment.Progress.IsOver)
-        {
-            throw new FleetApiException($"deployment {number} is done: undo it with 'fleetctl rollback {number}'");
-        }
-
-        var next = deployment.Progress.Fail("a user aborted it");
-        if (await RegistryCall.RunAsync(registry.AdvanceDeploymentAsync(deployment, next, cancel)) == 0)
-        {
-            throw new FleetApiException($"deployment {number} has continued meanwhile: run the command again");
-        }
-
-        return new(next, Revision: deployment.Plan.Revision);
+        throw new FleetApiException($"deployment {number} has continued meanwhile: run the command again");
     }
 
     public async Task<MoveReport> PlanMovesAsync(string[] machineIds, int most, int maxUnavailable, CancellationToken cancel)

@@ -246,6 +246,20 @@ public sealed class DeploymentStepTests : IDisposable
     }
 
     [Fact]
+    public void An_abort_succeeds_although_the_engine_has_advanced_since_the_registry_was_read()
+    {
+        _fleet.Start(Text("v1"), "a");
+        _fleet.Deploy("a", Text("v2"));
+        Queue<RegistrySnapshot> stale = new([_fleet.Registry]);
+        _fleet.Until(() => _fleet.Progress.Applied == 1);
+        var operations = _fleet.OperationsOn(() => stale.TryDequeue(out var old) ? old : _fleet.Registry);
+
+        _fleet.Do(cancel => operations.AbortDeploymentAsync(1, cancel));
+
+        Assert.Equal((DeployPhase.Restored, "a/m1/v1"), (_fleet.Finish(), _fleet.Running));
+    }
+
+    [Fact]
     public void A_rollback_takes_back_the_template_that_its_deployment_has_stored()
     {
         _fleet.Start(Text("v1"), "w@1", "w@2");

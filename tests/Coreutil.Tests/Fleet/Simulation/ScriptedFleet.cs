@@ -41,7 +41,7 @@ internal sealed class ScriptedFleet : IDisposable
 
     public EtcdRegistry User { get; private set; } = null!;
 
-    public RegistryOperations Operations => new(User, _ => Task.FromResult(Registry), _time);
+    public RegistryOperations Operations => OperationsOn(() => Registry);
 
     public RegistrySnapshot Registry => Store.ReadRegistry(Paths);
 
@@ -64,6 +64,8 @@ internal sealed class ScriptedFleet : IDisposable
 
     public static string Text(string program, string demands = "", string settings = "") =>
         $"[Service]\nExecStart=/bin/{program}\nTimeoutStopSec=5\n{settings}{(demands.Length == 0 ? "" : $"\n[X-Fleet]\n{demands}\n")}";
+
+    public RegistryOperations OperationsOn(Func<RegistrySnapshot> read) => new(User, _ => Task.FromResult(read()), _time);
 
     public void Start(string text, params string[] units)
     {
