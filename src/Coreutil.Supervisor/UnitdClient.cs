@@ -113,15 +113,26 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
     public IAsyncEnumerable<string> ReadJournalAsync(string name, JournalQuery query, CancellationToken cancel) =>
         ReadLinesAsync(
             new UnitdRequest { Verb = "journal", Names = [name], Lines = query.Since is null ? query.Lines : int.MaxValue, IsFollowing = query.IsFollowing, Since = query.Since },
+            isRefusalEmpty: true,
             cancel);
 
     /// <summary>Returns the lines that follow the reply to <paramref name="request"/>, until unitd ends them.</summary>
-    public async IAsyncEnumerable<string> ReadLinesAsync(UnitdRequest request, [EnumeratorCancellation] CancellationToken cancel)
+    public IAsyncEnumerable<string> ReadLinesAsync(UnitdRequest request, CancellationToken cancel) =>
+        ReadLinesAsync(request, isRefusalEmpty: false, cancel);
+
+    /// <param name="isRefusalEmpty">unitd refuses the journal of a unit that it has never had. journalctl prints no lines for it.</param>
+    private async IAsyncEnumerable<string> ReadLinesAsync(
+        UnitdRequest request, bool isRefusalEmpty, [EnumeratorCancellation] CancellationToken cancel)
     {
         await using var stream = await ConnectAsync(cancel);
         using var reader = new StreamReader(stream, Encoding.UTF8);
         await SendAsync(stream, request, cancel);
         var reply = await ReadReplyAsync(reader, cancel);
+        if (reply.ExitCode != 0 && isRefusalEmpty)
+        {
+            yield break;
+        }
+
         if (reply.ExitCode != 0)
         {
             throw new UnitdException(reply.Error);

@@ -111,6 +111,15 @@ public sealed class UnitdClientTests : IDisposable
     }
 
     [Fact]
+    public async Task A_unit_that_has_never_been_loaded_has_an_empty_journal()
+    {
+        var asked = AnswerAsync(new UnitdReply { ExitCode = 1, Error = "Unit a.service could not be found." });
+
+        Assert.Empty(await _client.ReadJournalAsync("a.service", new(Lines: 10), Cancel).ToListAsync(Cancel));
+        Assert.Equal("journal", Assert.Single(await asked).Verb);
+    }
+
+    [Fact]
     public async Task An_unreachable_unitd_is_reported_in_one_line()
     {
         _listener.Dispose();
