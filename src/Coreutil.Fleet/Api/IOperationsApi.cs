@@ -7,8 +7,8 @@ using Coreutil.Fleet.Scheduling;
 namespace Coreutil.Fleet.Api;
 
 /// <summary>
-/// Deployments, drains, rebalances and restarts. They are additions of coreutil. The methods only begin an operation, and the engine carries
-/// it out. A refusal is a <see cref="FleetApiException"/>.
+/// Deployments, drains, rebalances and restarts. They are additions of coreutil. The methods only begin an operation, and the engine
+/// carries it out. A refusal is a <see cref="FleetApiException"/>.
 /// </summary>
 public interface IOperationsApi
 {
@@ -57,8 +57,6 @@ public sealed record DeployFile(string Name, string? Text = null, string? Hash =
 /// <param name="Waiting">The reason why the deployment does not continue at present.</param>
 /// <param name="Revision">The revision of the plan that the progress refers to.</param>
 public sealed record DeployStatus(DeployProgress Progress, string? Waiting = null, int Revision = 0);
-
-public sealed record HaltedDrain(string Machine, string Reason);
 
 /// <param name="Drained">The IDs of all drained machines.</param>
 /// <param name="Current">The move that is under way.</param>

@@ -179,9 +179,8 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
 
     private static MoveReport Report(ClusterState state)
     {
-        var halted = state.Drains.Where(drain => drain.Value.Failure is not null)
-            .Select(drain => new HaltedDrain(drain.Key, drain.Value.Failure!));
-        return new([.. state.Drains.Keys], Planned: [], Stays: [], state.Move, OperationRules.WhyNoNextMove(state), Halted: [.. halted]);
+        var halted = HaltedDrain.Among(state.Drains);
+        return new([.. state.Drains.Keys], Planned: [], Stays: [], state.Move, OperationRules.WhyNoNextMove(state), Halted: halted);
     }
 
     private async Task<Dictionary<string, StoredUnit>> ReadFilesAsync(DeployRequest request, CancellationToken cancel)

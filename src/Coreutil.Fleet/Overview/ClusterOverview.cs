@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Overview;
 
@@ -11,6 +12,9 @@ public sealed record ClusterOverview(ImmutableArray<MachineRow> Machines, Immuta
 
     /// <summary>Null in the answer of a fleetd of an earlier release.</summary>
     public EtcdHealth? Etcd { get; init; }
+
+    /// <summary>Null in the answer of a fleetd of an earlier release.</summary>
+    public IReadOnlyList<HaltedDrain>? HaltedDrains { get; init; }
 
     /// <summary>The number of wanted units, and the number of units in each state.</summary>
     public IReadOnlyDictionary<string, int> Counts => new OrderedDictionary<string, int>(

@@ -31,6 +31,7 @@ internal static class Survey
         return new([.. snapshot.Machines.Keys.Concat(lost).Order(StringComparer.Ordinal).Select(id => MachineOf(snapshot, id, [.. byMachine[id]]))], units, [])
         {
             Deployment = snapshot.Deployments.Values.LastOrDefault() is { } last ? $"{last.Number} {last.Progress.Phase}".ToLowerInvariant() : "",
+            HaltedDrains = HaltedDrain.Among(snapshot.Drains),
         };
     }
 

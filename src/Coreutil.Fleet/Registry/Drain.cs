@@ -3,3 +3,10 @@ namespace Coreutil.Fleet.Registry;
 /// <summary>The mark of a machine that takes no new units and gives its units away.</summary>
 /// <param name="Failure">Why the engine has halted the drain. The machine still takes no units, but it keeps those that it has.</param>
 public sealed record Drain(StopLimits Limits, string? Failure = null);
+
+/// <summary>A drain that the engine has halted, as reports show it.</summary>
+public sealed record HaltedDrain(string Machine, string Reason)
+{
+    public static HaltedDrain[] Among(IReadOnlyDictionary<string, Drain> drains) =>
+        [.. drains.Where(drain => drain.Value.Failure is not null).Select(drain => new HaltedDrain(drain.Key, drain.Value.Failure!))];
+}

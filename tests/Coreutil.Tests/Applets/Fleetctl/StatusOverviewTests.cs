@@ -1,5 +1,7 @@
+using System.Collections.Immutable;
 using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Fleet.Overview;
+using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 
@@ -28,6 +30,17 @@ public sealed class StatusOverviewTests
         Assert.StartsWith("Machines: 0 up, 0 lost, 1 away\n", _screen.Output, StringComparison.Ordinal);
         Assert.Matches(@"\netcd: 1 of 2 members healthy\n\nMEMBER.*\nb2\t+n2\t+10.0.0.2\t+unhealthy\t+full\n\n", _screen.Output);
         Assert.Matches(@"\nm2\t+10.0.0.2\t+away\t+0/0\t+-\n", _screen.Output);
+    }
+
+    [Fact]
+    public async Task A_halted_drain_is_named_with_its_reason()
+    {
+        var drains = ImmutableSortedDictionary<string, Drain>.Empty.Add("m1", new(StopLimits.Default))
+            .Add("m2", new(StopLimits.Default, "a.service did not start"));
+        var api = new FakeFleetApi { Overview = Survey.Of(RegistrySnapshot.Empty with { Drains = drains }) };
+
+        Assert.Equal(0, await StatusOverview.PrintAsync(api, _screen.Context, isJson: false, TestContext.Current.CancellationToken));
+        Assert.Contains(" restarting\nHalted drain of m2: a.service did not start\netcd: ", _screen.Output, StringComparison.Ordinal);
     }
 
     [Fact]

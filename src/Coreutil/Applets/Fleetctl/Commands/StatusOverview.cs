@@ -71,6 +71,7 @@ internal sealed partial class StatusOverview
         var events = overview.Events.Take(LongestTable).Reverse().Select(happened => (string[])[ListMachinesCommand.TimeText(happened.Time), happened.Unit, happened.Machine, happened.Text]);
         return $"Machines: {CountMachines(overview)}\nUnits: {string.Join(", ", counts.Select(count => $"{count.Value} {count.Key}"))}\n"
             + (overview.Deployment is { Length: > 0 } last ? $"Last deployment: {Cell(last)}\n" : "")
+            + string.Concat((overview.HaltedDrains ?? []).Select(drain => Cell($"Halted drain of {drain.Machine}: {drain.Reason}") + "\n"))
             + $"etcd: {PlainText.Of(etcd.Summary)}\n"
             + Table(["MEMBER", "NAME", "ADDRESS", "STATE", "DETAIL"], [.. members], terminal)
             + Table(["MACHINE", "IP", "STATE", "RUNNING", "LASTSEEN"], [.. machines], terminal)
