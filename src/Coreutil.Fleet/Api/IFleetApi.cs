@@ -40,7 +40,9 @@ public sealed record PlacementReport(string UnitName, string? MachineId, string 
     /// <summary>The failure that prevents the agent from working on the unit, or null.</summary>
     public string? Failure { get; init; }
 
-    /// <summary>One sentence that says whether an operation may stop the unit now. Null if the unit should not run, or has no machine.</summary>
+    /// <summary>
+    /// One sentence that says whether an operation may stop the unit now. Null if the unit should not run, or has no machine.
+    /// </summary>
     public string? Stop { get; init; }
 }
 

@@ -114,8 +114,8 @@ internal sealed class BatchChooser(Deployment deployment, ClusterState state)
         deployment.IsRestoring && effect.Homeless.TrueForAll(instance => Readiness.IsDown(state, instance)) ? null : effect.Loss;
 
     /// <summary>
-    /// Records which units must be healthy after the step. The old file must work only where it did before the deployment, so a restore keeps
-    /// that record for the step's own unit. A unit that is down only for a restart keeps its record from the plan.
+    /// Records which units must be healthy after the step. The old file must work only where it did before the deployment, so a restore
+    /// keeps that record for the step's own unit. A unit that is down only for a restart keeps its record from the plan.
     /// </summary>
     private DeployStep NoteHealthy(DeployStep step, StepEffect effect)
     {

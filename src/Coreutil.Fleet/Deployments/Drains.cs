@@ -15,7 +15,9 @@ public static class Drains
     /// <summary>Returns the moves that empty the drained machines, with units that are down first, and the units that stay.</summary>
     public static (ImmutableArray<Move> Moves, ImmutableArray<Stay> Stays) Plan(ClusterState state) => Plan(state, new(state));
 
-    /// <summary>Returns the move that may begin now. If there is none, it says by machine why <see cref="StopRule"/> holds the drain back.</summary>
+    /// <summary>
+    /// Returns the move that may begin now. If there is none, it says by machine why <see cref="StopRule"/> holds the drain back.
+    /// </summary>
     public static (Move? Move, ImmutableSortedDictionary<string, string> Held) Next(ClusterState state)
     {
         var held = RegistrySnapshot.Sorted<string>();
@@ -38,7 +40,9 @@ public static class Drains
         return (null, held);
     }
 
-    /// <summary>Returns a unit that no longer belongs on one of these machines and has not stopped there yet, or null. No move covers such a unit.</summary>
+    /// <summary>
+    /// Returns a unit that no longer belongs on one of these machines and has not stopped there yet, or null. No move covers such a unit.
+    /// </summary>
     public static string? FindStopping(ClusterState state, IEnumerable<string> machineIds)
     {
         var board = new Board(state);

@@ -6,8 +6,8 @@ using Coreutil.Fleet.Scheduling;
 namespace Coreutil.Fleet.Deployments;
 
 /// <summary>
-/// Finds the instances that have appeared during a deployment, for example by <c>fleetctl scale</c> or on a machine that has joined. They get
-/// steps too, because "done" and "restored" must hold for every instance. A command is left out, because it would run again.
+/// Finds the instances that have appeared during a deployment, for example by <c>fleetctl scale</c> or on a machine that has joined. They
+/// get steps too, because "done" and "restored" must hold for every instance. A command is left out, because it would run again.
 /// </summary>
 internal sealed class Latecomers(Deployment deployment, ClusterState state)
 {
@@ -39,7 +39,9 @@ internal sealed class Latecomers(Deployment deployment, ClusterState state)
         return [.. recreated.Concat(added).Concat(MachinesWithOldFile()).Where(step => open.Add(InstanceOf(step)))];
     }
 
-    /// <summary>Returns the steps, planned or new, of the instances that have the new file although no applied step would take it back.</summary>
+    /// <summary>
+    /// Returns the steps, planned or new, of the instances that have the new file although no applied step would take it back.
+    /// </summary>
     public ImmutableArray<DeployStep> FindWithNewFile()
     {
         var recreated = _unapplied.Where(step => Has(step, step.To));

@@ -58,7 +58,9 @@ public static class Readiness
 
     public static bool IsHealthy(ClusterState state, Job job) => FindTrouble(state, job, job.TargetMachine) is null;
 
-    /// <summary>True if the instance is known not to work. An instance on a machine without an agent is not healthy, but it may still work.</summary>
+    /// <summary>
+    /// True if the instance is known not to work. An instance on a machine without an agent is not healthy, but it may still work.
+    /// </summary>
     public static bool IsDown(ClusterState state, Instance instance)
     {
         string? machineId = instance.Machine ?? state.Jobs.GetValueOrDefault(instance.Unit)?.TargetMachine;
@@ -73,7 +75,9 @@ public static class Readiness
     public static bool IsPresumedHealthy(ClusterState state, Instance instance) =>
         FindTrouble(state, instance) is null or HttpChecks.Unanswered;
 
-    /// <summary>True if the instance is down because a user has stopped or removed a unit that it needs. Such an instance is no fault.</summary>
+    /// <summary>
+    /// True if the instance is down because a user has stopped or removed a unit that it needs. Such an instance is no fault.
+    /// </summary>
     public static bool IsLeftBehind(ClusterState state, Instance instance)
     {
         if (!state.Jobs.TryGetValue(instance.Unit, out var job) || FindTrouble(state, instance) is null)
@@ -86,7 +90,9 @@ public static class Readiness
         return lacksPeer || job.Requirements.Needs.Any(name => TargetOf(name) is TargetState.Inactive or TargetState.Loaded);
     }
 
-    /// <summary>Returns a reason if the instance is a command that is running now, such as a backup. It must end before it is stopped.</summary>
+    /// <summary>
+    /// Returns a reason if the instance is a command that is running now, such as a backup. It must end before it is stopped.
+    /// </summary>
     public static string? WhyBusy(ClusterState state, Instance instance)
     {
         if (state.Jobs.GetValueOrDefault(instance.Unit) is not { Requirements.IsOneTime: true } job)

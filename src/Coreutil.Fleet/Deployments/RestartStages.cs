@@ -8,7 +8,8 @@ using Coreutil.Units;
 namespace Coreutil.Fleet.Deployments;
 
 /// <summary>
-/// Decides how a restart continues. While it is stopping, the orders of the machine say "loaded" for its units (<see cref="AssignmentPlan"/>).
+/// Decides how a restart continues. While it is stopping, the orders of the machine say "loaded" for its units
+/// (<see cref="AssignmentPlan"/>).
 /// <code>
 /// Proposed ──admitted──▶ Stopping ──all units are down──▶ Starting ──healthy──▶ Done
 ///    └──▶ Refused            └──────────a failure or the timeout──┴──▶ Halted
@@ -41,7 +42,9 @@ public static class RestartStages
         .Select(job => Readiness.FindTrouble(state, job, restart.Machine) is { } trouble ? $"{job.Name} {trouble}" : null)
         .FirstOrDefault(reason => reason is not null);
 
-    /// <summary>A restart interrupts its own unit's command, because the user has named it. It waits for the command of any other unit.</summary>
+    /// <summary>
+    /// A restart interrupts its own unit's command, because the user has named it. It waits for the command of any other unit.
+    /// </summary>
     public static string? WhyNot(Job job, string machineId, StopRule rule, int maxUnavailable)
     {
         var stops = rule.StopsWith(job, machineId);

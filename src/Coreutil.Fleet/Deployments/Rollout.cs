@@ -29,7 +29,9 @@ namespace Coreutil.Fleet.Deployments;
 ///               2        3, 2     w@2 is down, so it gets its old file first, and stays healthy
 ///               0        0        Restored, after w@3 and w@1 have followed in the same way
 /// </code>
-/// <para><c>Created</c> follows <c>Applied</c> when the new units of a batch exist. If one is missing after that, a user has destroyed it.</para>
+/// <para>
+/// <c>Created</c> follows <c>Applied</c> when the new units of a batch exist. If one is missing after that, a user has destroyed it.
+/// </para>
 /// </summary>
 public sealed class Rollout(Deployment deployment, ClusterState state)
 {

@@ -1,6 +1,8 @@
 namespace Coreutil.Fleet.Deployments;
 
-/// <summary>Measures how long named values have stayed the same from pass to pass. A value that a pass does not measure is forgotten.</summary>
+/// <summary>
+/// Measures how long named values have stayed the same from pass to pass. A value that a pass does not measure is forgotten.
+/// </summary>
 internal sealed class Steadiness(TimeProvider time)
 {
     private Dictionary<string, (object Value, long Since)> _previous = [];

@@ -5,7 +5,9 @@ using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Deployments;
 
-/// <summary>Finds the writes that carry steps out, or undo them in a restore. A unit that a user has destroyed or replaced is left alone.</summary>
+/// <summary>
+/// Finds the writes that carry steps out, or undo them in a restore. A unit that a user has destroyed or replaced is left alone.
+/// </summary>
 internal sealed class StepChanges(Deployment deployment, ClusterState state)
 {
     /// <summary>True if a user has given the unit another file since the plan was made.</summary>

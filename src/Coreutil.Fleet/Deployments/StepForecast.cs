@@ -79,7 +79,9 @@ internal sealed class StepForecast(ClusterState state)
         }
     }
 
-    /// <summary>Returns the machines where the step stops its unit. The last step of a global unit changes only where the unit belongs.</summary>
+    /// <summary>
+    /// Returns the machines where the step stops its unit. The last step of a global unit changes only where the unit belongs.
+    /// </summary>
     private IEnumerable<string> FindStopped(DeployStep step, Job? present, Job? next)
     {
         if (present is null or { TargetState: TargetState.Inactive })
@@ -134,7 +136,9 @@ internal sealed class StepForecast(ClusterState state)
         }
     }
 
-    /// <summary>Takes the jobs off the machine that cannot stay since this one has changed or arrived. It may be among them itself.</summary>
+    /// <summary>
+    /// Takes the jobs off the machine that cannot stay since this one has changed or arrived. It may be among them itself.
+    /// </summary>
     private List<Job> TakeDisplaced(Job cause, HashSet<string> left, StepEffect effect)
     {
         string machineId = cause.TargetMachine!;

@@ -55,7 +55,9 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
         return _board.Value.UnitsOn(machineId).All(job => job.Name != step.Unit);
     }
 
-    /// <summary>The new version must be healthy. The old version must be healthy only if it was before, and must otherwise be loaded.</summary>
+    /// <summary>
+    /// The new version must be healthy. The old version must be healthy only if it was before, and must otherwise be loaded.
+    /// </summary>
     private string? FindOwnTrouble(DeployStep step)
     {
         if (!state.Jobs.TryGetValue(step.Unit, out var job))

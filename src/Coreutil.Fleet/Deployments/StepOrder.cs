@@ -6,8 +6,8 @@ using Coreutil.Fleet.Scheduling;
 namespace Coreutil.Fleet.Deployments;
 
 /// <summary>
-/// Finds an order in which each step of a deployment can be taken: it leaves no unit without a machine, and does not stop too many instances
-/// of a service together. The order differs from the preferred one only where a step needs a later one first.
+/// Finds an order in which each step of a deployment can be taken: it leaves no unit without a machine, and does not stop too many
+/// instances of a service together. The order differs from the preferred one only where a step needs a later one first.
 /// </summary>
 /// <param name="planned">The jobs with their new files.</param>
 internal sealed class StepOrder(ClusterState state, IReadOnlyDictionary<string, Job> planned, int maxUnavailable)
@@ -24,7 +24,8 @@ internal sealed class StepOrder(ClusterState state, IReadOnlyDictionary<string, 
             .Select(steps => steps.ToList()).ToList();
         while (services is [var first, ..])
         {
-            // Other steps may rely on a command such as a migration, and it may rely on them. So no step overtakes it, and it overtakes none.
+            // Other steps may rely on a command such as a migration, and it may rely on them. So no step overtakes it, and it overtakes
+            // none.
             var candidates = HasCommand(first) ? [first] : services.TakeWhile(steps => !HasCommand(steps));
             if (!candidates.Any(TakePossible))
             {

@@ -34,7 +34,9 @@ public sealed record MachineState
     /// </summary>
     public int Revision { get; init; } = CurrentRevision;
 
-    /// <summary>Null while fleetd runs. An ending fleetd names the units that it may have started, because it will start no others.</summary>
+    /// <summary>
+    /// Null while fleetd runs. An ending fleetd names the units that it may have started, because it will start no others.
+    /// </summary>
     public ImmutableArray<string>? LeavesWith { get; init; }
 
     /// <summary>The address where other machines reach its API, or null.</summary>

@@ -21,7 +21,9 @@ public sealed record Deployment(int Number, DeployPlan Plan, DeployProgress Prog
 
 /// <summary>The steps of a deployment. Between two batches the engine may reorder the steps that are still to do, and add some.</summary>
 /// <param name="Undoes">The number of the deployment that a rollback undoes.</param>
-/// <param name="KnownIndex">Jobs with a higher <see cref="Job.CreatedIndex"/> were created after the plan. Null in plans of caacb7b.</param>
+/// <param name="KnownIndex">
+/// Jobs with a higher <see cref="Job.CreatedIndex"/> were created after the plan. Null in plans of caacb7b.
+/// </param>
 /// <param name="Revision">Counts the engine's changes of the steps.</param>
 public sealed record DeployPlan(
     DateTimeOffset Time, DeployPace Pace, ImmutableArray<DeployStep> Steps, int? Undoes = null, ulong? KnownIndex = null, int Revision = 0)
@@ -29,7 +31,9 @@ public sealed record DeployPlan(
     /// <summary>A plan is one value in etcd.</summary>
     public const int MaxSteps = 2500;
 
-    /// <summary>Returns the old file of a template. If the deployment has created the template, that is the file of most instances.</summary>
+    /// <summary>
+    /// Returns the old file of a template. If the deployment has created the template, that is the file of most instances.
+    /// </summary>
     public string? FindOldFile(string template)
     {
         var replaced = Steps.Where(step => step.From is not null && Instance.ServiceOf(step.Unit) == template).ToArray();
@@ -46,7 +50,9 @@ public sealed record DeployPace(int Batch, int MaxUnavailable, TimeSpan Wait, Ti
 
 /// <summary>Gives one unit another file. A global unit has a step for each machine, and then one without a machine.</summary>
 /// <param name="To">The hash of the new file.</param>
-/// <param name="Healthy">The units that were healthy before the step, among this unit and those that are tied to it or stop with it.</param>
+/// <param name="Healthy">
+/// The units that were healthy before the step, among this unit and those that are tied to it or stop with it.
+/// </param>
 /// <param name="Target">The desired state of the unit when the plan was made.</param>
 /// <param name="RunsOnce">The unit is a command, such as a migration. The step is never undone, because that would run a command again.</param>
 /// <param name="From">The hash of the old file. Null: the step creates the unit.</param>

@@ -60,7 +60,9 @@ internal sealed class Board
     /// <summary>Returns the job, and all jobs of the machine that <c>MachineOf=</c> ties to it in either direction.</summary>
     public ImmutableArray<Job> GroupOf(Job job, string machineId) => GroupOf(job, machineId, IsPeer);
 
-    /// <summary>Returns the jobs of the machine in groups that must move together, because of <c>MachineOf=</c> or <c>Requires=</c>.</summary>
+    /// <summary>
+    /// Returns the jobs of the machine in groups that must move together, because of <c>MachineOf=</c> or <c>Requires=</c>.
+    /// </summary>
     public IEnumerable<ImmutableArray<Job>> GroupsOn(string machineId)
     {
         var grouped = new HashSet<string>(StringComparer.Ordinal);
@@ -98,8 +100,8 @@ internal sealed class Board
     }
 
     /// <summary>
-    /// Returns the best machine that fits. It has the fewest instances of the service, so that the loss of a machine costs few of them. Among
-    /// such machines it has the least pressure if there are needs, and then the fewest units.
+    /// Returns the best machine that fits. It has the fewest instances of the service, so that the loss of a machine costs few of them.
+    /// Among such machines it has the least pressure if there are needs, and then the fewest units.
     /// </summary>
     public MachineState? Choose(string service, Resources needs, Func<MachineState, bool> fits)
     {

@@ -6,8 +6,8 @@ namespace Coreutil.Fleet.Scheduling;
 
 /// <summary>
 /// Decides which job runs on which machine. First it removes jobs from machines where they may not run, until all others may stay. Then it gives each job
-/// without a machine the best machine that fits, until no more jobs can be placed. Jobs are sorted by name, so the same state always leads to the same
-/// decisions. A job that may stay is moved only by a drain or a rebalance.
+/// without a machine the best machine that fits, until no more jobs can be placed. Jobs are sorted by name, so the same state always leads
+/// to the same decisions. A job that may stay is moved only by a drain or a rebalance.
 /// <para>
 /// No unit runs twice. After a job was removed from a machine, only a later pass places it again. While another machine still has a state of the unit, the job
 /// waits. An agent first publishes the state, then reads whether the unit is still assigned to it, and then starts it. So either the agent sees that the unit

@@ -8,8 +8,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Coreutil.Fleet.Api.Server;
 
 /// <summary>
-/// Serves <see cref="IOperationsApi"/> below <c>/x-deployments</c>, <c>/x-moves</c>, <c>/x-drained</c> and <c>/x-restarts</c>. A refusal has
-/// the status 409.
+/// Serves <see cref="IOperationsApi"/> below <c>/x-deployments</c>, <c>/x-moves</c>, <c>/x-drained</c> and <c>/x-restarts</c>. A refusal
+/// has the status 409.
 /// </summary>
 internal sealed class OperationsHandler(IOperationsApi operations)
 {

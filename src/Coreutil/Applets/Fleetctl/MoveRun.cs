@@ -114,7 +114,9 @@ internal sealed class MoveRun(
         return report.Current is { } back && back.Failure == halt.Reason ? await FollowBackAsync(back, watch) : halt.Reason;
     }
 
-    /// <summary>Returns the move of this rebalance, or of another operation that is under way. Returns null if the machines are balanced.</summary>
+    /// <summary>
+    /// Returns the move of this rebalance, or of another operation that is under way. Returns null if the machines are balanced.
+    /// </summary>
     private async Task<Move?> ProposeAsync(RebalanceRequest request, OperationWatch watch)
     {
         // A refusal of the first request ends the command at once. The watch would take it for an outage.

@@ -13,8 +13,8 @@ namespace Coreutil.Applets.Fleetctl;
 internal sealed record ScalePlan(ImmutableArray<string> Wanted, ImmutableArray<string> Surplus, ImmutableArray<string> Others)
 {
     /// <summary>
-    /// Keeps healthy instances first, and then low numbers, so a healthy one goes only if all that stay are healthy. New numbers continue from
-    /// the lowest one, because the numbers may be ports.
+    /// Keeps healthy instances first, and then low numbers, so a healthy one goes only if all that stay are healthy. New numbers continue
+    /// from the lowest one, because the numbers may be ports.
     /// </summary>
     /// <param name="unavailable">The units that are not healthy, or that an operation is about to stop.</param>
     public static ScalePlan For(

@@ -108,7 +108,9 @@ internal sealed class UnitRestarts(
         return code == 0;
     }
 
-    /// <summary>Waits until a unit with <c>Check=</c> or <c>Announce=</c> is healthy again. Units for upstream fleet have neither.</summary>
+    /// <summary>
+    /// Waits until a unit with <c>Check=</c> or <c>Announce=</c> is healthy again. Units for upstream fleet have neither.
+    /// </summary>
     private async Task WaitForHealthAsync(UnitEntry unit, string machine, CancellationToken cancel)
     {
         if (XFleetRequirements.Read(unit.Name, unit.File).Service is { Check: null, Key: null })
