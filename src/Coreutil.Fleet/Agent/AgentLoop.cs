@@ -388,6 +388,12 @@ public sealed class AgentLoop(
                 await stops.UnloadAsync(name, unload.IsReplacing, IsCutOff, cancel);
                 return true;
             case AgentTask.Load load:
+                if (!IsLaunchWanted(name))
+                {
+                    // The launch key of an earlier boot would otherwise show the unit as launched, because no stop follows.
+                    await registry.ClearLaunchedAsync(name, settings.MachineId, cancel);
+                }
+
                 // The instances of a template share one text.
                 string text = units.Current.Values.FirstOrDefault(unit => unit.Hash == load.Hash)?.Text
                     ?? await registry.ReadUnitAsync(load.Hash, cancel) ?? throw new InvalidDataException("its unit file is not in the registry");

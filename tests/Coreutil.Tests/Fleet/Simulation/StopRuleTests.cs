@@ -223,6 +223,20 @@ public sealed class StopRuleTests : IDisposable
     }
 
     [Fact]
+    public void A_stop_ends_when_the_machine_returns_from_a_power_failure()
+    {
+        _fleet.Start(Text("v", "Sticky=true"), "a");
+        _fleet.Do(_fleet.Machines[0].LosePower);
+        var (exit, _) = _fleet.Begin("stop a", TestContext.Current.CancellationToken);
+        _fleet.Pass(1);
+        _fleet.Do(_fleet.Machines[0].Start);
+        _fleet.Pass(90);
+
+        Assert.True(exit.IsCompletedSuccessfully);
+        Assert.Equal(TargetState.Loaded, _fleet.Registry.CurrentStateOf(_fleet.Registry.Jobs["a.service"]));
+    }
+
+    [Fact]
     public void The_sidekick_of_a_destroyed_instance_does_not_count_as_down()
     {
         _fleet.Start(Text("v"), "w@1", "w@2");

@@ -55,7 +55,7 @@ public sealed class OperationsSimulationTests(ITestOutputHelper output)
     [InlineData("done", nameof(Mistake.PassEveryCheck), 11)]
     [InlineData("migrated", nameof(Mistake.ReportEveryStartAsDone), 62)]
     [InlineData("restored", nameof(Mistake.EndARestoreEarly), 1)]
-    [InlineData("sticky", nameof(Mistake.DrainStickyUnits), 1)]
+    [InlineData("sticky", nameof(Mistake.DrainStickyUnits), 4)]
     [InlineData("ends", nameof(Mistake.LoseAStart), 5)]
     [InlineData("fresh", nameof(Mistake.LoseAStart), 3)]
     [InlineData("withdrawn", nameof(Mistake.StopTheNeighbours), 2)]
