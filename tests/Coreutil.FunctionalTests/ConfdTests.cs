@@ -218,7 +218,13 @@ public sealed class ConfdTests : IDisposable
         var (etcd, url) = await StartDebiansEtcdAsync(
             "https", "--cert-file", certificates.Certificate, "--key-file", certificates.Key, "--trusted-ca-file", certificates.Authority, "--client-cert-auth");
         await using var store = etcd;
-        string[] tls = ["--endpoints", url, "--etcd-api", "v3", "--cert-file", certificates.Certificate, "--key-file", certificates.Key, "--ca-file", certificates.Authority];
+
+        // On a busy machine etcd needs more than the default second to hash a password, and a repeated "user add" is refused.
+        string[] tls =
+        [
+            "--endpoints", url, "--etcd-api", "v3", "--timeout", "30s", "--total-timeout", "50s",
+            "--cert-file", certificates.Certificate, "--key-file", certificates.Key, "--ca-file", certificates.Authority,
+        ];
         await etcd.UntilAsync(
             async () => (await Published.RunAsync(Published.Link("etcdctl"), [.. tls, "user", "add", "root:pw"])).ExitCode == 0, TimeSpan.FromSeconds(60), "etcd does not answer over TLS");
         Assert.Equal(0, (await Published.RunAsync(Published.Link("etcdctl"), [.. tls, "auth", "enable"])).ExitCode);
