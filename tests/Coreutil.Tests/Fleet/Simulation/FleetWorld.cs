@@ -467,7 +467,9 @@ internal sealed class FleetWorld
                 Fail("fault", $"a part of {machine.Id}'s fleetd failed: {failure}");
             }
 
-            if (machine.Link.Blindness > _ttl)
+            // A watch can leave a frozen member only while another one answers.
+            machine.LastIsolation = machine.Link.IsCut || !IsStoreUp ? _time.Now : machine.LastIsolation;
+            if (machine.Link.Blindness > _ttl && _time.Now - machine.LastIsolation > _ttl)
             {
                 Fail("blind", $"a watch of {machine.Id} has been missing an event for {machine.Link.Blindness}, at a frozen member");
             }

@@ -61,6 +61,9 @@ internal sealed class SimulatedMachine
     /// <summary>The time during which the store was available and this machine was not, since their last contact.</summary>
     public TimeSpan Absence { get; set; }
 
+    /// <summary>The last time when no member of the store answered this machine.</summary>
+    public TimeSpan LastIsolation { get; set; }
+
     /// <summary>True if the store has lost its data, including that of this machine, and the two have had no contact since.</summary>
     public bool IsForgotten { get; set; }
 
