@@ -16,12 +16,12 @@ public sealed class FleetSimulationTests(ITestOutputHelper output)
     /// <summary>Each mistake with a seed that reveals it, so that the test is quick. If the fleet has changed, the test also tries the next seeds.</summary>
     public static TheoryData<string, int> Mistakes => new()
     {
-        { nameof(Mistake.StartWithoutState), 575 },
-        { nameof(Mistake.TrustOldOrders), 261 },
+        { nameof(Mistake.StartWithoutState), 593 },
+        { nameof(Mistake.TrustOldOrders), 64 },
         { nameof(Mistake.LetGoBeforeStopped), 1 },
-        { nameof(Mistake.SweepStatesOfLivingMachines), 13 },
+        { nameof(Mistake.SweepStatesOfLivingMachines), 16 },
         { nameof(Mistake.ForgetTheHold), 4 },
-        { nameof(Mistake.FenceTooLate), 48 },
+        { nameof(Mistake.FenceTooLate), 50 },
         { nameof(Mistake.LoseAStart), 1 },
     };
 
@@ -86,7 +86,8 @@ public sealed class FleetSimulationTests(ITestOutputHelper output)
         var mistake = Enum.Parse<Mistake>(name);
         for (int seed = first; seed < first + SeedsAtMost; seed++)
         {
-            if (FleetWorld.Run(FleetPlan.Of(seed, mistake)) is { } caught)
+            // The slow loads of TrustOldOrders can cause a disturbance by themselves, so that one proves nothing.
+            if (FleetWorld.Run(FleetPlan.Of(seed, mistake)) is { Invariant: not "disturbed" } caught)
             {
                 output.WriteLine($"{mistake} is caught by seed {seed}: {caught.Message}");
                 return;

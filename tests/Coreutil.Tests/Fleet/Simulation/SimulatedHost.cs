@@ -98,6 +98,12 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
     public async Task LoadAsync(string name, string normalisedText, CancellationToken cancel)
     {
         await WorkAsync(cancel);
+        if (mistake == Mistake.TrustOldOrders)
+        {
+            // Orders are rarely old enough to do harm. A slow load lets them age, and is no mistake itself.
+            await Task.Delay(TimeSpan.FromSeconds(random.Next(90)), time, cancel);
+        }
+
         Fault ??= IsRunning(name) ? $"{name} is replaced while it runs" : null;
         _units[name] = new(name, normalisedText);
         Change();
