@@ -8,10 +8,10 @@ using Coreutil.Units;
 namespace Coreutil.Fleet.Deployments;
 
 /// <summary>
-/// Decides how a restart continues. While it is stopping, the orders of the machine say "loaded" for its units
+/// Decides how a restart continues. While it is stopping, the orders of the machine say "loaded" for its unit
 /// (<see cref="AssignmentPlan"/>).
 /// <code>
-/// Proposed ──admitted──▶ Stopping ──all units are down──▶ Starting ──healthy──▶ Done
+/// Proposed ──admitted──▶ Stopping ───the unit is down───▶ Starting ──healthy──▶ Done
 ///    └──▶ Refused            └──────────a failure or the timeout──┴──▶ Halted
 /// </code>
 /// </summary>
@@ -67,14 +67,14 @@ public static class RestartStages
 
     private static Restart Stop(Restart restart, Job job, ClusterState state, StageTimes times)
     {
-        if (JobsOf(restart, state).FirstOrDefault(unit => !HasStopped(state.StateOf(unit, restart.Machine))) is not { } running)
+        if (HasStopped(state.StateOf(job, restart.Machine)))
         {
             var unit = state.StateOf(job, restart.Machine)!.State;
             return restart with { Stage = RestartStage.Starting, Stopped = new(unit.ActiveState, unit.SubState, unit.Restarts) };
         }
 
         var limit = restart.Limits.TimeToStop(state.HasAgent(restart.Machine));
-        return times.InStage < limit ? restart : Halt(restart, $"{running.Name} has not stopped (after {GoDuration.Format(limit)})");
+        return times.InStage < limit ? restart : Halt(restart, $"{job.Name} has not stopped (after {GoDuration.Format(limit)})");
     }
 
     /// <summary>A unit that was down before has a result of its last start until the agent has seen the order to stop.</summary>

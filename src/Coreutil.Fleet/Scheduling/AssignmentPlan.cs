@@ -36,13 +36,13 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
     }
 
     /// <summary>
-    /// A restart stops units only through the orders of their machine. Their desired state stays "launched", so they start again as soon as
-    /// the restart goes on or is gone.
+    /// A restart stops its unit only through the orders of the machine. The desired state stays "launched", so the unit starts again as
+    /// soon as the restart goes on or is gone. The dependents keep their orders, because the agent starts them only after the unit.
     /// </summary>
     private static ImmutableArray<Job> UnitsOn(string machineId, Board board, ClusterState state)
     {
         var stopping = state.Restarts.Where(restart => restart.Stage == RestartStage.Stopping && restart.Machine == machineId);
-        string[] stopped = [.. stopping.SelectMany(restart => restart.Units)];
+        string[] stopped = [.. stopping.Select(restart => restart.Unit)];
         var units = board.UnitsOn(machineId);
         return [.. units.Select(job => stopped.Contains(job.Name) ? job with { TargetState = TargetState.Loaded } : job)];
     }

@@ -53,6 +53,7 @@ internal sealed class UnitRestarts(
         {
             var stopped = await engine.StopAsync(unit.Name, unit.MachineId!, cancel);
             await _waiter.TellReachedAsync(unit, "loaded", cancel);
+            await _waiter.WaitForRelaunchAsync(unit.Name, policy, cancel);
             return stopped;
         }
 

@@ -74,6 +74,18 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
         return unit;
     }
 
+    /// <summary>Waits until the machine launches a unit whose desired state was "launched" all along.</summary>
+    /// <exception cref="UnitWaitException">Somebody has stopped the unit meanwhile, or the number of attempts is exceeded.</exception>
+    public async Task WaitForRelaunchAsync(string name, WaitPolicy policy, CancellationToken cancel)
+    {
+        var unit = await UntilAsync(
+            name, now => now.CurrentState == "launched" || now.DesiredState != "launched", policy, "launched", cancel);
+        if (unit.DesiredState != "launched")
+        {
+            throw new UnitWaitException($"somebody has stopped {name} during its restart");
+        }
+    }
+
     public async Task TellReachedAsync(UnitEntry unit, string state, CancellationToken cancel)
     {
         string where = state != "inactive" && unit.MachineId is { Length: > 0 } id ? $" on {await NameMachineAsync(id, cancel)}" : "";

@@ -317,6 +317,17 @@ public sealed class FleetctlTests : IDisposable
         Assert.Equal("a.service runs\n", _output.ToString());
     }
 
+    [Fact]
+    public async Task Stop_says_so_if_a_loaded_unit_runs_for_another_one()
+    {
+        _api.Add("a.service", "loaded", Service);
+        _api.FindActiveState = _ => "active";
+        var request = new ReverseCommand.Request("stop", "stopped", "loaded", ["a"], new(0, false));
+
+        Assert.Equal(0, await ReverseCommand.RunAsync(_api, _context, request, TestContext.Current.CancellationToken));
+        Assert.StartsWith("Unit a.service still runs, because another unit has started it", _error.ToString(), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("launched", "stop", 0, "Unit a.service loaded on c9f1a2b3.../192.0.2.7\n", "Successfully stopped units [a.service].\n")]
     [InlineData("loaded", "stop", 0, "", "Successfully stopped units [].\n")]

@@ -210,13 +210,15 @@ public sealed class StopRuleTests : IDisposable
         Assert.Equal((before, RestartStage.Done), (_fleet.Running, _fleet.Registry.Restarts.Values.Single().Stage));
     }
 
+    // A start of the sidekick would start its unit too.
     [Fact]
-    public void A_unit_that_a_user_stops_during_its_restart_stays_stopped()
+    public void A_unit_that_a_user_stops_during_its_restart_stays_stopped_with_its_sidekick()
     {
-        _fleet.Start(Text("v"), "a");
-        _fleet.Do(cancel => _fleet.Operations.RestartAsync("a.service", new("id", "m1", StopLimits.Default), cancel));
-        _fleet.Until(() => _fleet.Stops.Count == 1);
-        _fleet.Do(cancel => _fleet.User.SetTargetStateAsync("a.service", TargetState.Loaded, cancel));
+        _fleet.Start(Text("v"), "w@1");
+        _fleet.Start(Text("v", "MachineOf=w@%i.service", Sidekick), "s@1");
+        _fleet.Do(cancel => _fleet.Operations.RestartAsync("w@1.service", new("id", "m1", StopLimits.Default), cancel));
+        _fleet.Until(() => _fleet.Stops.Count > 0);
+        _fleet.Do(cancel => _fleet.User.SetTargetStateAsync("w@1.service", TargetState.Loaded, cancel));
         _fleet.Pass(30);
 
         Assert.Equal(("", RestartStage.Halted), (_fleet.Running, _fleet.Registry.Restarts.Values.Single().Stage));
@@ -234,6 +236,18 @@ public sealed class StopRuleTests : IDisposable
 
         Assert.True(exit.IsCompletedSuccessfully);
         Assert.Equal(TargetState.Loaded, _fleet.Registry.CurrentStateOf(_fleet.Registry.Jobs["a.service"]));
+    }
+
+    [Fact]
+    public void The_drain_of_a_machine_that_vanishes_with_its_unit_is_no_success()
+    {
+        _fleet.Start(Text("v"), "a");
+        _fleet.Do(_fleet.Machines[0].Kill);
+
+        var drain = _fleet.Fleetctl("drain m1");
+
+        Assert.Equal(1, drain.Exit);
+        Assert.Contains("has stopped answering, and may still run a.service", drain.Text, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
@@ -79,10 +80,25 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
 
         foreach (string id in isDryRun ? [] : ids)
         {
+            await ThrowIfLostAsync(id);
             await context.Out.WriteLineAsync($"Drained {Legend(id)}");
         }
 
         return ExitCode.Success;
+    }
+
+    /// <summary>The units of a lost machine move without a stop, so an empty schedule does not show that they have ended.</summary>
+    private async Task ThrowIfLostAsync(string id)
+    {
+        bool wasRegistered = machines.Any(machine => machine.Id == id);
+        var units = wasRegistered ? (await api.ReadOverviewAsync(cancel))?.Units : null;
+        if (units?.FirstOrDefault(unit => unit.Machine == id && unit.State == UnitRow.Lost) is { } lost)
+        {
+            throw new FleetApiException($"{Legend(id)} has stopped answering, and may still run {lost.Name}")
+            {
+                Advice = "Switch the machine off, or drain it again when it is back.",
+            };
+        }
     }
 
     private async Task<int> UndrainAsync(string[] words)

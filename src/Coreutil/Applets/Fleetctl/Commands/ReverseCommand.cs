@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Units;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
@@ -92,11 +93,26 @@ internal static class ReverseCommand
             return ExitCode.Failure;
         }
 
+        await TellPulledInAsync(api, context, known.Where(unit => !UnitWaiter.IsGlobal(unit) && !sent.Contains(unit.Name)), cancel);
         if (code == ExitCode.Success)
         {
             await context.Error.WriteLineAsync($"Successfully {request.Past} units [{string.Join(' ', sent)}].".AsMemory(), cancel);
         }
 
         return code;
+    }
+
+    /// <summary>A machine stops only the units that it has launched, and not those that were started for another unit.</summary>
+    private static async Task TellPulledInAsync(
+        IFleetApi api, AppletContext context, IEnumerable<UnitEntry> units, CancellationToken cancel)
+    {
+        foreach (var unit in units.Where(unit => unit.DesiredState == "loaded"))
+        {
+            if ((await api.FindStatesAsync(unit.Name, cancel)).Any(state => state.Activity == Activity.Active))
+            {
+                string advice = $"'fleetctl unload {unit.Name}' ends it";
+                await context.Error.WriteLineAsync($"Unit {unit.Name} still runs, because another unit has started it: {advice}");
+            }
+        }
     }
 }
