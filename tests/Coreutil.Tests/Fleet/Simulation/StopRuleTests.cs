@@ -242,12 +242,12 @@ public sealed class StopRuleTests : IDisposable
     public void The_drain_of_a_machine_that_vanishes_with_its_unit_is_no_success()
     {
         _fleet.Start(Text("v"), "a");
-        _fleet.Do(_fleet.Machines[0].Kill);
+        _fleet.Do(_fleet.Machines[0].LosePower);
 
         var drain = _fleet.Fleetctl("drain m1");
 
         Assert.Equal(1, drain.Exit);
-        Assert.Contains("has stopped answering, and may still run a.service", drain.Text, StringComparison.Ordinal);
+        Assert.Contains("has stopped answering, so its units may still run there", drain.Text, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
@@ -91,10 +90,9 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
     private async Task ThrowIfLostAsync(string id)
     {
         bool wasRegistered = machines.Any(machine => machine.Id == id);
-        var units = wasRegistered ? (await api.ReadOverviewAsync(cancel))?.Units : null;
-        if (units?.FirstOrDefault(unit => unit.Machine == id && unit.State == UnitRow.Lost) is { } lost)
+        if (wasRegistered && !(await api.ListMachinesAsync(cancel)).Any(machine => machine.Id == id))
         {
-            throw new FleetApiException($"{Legend(id)} has stopped answering, and may still run {lost.Name}")
+            throw new FleetApiException($"{Legend(id)} has stopped answering, so its units may still run there")
             {
                 Advice = "Switch the machine off, or drain it again when it is back.",
             };
