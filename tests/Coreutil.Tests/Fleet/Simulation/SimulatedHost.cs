@@ -358,9 +358,11 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
     private UnitState StateOf(SimulatedUnit unit) =>
         mistake == Mistake.ReportEveryStartAsDone ? unit.State with { LastStart = StartResult.Done } : unit.State;
 
-    private string FileOf(SimulatedUnit unit) => mistake == Mistake.MisreadAUnitFile ? $"{unit.Text}\n[Unit]\nDescription=other\n" : unit.Text;
+    private string FileOf(SimulatedUnit unit) =>
+        mistake == Mistake.MisreadAUnitFile ? $"{unit.Text}\n[Unit]\nDescription=other\n" : unit.Text;
 
-    private async Task WorkAsync(CancellationToken cancel) => await Task.Delay(TimeSpan.FromMilliseconds(random.Next(1, random.Chance(2) ? 2000 : 20)), time, cancel);
+    private async Task WorkAsync(CancellationToken cancel) =>
+        await Task.Delay(TimeSpan.FromMilliseconds(random.Next(1, random.Chance(2) ? 2000 : 20)), time, cancel);
 
     private void Change()
     {
