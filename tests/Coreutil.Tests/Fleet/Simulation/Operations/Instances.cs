@@ -69,13 +69,10 @@ internal sealed class Instances(SimulatedCluster cluster)
     /// </summary>
     private bool IsWanted(Job? job, SimulatedMachine? machine) =>
         job is not null
-        && IsStarted(job.Name)
+        && (job.TargetState == TargetState.Launched || !cluster.EverStopped.Contains(job.Name))
         && job.Requirements.Peers.All(_registry.Jobs.ContainsKey)
-        && job.Requirements.Needs.All(IsStarted)
+        && job.Requirements.Needs.All(name => IsWanted(_registry.Jobs.GetValueOrDefault(name), machine: null))
         && (machine is null || (machine.HasFleetd && _registry.Machines.ContainsKey(machine.Id)));
-
-    private bool IsStarted(string unit) =>
-        _registry.Jobs.TryGetValue(unit, out var job) && (job.TargetState == TargetState.Launched || !cluster.EverStopped.Contains(unit));
 
     private void UpdateHomeless(InstanceRecord instance, bool isNewRegistry)
     {
