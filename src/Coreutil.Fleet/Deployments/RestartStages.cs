@@ -73,7 +73,9 @@ public static class RestartStages
             return restart with { Stage = RestartStage.Starting, Stopped = new(unit.ActiveState, unit.SubState, unit.Restarts) };
         }
 
-        var limit = restart.Limits.TimeToStop(state.HasAgent(restart.Machine));
+        // The start of a dependent may have started the unit again. No limit of the unit itself then ends the wait.
+        bool isUp = state.StateOf(job, restart.Machine)?.State.Activity == Activity.Active;
+        var limit = isUp ? restart.Limits.Timeout : restart.Limits.TimeToStop(state.HasAgent(restart.Machine));
         return times.InStage < limit ? restart : Halt(restart, $"{job.Name} has not stopped (after {GoDuration.Format(limit)})");
     }
 

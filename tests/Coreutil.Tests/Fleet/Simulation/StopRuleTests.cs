@@ -225,6 +225,21 @@ public sealed class StopRuleTests : IDisposable
     }
 
     [Fact]
+    public void A_restart_ends_although_the_new_file_of_a_sidekick_starts_its_unit_again()
+    {
+        _fleet.Start(Text("v"), "w@1");
+        _fleet.Start(Text("v", "MachineOf=w@%i.service", Sidekick), "s@1");
+        string next = Text("w", "MachineOf=w@%i.service", Sidekick);
+        _fleet.Do(cancel => _fleet.Operations.RestartAsync("w@1.service", new("id", "m1", new(1, TimeSpan.FromSeconds(20))), cancel));
+        _fleet.Until(() => _fleet.Stops.Count > 0);
+        _fleet.Do(cancel => _fleet.User.CreateJobAsync("s@1.service", new(UnitText.HashOf(next), next), TargetState.Launched, cancel));
+        _fleet.Pass(60);
+
+        Assert.False(_fleet.Registry.Restarts.Values.Single().IsUnderWay);
+        Assert.Equal("s@1/m1/w w@1/m1/v", _fleet.Running);
+    }
+
+    [Fact]
     public void A_stop_ends_when_the_machine_returns_from_a_power_failure()
     {
         _fleet.Start(Text("v", "Sticky=true"), "a");
