@@ -5,8 +5,6 @@ namespace Coreutil.Tests.Supervisor;
 /// </summary>
 public sealed class ClockChangeTests : IAsyncLifetime
 {
-    private static readonly TimeSpan _look = TimeSpan.FromSeconds(2);
-
     private readonly SupervisedHost _host = new();
 
     public async ValueTask InitializeAsync()
@@ -112,6 +110,6 @@ public sealed class ClockChangeTests : IAsyncLifetime
     private async Task SetAsync(TimeSpan by)
     {
         _host.Time.DateError += by;
-        await _host.PassAsync(_look);
+        await _host.LookAsync();
     }
 }

@@ -223,6 +223,22 @@ internal sealed class SupervisedHost : IAsyncDisposable
         }
     }
 
+    /// <summary>
+    /// Passes four seconds, in which the supervisor makes a whole look at the host. It sets the timer of its next look on another thread,
+    /// so the first period may pass before that timer exists.
+    /// </summary>
+    public async Task LookAsync()
+    {
+        var period = TimeSpan.FromSeconds(2);
+        for (int round = 0; round < 2; round++)
+        {
+            await PassAsync(period);
+            await Eventually.IsTrueAsync(() => Time.Awaited.Contains(period), () => "the supervisor plans no further look");
+        }
+
+        await SettleAsync();
+    }
+
     /// <summary>Checks that no unit has a pending timer. Only the supervisor's own check every two seconds may be pending.</summary>
     public void AssertNothingIsAwaited() => Assert.All(Time.Awaited, pause => Assert.Equal(TimeSpan.FromSeconds(2), pause));
 
