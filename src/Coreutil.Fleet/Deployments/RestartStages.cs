@@ -67,14 +67,15 @@ public static class RestartStages
 
     private static Restart Stop(Restart restart, Job job, ClusterState state, StageTimes times)
     {
-        if (HasStopped(state.StateOf(job, restart.Machine)))
+        var published = state.StateOf(job, restart.Machine);
+        if (HasStopped(published))
         {
-            var unit = state.StateOf(job, restart.Machine)!.State;
+            var unit = published!.State;
             return restart with { Stage = RestartStage.Starting, Stopped = new(unit.ActiveState, unit.SubState, unit.Restarts) };
         }
 
         // The start of a dependent may have started the unit again. No limit of the unit itself then ends the wait.
-        bool isUp = state.StateOf(job, restart.Machine)?.State.Activity == Activity.Active;
+        bool isUp = published?.State.Activity == Activity.Active;
         var limit = isUp ? restart.Limits.Timeout : restart.Limits.TimeToStop(state.HasAgent(restart.Machine));
         return times.InStage < limit ? restart : Halt(restart, $"{job.Name} has not stopped (after {GoDuration.Format(limit)})");
     }

@@ -70,13 +70,12 @@ internal static class UnitRows
     /// <summary>True if the unit manager starts the named unit for this job: as its dependency, or when the job triggers it.</summary>
     private static bool Starts(Job job, string name)
     {
-        var file = new UnitFile(UnitText.Read(job.Unit.Text));
-        string? triggered = file.Value("Timer", "Unit") ?? file.Value("Path", "Unit") ?? file.Value("Socket", "Service");
-        if (triggered is null ? Dependents.TriggersOf(name).Contains(job.Name) : XFleetSpecifiers.Expand(triggered, job.Name) == name)
+        if (job.Requirements.Triggered == name)
         {
             return true;
         }
 
+        var file = new UnitFile(UnitText.Read(job.Unit.Text));
         return file.Options.Where(option => option is { Section: "Unit", Name: "Requires" or "Wants" or "BindsTo" or "OnFailure" })
             .Select(option => XFleetSpecifiers.Expand(option.Value, job.Name))
             .SelectMany(names => names.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))

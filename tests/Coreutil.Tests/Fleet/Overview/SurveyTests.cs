@@ -59,7 +59,7 @@ public sealed class SurveyTests
     [InlineData("b.service", "[Unit]\nAfter=a.service", TargetState.Launched, "stopped")]
     public void A_loaded_unit_counts_as_failed_while_a_wanted_unit_starts_it(string name, string text, TargetState target, string state)
     {
-        var starter = Fleets.Job(name, "m1", target) with { Unit = new("01", $"{text}\n") };
+        var starter = Fleets.Job(name, "m1", target).With(new("01", $"{text}\n"));
         var snapshot = Snapshot(Fleets.Job("a.service", "m1", TargetState.Loaded), starter);
         var before = Survey.Of(With(snapshot, "m1", new("loaded", "activating", "start")));
 
