@@ -388,17 +388,7 @@ public sealed class AgentLoop(
                 await stops.UnloadAsync(name, unload.IsReplacing, IsCutOff, cancel);
                 return true;
             case AgentTask.Load load:
-                if (!IsLaunchWanted(name))
-                {
-                    // The launch key of an earlier boot would otherwise show the unit as launched, because no stop follows.
-                    await registry.ClearLaunchedAsync(name, settings.MachineId, cancel);
-                }
-
-                // The instances of a template share one text.
-                string text = units.Current.Values.FirstOrDefault(unit => unit.Hash == load.Hash)?.Text
-                    ?? await registry.ReadUnitAsync(load.Hash, cancel) ?? throw new InvalidDataException("its unit file is not in the registry");
-                await manager.LoadAsync(name, text, cancel);
-                units.Set(name, units.Recognise(name, text));
+                await LoadAsync(name, load.Hash, cancel);
                 return true;
             case AgentTask.Stop:
                 return await stops.StopAsync(name, () => IsLaunchWanted(name), cancel);
@@ -411,6 +401,26 @@ public sealed class AgentLoop(
 
     private bool IsLaunchWanted(string name) =>
         Volatile.Read(ref _orders)?.Units.Any(unit => unit.Name == name && unit.TargetState == TargetState.Launched) == true;
+
+    private async Task LoadAsync(string name, string hash, CancellationToken cancel)
+    {
+        if (!IsLaunchWanted(name))
+        {
+            // The launch key of an earlier boot would otherwise show the unit as launched, because no stop follows.
+            await registry.ClearLaunchedAsync(name, settings.MachineId, cancel);
+        }
+
+        // The instances of a template share one text.
+        string text = units.Current.Values.FirstOrDefault(unit => unit.Hash == hash)?.Text
+            ?? await registry.ReadUnitAsync(hash, cancel)
+            ?? throw new InvalidDataException("its unit file is not in the registry");
+        await manager.LoadAsync(name, text, cancel);
+        if (units.Add(name, text) is { IsWaiting: true, IsGlobal: false } && IsLaunchWanted(name))
+        {
+            // A waiting unit counts as launched, and no start follows that would publish this.
+            await publisher.BeatAsync(name, watch.Layout, cancel);
+        }
+    }
 
     private async Task<bool> StartAsync(string name, CancellationToken cancel)
     {

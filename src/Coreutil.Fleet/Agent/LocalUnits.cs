@@ -81,6 +81,45 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
         }
     }
 
+    /// <summary>Removes a unit whose next file is about to be loaded. The record keeps its interruption for <see cref="Add"/>.</summary>
+    /// <exception cref="IOException">The launch record cannot be written.</exception>
+    public void RemoveForReplacement(string name)
+    {
+        lock (_lock)
+        {
+            if (Current.GetValueOrDefault(name) is not { Interruption: not null, IsOneTime: false })
+            {
+                record.Set(name, isLaunched: false);
+            }
+
+            Volatile.Write(ref _units, Current.Remove(name));
+        }
+    }
+
+    /// <summary>
+    /// Adds a unit that was just loaded, and returns it. If its previous file waited for a stopped unit that this file needs too, it
+    /// goes on waiting, because its start would start that unit.
+    /// </summary>
+    /// <exception cref="IOException">The launch record cannot be written.</exception>
+    public LocalUnit Add(string name, string text)
+    {
+        var unit = Recognise(name, text);
+        lock (_lock)
+        {
+            if (record.InterruptionOf(name) is not { } earlier)
+            {
+                Set(name, unit);
+                return unit;
+            }
+
+            var needs = Current.SetItem(name, unit).Select(other => (other.Key, other.Value.Needs));
+            var interruption = new Interruption(earlier.WaitsFor.RemoveAll(other => !Dependents.Of(other, needs).Contains(name)));
+            Volatile.Write(ref _units, Current.SetItem(name, unit with { IsLaunched = true, Interruption = interruption }));
+            record.Set(new Dictionary<string, Interruption>(StringComparer.Ordinal) { [name] = interruption });
+            return Current[name];
+        }
+    }
+
     /// <summary>Records whether the start of a present unit was requested.</summary>
     /// <exception cref="IOException">The launch record cannot be written.</exception>
     public void SetLaunched(string name, bool isLaunched)

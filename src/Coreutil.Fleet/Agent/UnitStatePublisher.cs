@@ -154,7 +154,8 @@ public sealed class UnitStatePublisher(
                 Container = unit.Container is { } container ? running.GetValueOrDefault(container) : null,
                 Start = unit.IsStarted && read.Activity.IsDown() ? read.LastStart : null,
             };
-            state = state with { Trouble = await health.ObserveAsync(unit, state, cancel) };
+            string? trouble = await health.ObserveAsync(unit, state, cancel);
+            state = state with { Trouble = unit.IsWaiting && !read.Activity.IsUp() ? PublishedState.Waiting : trouble };
             NoteRun(unit, state);
 
             // A unit that was only stopped with another one stays launched, as in upstream fleet.

@@ -87,7 +87,15 @@ public sealed class UnitStops(
         }
 
         await manager.UnloadAsync(name, cancel);
-        units.Set(name, null);
+        if (isReplacing)
+        {
+            units.RemoveForReplacement(name);
+        }
+        else
+        {
+            units.Set(name, null);
+        }
+
         await publisher.WithdrawAsync(name, cancel);
     }
 

@@ -144,7 +144,7 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
 
         // The engine decides. This question only spares the store the proposals that it would refuse.
         var state = ClusterState.Of(snapshot);
-        var restart = new Restart(request.Id, unit, request.Machine, request.Limits, RestartStage.Proposed, Units: []);
+        var restart = new Restart(request.Id, unit, request.Machine, request.Limits, RestartStage.Proposed, Units: [], Healthy: []);
         const string Occupied = "somebody else is restarting it";
         string? obstacle = present?.Stage is RestartStage.Proposed or RestartStage.Stopping
             ? Occupied

@@ -115,13 +115,13 @@ internal sealed class BatchChooser(Deployment deployment, ClusterState state)
 
     /// <summary>
     /// Records which units must be healthy after the step. The old file must work only where it did before the deployment, so a restore
-    /// keeps that record for the step's own unit. A unit that is down only for a restart keeps its record from the plan.
+    /// keeps that record for the step's own unit. A unit that is down only for a restart counts as it was before that.
     /// </summary>
     private DeployStep NoteHealthy(DeployStep step, StepEffect effect)
     {
         var restarting = state.Restarts.Where(restart => restart.IsUnderWay && (step.Machine is null || restart.Machine == step.Machine))
-            .SelectMany(restart => restart.Units);
-        ImmutableArray<string> healthy = [.. effect.FindHealthy(state).Union(step.Healthy.Intersect(restarting))];
+            .SelectMany(restart => restart.Healthy);
+        ImmutableArray<string> healthy = [.. effect.FindHealthy(state).Union(step.Healthy.Append(step.Unit).Intersect(restarting))];
         if (deployment.IsRestoring)
         {
             healthy = [.. step.Healthy.Union(healthy.Remove(step.Unit))];

@@ -87,7 +87,26 @@ public static class Readiness
 
         TargetState? TargetOf(string name) => state.Jobs.GetValueOrDefault(name)?.TargetState;
         bool lacksPeer = job.Requirements.Peers.Any(name => TargetOf(name) is null or TargetState.Inactive);
-        return lacksPeer || job.Requirements.Needs.Any(name => TargetOf(name) is TargetState.Inactive or TargetState.Loaded);
+        bool lacksNeed = job.Requirements.Needs.Any(name => TargetOf(name) is TargetState.Inactive);
+        return lacksPeer || lacksNeed || WaitsForStoppedUnit(state, job, instance.Machine ?? job.TargetMachine);
+    }
+
+    /// <summary>
+    /// True if the agent holds the unit back until a user starts a unit that it needs. The desired states alone do not show this, because
+    /// a unit that is only loaded is also started by the unit that needs it.
+    /// </summary>
+    public static bool WaitsForStoppedUnit(ClusterState state, Job job, string? machineId)
+    {
+        if (state.StateOf(job, machineId) is not { } published)
+        {
+            return false;
+        }
+
+        // A fleetd of revision 1 does not publish that a unit waits.
+        bool isOld = state.Machines.GetValueOrDefault(published.MachineId)?.Revision == 1;
+        bool isWaiting = published.Trouble == PublishedState.Waiting || (isOld && published.State.Activity == Activity.Inactive);
+        return isWaiting && Dependents.NeedsOf(job.Name, name => state.Jobs.GetValueOrDefault(name)?.Requirements.Needs ?? [])
+            .Any(name => state.Jobs.GetValueOrDefault(name) is { TargetState: not TargetState.Launched });
     }
 
     /// <summary>

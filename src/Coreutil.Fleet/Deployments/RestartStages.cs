@@ -62,7 +62,14 @@ public static class RestartStages
         // A command that needs the unit must not run again.
         var dependents = rule.StopsWith(job, restart.Machine)[1..].Select(instance => state.Jobs[instance.Unit])
             .Where(other => other is { TargetState: TargetState.Launched, RunsOnce: false });
-        return restart with { Stage = RestartStage.Stopping, Units = [job.Name, .. dependents.Select(other => other.Name)] };
+        Job[] jobs = [job, .. dependents];
+        var healthy = jobs.Where(one => Readiness.IsPresumedHealthy(state, Instance.Of(one, restart.Machine)));
+        return restart with
+        {
+            Stage = RestartStage.Stopping,
+            Units = [.. jobs.Select(one => one.Name)],
+            Healthy = [.. healthy.Select(one => one.Name)],
+        };
     }
 
     private static Restart Stop(Restart restart, Job job, ClusterState state, StageTimes times)
@@ -76,7 +83,8 @@ public static class RestartStages
 
         // The start of a dependent may have started the unit again. No limit of the unit itself then ends the wait.
         bool isUp = published?.State.Activity == Activity.Active;
-        var limit = isUp ? restart.Limits.Timeout : restart.Limits.TimeToStop(state.HasAgent(restart.Machine));
+        var announceDelay = JobsOf(restart, state).Max(one => one.Requirements.Service.Delay);
+        var limit = isUp ? restart.Limits.Timeout + announceDelay : restart.Limits.TimeToStop(state.HasAgent(restart.Machine));
         return times.InStage < limit ? restart : Halt(restart, $"{job.Name} has not stopped (after {GoDuration.Format(limit)})");
     }
 

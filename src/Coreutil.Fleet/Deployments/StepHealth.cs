@@ -103,8 +103,11 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
         .Where(other => other.To == step.To && Instance.ServiceOf(other.Unit) == Instance.ServiceOf(step.Unit))
         .Any(other => state.Jobs.GetValueOrDefault(other.Unit) is { TargetMachine: not null });
 
-    private string? FindTrouble(Job job, string? only) =>
-        FirstOf(PlacesOf(job, only).Select(id => Describe(job, id, Readiness.FindTrouble(state, job, id))));
+    /// <summary>A unit that waits for a stopped one cannot be tested, just like that one. It only has to be loaded.</summary>
+    private string? FindTrouble(Job job, string? only) => FirstOf(
+        from id in PlacesOf(job, only)
+        where !Readiness.WaitsForStoppedUnit(state, job, id)
+        select Describe(job, id, Readiness.FindTrouble(state, job, id)));
 
     /// <summary>Returns the machines of a unit. The only item is null if it has none.</summary>
     /// <param name="only">Selects one machine of a global unit.</param>

@@ -31,13 +31,19 @@ internal static class Dependents
         return triggered is null ? null : XFleetSpecifiers.Expand(triggered, name);
     }
 
+    /// <summary>Returns the units that this one needs, directly or through others.</summary>
+    public static ImmutableArray<string> NeedsOf(string name, Func<string, ImmutableArray<string>> readNeeds) => Follow(name, readNeeds);
+
     /// <summary>Returns the units that need this one, directly or through others.</summary>
-    public static ImmutableArray<string> Of(string name, IEnumerable<(string Name, ImmutableArray<string> Needs)> units)
+    public static ImmutableArray<string> Of(string name, IEnumerable<(string Name, ImmutableArray<string> Needs)> units) =>
+        Follow(name, needed => [.. units.Where(unit => unit.Needs.Contains(needed)).Select(unit => unit.Name)]);
+
+    private static ImmutableArray<string> Follow(string name, Func<string, ImmutableArray<string>> neighboursOf)
     {
         List<string> found = [name];
         for (int next = 0; next < found.Count; next++)
         {
-            found.AddRange([.. units.Where(unit => unit.Needs.Contains(found[next])).Select(unit => unit.Name).Except(found)]);
+            found.AddRange([.. neighboursOf(found[next]).Except(found)]);
         }
 
         return [.. found.Skip(1)];

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Coreutil.Fleet.Registry;
 
-/// <summary>The reason why an active unit is not healthy, in the registry and in the API. The state of any other unit has no such member.</summary>
+/// <summary>The member for <see cref="PublishedState.Trouble"/>, in the registry and in the API. A state without one lacks it.</summary>
 internal static class TroubleJson
 {
     private const string Member = "x-trouble";

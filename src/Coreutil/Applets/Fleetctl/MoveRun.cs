@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Core.CommandLine;
+using Coreutil.Core.Go;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Registry;
 
@@ -69,12 +70,22 @@ internal sealed class MoveRun(
         var watch = new OperationWatch(context, "The rebalance ends with the present move.");
         var request = new RebalanceRequest(limits, Moved: []);
         int made = 0;
+        long lastMove = context.Time.GetTimestamp();
         while (made < most && await ProposeAsync(request, watch) is { } proposed)
         {
             if (await FollowAsync(proposed, watch))
             {
                 request = request with { Moved = request.Moved.AddRange(proposed.Units) };
                 made++;
+                lastMove = context.Time.GetTimestamp();
+            }
+            else if (context.Time.GetElapsedTime(lastMove) > limits.Timeout)
+            {
+                string reason = $"the engine does not admit the move of {Describe(proposed, machines)}";
+                throw new FleetApiException($"{reason} (after {GoDuration.Format(limits.Timeout)})")
+                {
+                    Advice = $"'fleetctl why {proposed.Units[0]}' tells whether it may stop.",
+                };
             }
         }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Health;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
@@ -20,7 +21,9 @@ internal sealed record ScalePlan(ImmutableArray<string> Wanted, ImmutableArray<s
     public static ScalePlan For(
         string template, int count, IEnumerable<UnitEntry> units, IEnumerable<UnitStateEntry> states, IReadOnlySet<string> unavailable)
     {
-        var working = states.Where(state => state is { Activity: Activity.Active, Trouble: null }).Select(state => state.Name).ToHashSet();
+        // A fleetd that has just started publishes its units before their first checks, so these rank above units that are known to fail.
+        var working = states.Where(state => state is { Activity: Activity.Active, Trouble: null or HttpChecks.Unanswered })
+            .Select(state => state.Name).ToHashSet();
         var instances = units.Where(unit => UnitName.Template(unit.Name) == template).ToLookup(unit => NumberOf(unit.Name) is not null);
         string[] ranked =
         [

@@ -75,11 +75,11 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
     }
 
     /// <summary>Waits until the machine launches a unit whose desired state was "launched" all along.</summary>
-    /// <exception cref="UnitWaitException">Somebody has stopped the unit meanwhile, or the number of attempts is exceeded.</exception>
+    /// <exception cref="UnitWaitException">Somebody has stopped or destroyed the unit, or the number of attempts is exceeded.</exception>
     public async Task WaitForRelaunchAsync(string name, WaitPolicy policy, CancellationToken cancel)
     {
         var unit = await UntilAsync(
-            name, now => now.CurrentState == "launched" || now.DesiredState != "launched", policy, "launched", cancel);
+            name, now => now.CurrentState == "launched" || now.DesiredState != "launched", policy, "launched", cancel, mustExist: true);
         if (unit.DesiredState != "launched")
         {
             throw new UnitWaitException($"somebody has stopped {name} during its restart");
@@ -153,7 +153,9 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
 
     public async Task<string> NameMachineAsync(string id, CancellationToken cancel) => MachineLegend.Of(id, await api.ListMachinesAsync(cancel), isFull: false);
 
-    private async Task<UnitEntry> UntilAsync(string name, Func<UnitEntry, bool> isThere, WaitPolicy policy, string state, CancellationToken cancel)
+    /// <param name="mustExist">False: a missing unit may still be created, as upstream fleetctl assumes.</param>
+    private async Task<UnitEntry> UntilAsync(
+        string name, Func<UnitEntry, bool> isThere, WaitPolicy policy, string state, CancellationToken cancel, bool mustExist = false)
     {
         var pause = new PollPause(context.Time);
         using var step = context.Progress?.Begin(() => $"Waiting for {name} to be {state}");
@@ -161,9 +163,15 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
         string? told = null;
         for (; ; )
         {
-            if (await api.FindUnitAsync(name, cancel) is { } unit && isThere(unit))
+            var unit = await api.FindUnitAsync(name, cancel);
+            if (unit is not null && isThere(unit))
             {
                 return unit;
+            }
+
+            if (unit is null && mustExist)
+            {
+                throw new UnitWaitException($"somebody has destroyed {name} before it was {state}");
             }
 
             var waited = pause.Waited;

@@ -285,6 +285,19 @@ public sealed class DeploymentStepTests : IDisposable
     }
 
     [Fact]
+    public void A_restore_waits_for_a_unit_that_was_down_for_a_restart_when_the_deployment_began()
+    {
+        _fleet.Start(Text("slow"), "a");
+        _fleet.Pass(10);
+        _fleet.Do(cancel => _fleet.Operations.RestartAsync("a.service", new("id", "m1", StopLimits.Default), cancel));
+        _fleet.Until(() => _fleet.Registry.Restarts.Values.Single().Stage == RestartStage.Starting);
+        _fleet.Deploy("a", Text("false"));
+
+        Assert.Equal(DeployPhase.Restored, _fleet.Finish());
+        Assert.Equal(UnitPhase.Running, _fleet.Machines[0].Host.Find("a.service")?.Phase);
+    }
+
+    [Fact]
     public void A_deployment_that_caacb7b_has_begun_continues()
     {
         _fleet.Start(Text("v1"), "a");

@@ -136,12 +136,12 @@ internal sealed class ScriptedFleet : IDisposable
         return Progress.Phase;
     }
 
-    public void Until(Func<bool> isReached)
+    public void Until(Func<bool> isReached, double step = 0.2)
     {
-        for (int tries = 0; !isReached(); tries++)
+        for (double passed = 0; !isReached(); passed += step)
         {
-            Assert.True(tries < 3000, $"not reached: {Running}");
-            Pass(0.2);
+            Assert.True(passed < 600, $"not reached: {Running}");
+            Pass(step);
         }
     }
 

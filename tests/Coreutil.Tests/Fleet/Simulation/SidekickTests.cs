@@ -58,6 +58,30 @@ public sealed class SidekickTests : IDisposable
     }
 
     [Fact]
+    public void The_deployment_of_a_sidekick_leaves_its_stopped_unit_stopped()
+    {
+        _fleet.Fleetctl("stop app");
+
+        _fleet.Deploy("side", Text("w", "MachineOf=app.service", "[Unit]\nBindsTo=app.service\n"));
+
+        Assert.Equal((DeployPhase.Done, ""), (_fleet.Finish(), _fleet.Running));
+        Assert.Equal(TargetState.Launched, _fleet.Registry.CurrentStateOf(_fleet.Registry.Jobs["side.service"]));
+        Assert.Contains(PublishedState.Waiting, _fleet.Why("side"), StringComparison.Ordinal);
+        _fleet.Fleetctl("start app");
+        _fleet.Until(() => _fleet.Running == "app/m1/v side/m1/w");
+    }
+
+    [Fact]
+    public void A_waiting_sidekick_starts_when_its_new_file_does_not_need_the_stopped_unit()
+    {
+        _fleet.Fleetctl("stop app");
+
+        _fleet.Deploy("side", Text("w", "MachineOf=app.service"));
+
+        Assert.Equal((DeployPhase.Done, "side/m1/w"), (_fleet.Finish(), _fleet.Running));
+    }
+
+    [Fact]
     public void A_sidekick_that_ends_because_its_unit_crashes_has_the_result_of_its_start()
     {
         _fleet.Do(() => Machine.Host.Crash("app.service"));

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Health;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
@@ -77,6 +78,19 @@ public sealed class StopRuleTests : IDisposable
         Assert.Equal(0, _fleet.Fleetctl("scale w 1").Exit);
         _fleet.Pass(10);
         Assert.Equal("w@2/m2/v", _fleet.Running);
+    }
+
+    [Fact]
+    public void Scale_keeps_an_instance_whose_fleetd_has_just_started_rather_than_a_sick_one()
+    {
+        _fleet.Start(Text("v", Check), "w@1", "w@2");
+        _fleet.Machines[0].Host.Sick = "/bin/";
+        _fleet.Pass(10);
+        _fleet.Do(_fleet.Machines[1].Kill);
+        _fleet.Do(_fleet.Machines[1].Start);
+        _fleet.Until(() => _fleet.Registry.StatesOf("w@2.service").Single().Trouble == HttpChecks.Unanswered);
+
+        Assert.Contains("Destroyed w@1.service", _fleet.Fleetctl("scale w 1").Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -225,7 +239,7 @@ public sealed class StopRuleTests : IDisposable
     }
 
     [Fact]
-    public void A_restart_ends_although_the_new_file_of_a_sidekick_starts_its_unit_again()
+    public void A_restart_is_done_although_a_sidekick_gets_a_new_file_meanwhile()
     {
         _fleet.Start(Text("v"), "w@1");
         _fleet.Start(Text("v", "MachineOf=w@%i.service", Sidekick), "s@1");
@@ -235,8 +249,42 @@ public sealed class StopRuleTests : IDisposable
         _fleet.Do(cancel => _fleet.User.CreateJobAsync("s@1.service", new(UnitText.HashOf(next), next), TargetState.Launched, cancel));
         _fleet.Pass(60);
 
-        Assert.False(_fleet.Registry.Restarts.Values.Single().IsUnderWay);
-        Assert.Equal("s@1/m1/w w@1/m1/v", _fleet.Running);
+        Assert.Equal(("s@1/m1/w w@1/m1/v", RestartStage.Done), (_fleet.Running, _fleet.Registry.Restarts.Values.Single().Stage));
+    }
+
+    [Fact]
+    public void The_delay_of_an_announced_key_does_not_count_against_the_timeout_of_a_restart()
+    {
+        _fleet.Start(Text("v", "Announce=/services/a\nAnnouncePort=80\nAnnounceDelaySec=30"), "a");
+
+        Assert.Equal(0, _fleet.Fleetctl("restart --timeout 10s a").Exit);
+    }
+
+    [Fact]
+    public void A_restart_ends_when_somebody_destroys_the_unit_between_its_stop_and_its_start()
+    {
+        _fleet.Start(Text("v"), "a", "b");
+        var (exit, screen) = _fleet.Begin("restart b", TestContext.Current.CancellationToken);
+        _fleet.Until(() => _fleet.Registry.Restarts.Values.Any(restart => restart.Stage == RestartStage.Starting), step: 0.001);
+        _fleet.Do(_fleet.Machines[1].Kill);
+        _fleet.Until(() => screen.Output.Contains("b.service loaded", StringComparison.Ordinal));
+
+        _fleet.Do(cancel => _fleet.User.DestroyJobAsync("b.service", cancel));
+
+        _fleet.Until(() => exit.IsCompleted);
+        Assert.Contains("somebody has destroyed b.service before it was launched", screen.Error, StringComparison.Ordinal);
+    }
+
+    // The unit manager starts a unit that is only loaded for the unit that needs it. Nobody has stopped anything here.
+    [Fact]
+    public void A_sick_instance_counts_as_down_although_a_unit_that_it_needs_is_only_loaded()
+    {
+        string data = Text("v", "Global=true");
+        _fleet.Do(cancel => _fleet.User.CreateJobAsync("data.service", new(UnitText.HashOf(data), data), TargetState.Loaded, cancel));
+        _fleet.Machines[1].Host.Sick = "/bin/";
+        _fleet.Start(Text("v", Check, "[Unit]\nRequires=data.service\n"), "w@1", "w@2");
+
+        Assert.Contains(Held, _fleet.Fleetctl("restart --timeout 30s w@1").Text, StringComparison.Ordinal);
     }
 
     [Fact]
