@@ -8,12 +8,12 @@ public sealed class EndpointChoice(int count)
 {
     private ChosenEndpoint _current = new(0);
 
-    public int Count => count;
+    public int Count { get; internal set; } = count;
 
     public ChosenEndpoint Current => Volatile.Read(ref _current);
 
     /// <summary>Chooses the endpoint after one that has failed. A single endpoint is chosen anew, because it may be a proxy.</summary>
-    public void Leave(int failed) => Move(failed, (failed + 1) % count);
+    public void Leave(int failed) => Move(failed, (failed + 1) % Count);
 
     /// <summary>Does nothing if another request has left the endpoint already.</summary>
     public void Move(int from, int to)

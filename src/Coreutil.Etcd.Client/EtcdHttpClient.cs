@@ -27,9 +27,13 @@ public sealed class EtcdHttpClient : IDisposable
 
     private int _socketCount;
 
+    /// <summary>The endpoints, followed by the spare ones.</summary>
+    private volatile Uri[] _candidates;
+
     public EtcdHttpClient(EtcdClientOptions options)
     {
         _options = options;
+        _candidates = [.. options.Endpoints];
         Choice = new(options.Endpoints.Length);
         _http = new HttpClient(EtcdTls.CreateHandler(options), disposeHandler: true) { Timeout = Timeout.InfiniteTimeSpan };
         _login = options.Username is { } user ? $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{options.Password}"))}" : "";
@@ -37,7 +41,7 @@ public sealed class EtcdHttpClient : IDisposable
 
     public ImmutableArray<Uri> Endpoints => _options.Endpoints;
 
-    /// <summary>The one of <see cref="Endpoints"/> at which requests begin.</summary>
+    /// <summary>The one of <see cref="Endpoints"/> and the spare ones at which requests begin.</summary>
     public EndpointChoice Choice { get; }
 
     /// <summary>True if the client logs in.</summary>
@@ -53,13 +57,14 @@ public sealed class EtcdHttpClient : IDisposable
         var errors = ImmutableArray.CreateBuilder<string>();
         Exception? last = null;
         int forbidden = 0;
-        int count = _options.Endpoints.Length;
+        var candidates = _candidates;
+        int count = candidates.Length;
         int first = Choice.Current.Number;
         int? firstRefusing = null;
         for (int attempt = 0; attempt < count; attempt++)
         {
             int number = (first + attempt) % count;
-            var endpoint = _options.Resolve(_options.Endpoints[number]);
+            var endpoint = _options.Resolve(candidates[number]);
             try
             {
                 if (!request.IsProbe)
@@ -108,6 +113,17 @@ public sealed class EtcdHttpClient : IDisposable
     }
 
     public void Dispose() => _http.Dispose();
+
+    /// <summary>Sets the endpoints that are tried after <see cref="Endpoints"/>. A client that is at a spare one begins anew.</summary>
+    internal void SetSpares(ImmutableArray<Uri> spares)
+    {
+        _candidates = [.. Endpoints, .. spares];
+        Choice.Count = _candidates.Length;
+        if (Choice.Current.Number is var current && current >= Endpoints.Length)
+        {
+            Choice.Move(current, 0);
+        }
+    }
 
     /// <summary>Returns a client with the same settings for other endpoints.</summary>
     public EtcdHttpClient WithEndpoints(ImmutableArray<Uri> endpoints) => new(_options with { Endpoints = endpoints });
@@ -183,10 +199,11 @@ public sealed class EtcdHttpClient : IDisposable
         var errors = ImmutableArray.CreateBuilder<string>();
         Exception? last = null;
         int first = Choice.Current.Number;
-        for (int attempt = 0; attempt < _options.Endpoints.Length; attempt++)
+        var candidates = _candidates;
+        for (int attempt = 0; attempt < candidates.Length; attempt++)
         {
-            int number = (first + attempt) % _options.Endpoints.Length;
-            var endpoint = _options.Endpoints[number];
+            int number = (first + attempt) % candidates.Length;
+            var endpoint = candidates[number];
             try
             {
                 using var message = MessageOf(endpoint, request);

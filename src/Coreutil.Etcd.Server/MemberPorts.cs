@@ -44,7 +44,8 @@ internal sealed class MemberPorts
         Clients = new ClientHandler(
             guard, new(member, auth, _access), new(member.Store, _access), Discovery(ClientHandler.DiscoveryPrefix), keys, members,
             measured, status, new FormatsHandler(member.Store), draining).HandleAsync;
-        Peers = new PeerHandler(member, guard, _access, members, status, streams).HandleAsync;
+        bool servesPeersAsRoot = config is { HasRootForPeers: true, PeerTls.RequiresClientCertificate: true };
+        Peers = new PeerHandler(member, guard, _access, members, status, streams, servesPeersAsRoot ? Clients : null).HandleAsync;
 
         DiscoveryHandler Discovery(string prefix) => new(member.Store, _access, protectedKeys, keys, config.DiscoveryBaseUrl, prefix);
     }

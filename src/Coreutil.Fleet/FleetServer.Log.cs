@@ -13,6 +13,9 @@ internal static partial class FleetLog
     [LoggerMessage(81, LogLevel.Warning, "The engine may send units to this machine until its registration expires: {Cause}")]
     public static partial void LeavingUntold(this ILogger log, string cause);
 
+    [LoggerMessage(90, LogLevel.Information, "Other etcd members that this machine can use: {Addresses}")]
+    public static partial void SparesChanged(this ILogger log, string addresses);
+
     [LoggerMessage(37, LogLevel.Critical, "fleetd ends, and its units continue: {Cause}")]
     public static partial void RegistryConflict(this ILogger log, string cause);
 

@@ -29,7 +29,10 @@ public sealed class FleetServer : IAsyncDisposable
     private readonly MachineForwarder _forwarder;
     private readonly FleetApi _api;
     private readonly EventRecorder _events;
-    private readonly Func<CancellationToken, Task> _recordHost;
+
+    // The loops that follow the members of etcd.
+    private readonly List<Func<CancellationToken, Task>> _memberLoops = [];
+
     private readonly CancellationTokenSource _stopWatches = new();
     private readonly CancellationTokenSource _stopLoops = new();
     private Task _watching = Task.CompletedTask;
@@ -51,7 +54,13 @@ public sealed class FleetServer : IAsyncDisposable
         // EngineLease.IsHeld does not fit here, because it is false during each renewal.
         _events = new(registry, keys, new(config.EtcdKeyPrefix), () => Metrics.Current.LeaderSince > 0, _id, time, log);
         var hosts = new MemberHosts(_http, keys, new(config.EtcdKeyPrefix));
-        _recordHost = cancel => hosts.RunAsync(_member.Registered, ReadMachine, time, cancel);
+        _memberLoops.Add(cancel => hosts.RunAsync(_member.Registered, ReadMachine, time, cancel));
+        if (config.EtcdPeers)
+        {
+            var fallback = new PeerFallback(_http, spares => log.SparesChanged(spares.IsEmpty ? "none" : string.Join(", ", spares)));
+            _memberLoops.Add(cancel => fallback.RunAsync(config.AgentTtl / 2, time, cancel));
+        }
+
         var etcd = new EtcdSurvey(new(_http), hosts, time);
         var parts = new FleetApiParts(
             registry,
@@ -201,7 +210,7 @@ public sealed class FleetServer : IAsyncDisposable
     {
         using var together = CancellationTokenSource.CreateLinkedTokenSource(stop);
         List<Task> parts = [_watching, .. _member.Run(together.Token), _containers.RunAsync(together.Token), _events.RunAsync(together.Token)];
-        parts.Add(_recordHost(together.Token));
+        parts.AddRange(_memberLoops.Select(run => run(together.Token)));
 
         // No part ends by itself. The first one that ends has failed, or all parts were cancelled.
         var first = await Task.WhenAny(parts);

@@ -52,6 +52,16 @@ public sealed class SetupTests
             Assert.Equal("3\n", await host.ShellAsync($"PATH=$PATH:/opt/bin; {Machines}"));
         }
 
+        // The machine of a frozen member goes on through the other members, which admit only a member's certificate.
+        await hosts[1].UntilAsync("journalctl -u fleet _PID=$(systemctl show -p MainPID --value fleet) | grep 'can use: .*, '");
+        await hosts[1].ShellAsync("""
+            systemctl kill --signal STOP etcd
+            printf '[Service]\nType=oneshot\nExecStart=/bin/touch /root/ran\n[X-Fleet]\nMachineID=' >/root/here.service
+            cat /etc/machine-id >>/root/here.service
+            """);
+        await hosts[1].UntilAsync("/opt/bin/fleetctl start --no-block /root/here.service; [ -e /root/ran ]");
+        await hosts[1].ShellAsync("systemctl kill --signal CONT etcd; ! curl -sk https://10.0.0.1:2380/v2/keys/");
+
         Assert.Equal(before, await PidsAsync());
         await hosts[2].RestartAsync();
         await hosts[2].UntilAsync("for unit in etcd fleet confd all; do systemctl is-active $unit || exit; done");

@@ -44,6 +44,7 @@ public sealed class NodeMember(NodeRequest request)
             AdvertiseClientUrls = request.AdvertisedClientUrls,
             ListenPeerUrls = IsAlone ? [] : [request.Member.PeerListener],
             PeerTls = Files.Tls,
+            HasRootForPeers = true,
             ProtectedKeys = [new FleetConfig().EtcdKeyPrefix],
         };
         return Files.JoinedCluster is { } joined
@@ -101,6 +102,10 @@ public sealed class NodeMember(NodeRequest request)
         TlsCertFile = tls.CertificateFile,
         TlsKeyFile = tls.KeyFile,
         TlsClientCaFile = tls.TrustedCaFile,
+        EtcdPeers = true,
+        EtcdCertFile = tls.CertificateFile,
+        EtcdKeyFile = tls.KeyFile,
+        EtcdCaFile = tls.TrustedCaFile,
     };
 
     /// <summary>Returns the ID of this machine in the cluster, which is selected at the first start.</summary>

@@ -62,6 +62,7 @@ internal static class InstalledServices
         Environment=ETCD_PEER_KEY_FILE={Credentials}/member.pem
         Environment=ETCD_PEER_TRUSTED_CA_FILE={Credentials}/trusted.pem
         Environment=ETCD_PEER_CLIENT_CERT_AUTH=true
+        Environment=ETCD_ROOT_FOR_PEERS=true
 
         """
         + (joinedCluster is null ? "" : $"Environment=ETCD_INITIAL_CLUSTER_STATE=existing\nEnvironment=ETCD_INITIAL_CLUSTER={joinedCluster}\n");
@@ -76,6 +77,10 @@ internal static class InstalledServices
         Environment=FLEET_TLS_CERT_FILE={tls.CertificateFile}
         Environment=FLEET_TLS_KEY_FILE={tls.KeyFile}
         Environment=FLEET_TLS_CLIENT_CA_FILE={tls.TrustedCaFile}
+        Environment=FLEET_ETCD_PEERS=true
+        Environment=FLEET_ETCD_CERTFILE={tls.CertificateFile}
+        Environment=FLEET_ETCD_KEYFILE={tls.KeyFile}
+        Environment=FLEET_ETCD_CAFILE={tls.TrustedCaFile}
 
         """;
 

@@ -8,7 +8,7 @@ namespace Coreutil.Etcd.Server.Auth;
 /// <param name="Address">The IP address. For IPv6 it is the network, because one host can use all addresses of its network.</param>
 internal readonly record struct Caller(string? Authorization, string Address, CancellationToken Gone)
 {
-    /// <summary>The client is root on this machine and uses a unix socket. The kernel confirms the user, so no password is needed.</summary>
+    /// <summary>The client needs no password, because <see cref="LocalRoot"/> has marked it.</summary>
     public bool IsLocalRoot { get; init; }
 
     public static Caller Of(HttpContext context) =>

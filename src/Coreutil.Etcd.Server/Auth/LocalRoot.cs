@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using Coreutil.Core.Linux;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Etcd.Server.Auth;
 
@@ -28,6 +29,9 @@ internal sealed class LocalRoot
 
         return next(connection);
     };
+
+    /// <summary>Gives the same rights to a request whose sender has proved in another way that it controls the data.</summary>
+    public static void Grant(HttpContext context) => context.Features.Set(_mark);
 
     /// <summary>SO_PEERCRED returns the client's process, user and group at the time of the connection.</summary>
     private static uint UserOf(Socket socket)

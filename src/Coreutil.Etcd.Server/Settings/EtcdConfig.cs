@@ -83,6 +83,9 @@ public sealed record EtcdConfig
 
     public TlsSettings PeerTls { get; init; } = TlsSettings.None;
 
+    /// <summary>A peer URL that demands a certificate also serves the client API, with the rights of root.</summary>
+    public bool HasRootForPeers { get; init; }
+
     /// <summary>Runs only a discovery service. The client port answers nothing else, and there are no peers.</summary>
     public bool IsDiscoveryService { get; init; }
 

@@ -93,10 +93,11 @@ internal sealed class MemberHosts(EtcdHttpClient http, IKeysApi keys, RegistryKe
 
     private async Task<string?> FindMemberAsync(MachineState machine, CancellationToken cancel)
     {
-        // A node uses only the socket of its own member. Its name is free, and several nodes may share an address.
+        // A node is given only the socket of its own member. Its name is free, and several nodes may share an address.
         if (http.Endpoints is [var only] && UnixUrl.Is(only))
         {
-            return await new MembersApi(http).IdentifyAsync(cancel);
+            using var withoutSpares = http.WithEndpoints(http.Endpoints);
+            return await new MembersApi(withoutSpares).IdentifyAsync(cancel);
         }
 
         return FindMemberOn(machine, await new ClusterHealth(http).ListAsync(cancel))?.IdText;

@@ -25,6 +25,9 @@ public sealed record FleetConfig
     /// <summary>The socket that this machine's etcd opens for root. It is used instead of etcd's ports.</summary>
     public string? EtcdRootSocket { get; init; }
 
+    /// <summary>If the member of <see cref="EtcdServers"/> fails, fleetd uses the other members at their peer URLs.</summary>
+    public bool EtcdPeers { get; init; }
+
     public string? EtcdUsername { get; init; }
 
     public string? EtcdPassword { get; init; }

@@ -22,7 +22,7 @@ public static class FleetConfigReader
         "token_limit", "disable_engine", "disable_watches", "enable_grpc", "verify_units", "authorized_keys_file",
         "listen", "advertise_api", "tls_cert_file", "tls_key_file", "tls_client_ca_file",
         "unit_manager", "state_dir", "machine_id", "leave_running", "engine_reschedule_grace", "fence", "fence_margin",
-        "docker_endpoint", "memory",
+        "docker_endpoint", "memory", "etcd_peers",
     ];
 
     /// <param name="fileText">The text of fleet.conf; null for none.</param>
@@ -88,6 +88,7 @@ public static class FleetConfigReader
         "verbosity" => config with { Verbosity = setting.Integer() },
         "etcd_servers" => config with { EtcdServers = [.. setting.List().Select(setting.EtcdAddress)] },
         "etcd_root_socket" => config with { EtcdRootSocket = setting.SocketPath() },
+        "etcd_peers" => config with { EtcdPeers = setting.Boolean() },
         "etcd_username" => config with { EtcdUsername = setting.Optional() },
         "etcd_password" => config with { EtcdPassword = setting.Optional() },
         "etcd_keyfile" => config with { EtcdKeyFile = setting.Optional() },

@@ -11,8 +11,10 @@ using Microsoft.AspNetCore.Http;
 namespace Coreutil.Etcd.Server.Api.Peers;
 
 /// <summary>The peer port. Joining members and proxies read the member list here (etcd.md §2). Also has etcd 0.4's administration (etcd.md §2.1).</summary>
+/// <param name="clients">The client API, if every https connection has shown a peer's certificate and may use it as root.</param>
 internal sealed class PeerHandler(
-    LocalMember member, BrowserGuard guard, AccessCheck access, MembersHandler members, StatusHandlers status, PeerStreamHandler streams)
+    LocalMember member, BrowserGuard guard, AccessCheck access, MembersHandler members, StatusHandlers status, PeerStreamHandler streams,
+    RequestDelegate? clients)
 {
     private const string MachinesPath = "/v2/admin/machines/";
     private const string RemovePath = "/remove/";
@@ -34,8 +36,20 @@ internal sealed class PeerHandler(
         var path when path.StartsWith("/coreutil/", StringComparison.Ordinal) => streams.HandleAsync(context, path),
         var path when path.StartsWith(MachinesPath, StringComparison.Ordinal) => MachineAsync(context, path[MachinesPath.Length..]),
         var path when path.StartsWith(RemovePath, StringComparison.Ordinal) => Reply.ByMethodAsync(context, ("DELETE", () => RemoveAsync(context, path[RemovePath.Length..]))),
-        _ => Reply.NotFoundAsync(context),
+        _ => ServeClientAsync(context),
     };
+
+    /// <summary>This gives a peer no new power, because its raft messages can replace all data.</summary>
+    private Task ServeClientAsync(HttpContext context)
+    {
+        if (clients is null || !context.Request.IsHttps)
+        {
+            return Reply.NotFoundAsync(context);
+        }
+
+        LocalRoot.Grant(context);
+        return clients(context);
+    }
 
     private Task MachineAsync(HttpContext context, string name) => Reply.ByMethodAsync(
         context,

@@ -46,6 +46,11 @@ internal sealed record EtcdSettings(EtcdConfig Config, Joining Joining, bool IsD
                 warnings = warnings.Add($"etcdmain: no data-dir provided, using default data-dir ./{config.EffectiveDataDirectory}");
             }
 
+            if (config is { HasRootForPeers: true, PeerTls.RequiresClientCertificate: false })
+            {
+                warnings = warnings.Add("etcdmain: --root-for-peers has no effect without --peer-client-cert-auth");
+            }
+
             return new EtcdSettings(config, ToJoining(given), Flag(given, "debug"), warnings, null);
         }
         catch (FormatException wrong)
@@ -184,6 +189,7 @@ internal sealed record EtcdSettings(EtcdConfig Config, Joining Joining, bool IsD
             Cors = List(given, "cors"),
             ClientTls = Tls(given, ""),
             PeerTls = Tls(given, "peer-"),
+            HasRootForPeers = Flag(given, "root-for-peers"),
             Proxy = new ProxySettings
             {
                 IsReadOnly = Text(given, "proxy") == "readonly",

@@ -43,6 +43,7 @@ internal sealed class FleetdFlags
         "verbosity" => "A number above 0 logs debug messages (default: 0)",
         "etcd_servers" => "The addresses of etcd (default: http://127.0.0.1:2379,http://127.0.0.1:4001)",
         "etcd_root_socket" => "The path of the socket for root of this machine's etcd",
+        "etcd_peers" => "Use the other members at their peer URLs while this machine's etcd fails (default: false)",
         "etcd_username" => "The user for etcd",
         "etcd_password" => "The password for etcd. Other users can read a flag, so prefer the file",
         "etcd_keyfile" => "The key of the certificate for etcd",
