@@ -114,7 +114,7 @@ internal sealed record EtcdSettings(EtcdConfig Config, Joining Joining, bool IsD
         {
             try
             {
-                text = File.ReadAllText(file);
+                text = TextFile.Read(file).Text;
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
             {
