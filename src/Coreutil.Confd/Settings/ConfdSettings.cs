@@ -8,6 +8,12 @@ public sealed record ConfdSettings
 {
     public string Backend { get; init; } = "etcd";
 
+    /// <summary>
+    /// True for a call of the form <c>confd BACKEND</c>, which is that of the fork abtreece/confd. Where the fork and upstream confd
+    /// disagree, the fork's meaning then applies.
+    /// </summary>
+    public bool IsForkForm { get; init; }
+
     /// <summary>The API of etcd that the etcd backend uses.</summary>
     public ApiVersion EtcdApi { get; init; }
 
