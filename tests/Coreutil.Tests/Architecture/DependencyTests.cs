@@ -10,6 +10,7 @@ public sealed class DependencyTests
     [InlineData("Coreutil.Core", "")]
     [InlineData("Coreutil.Raft", "")]
     [InlineData("Coreutil.Etcd.Api", "")]
+    [InlineData("Coreutil.Yaml", "")]
     [InlineData("Coreutil.Etcd.Client", "Coreutil.Core Coreutil.Etcd.Api")]
     [InlineData("Coreutil.Etcd.Server", "Coreutil.Core Coreutil.Etcd.Api Coreutil.Raft")]
     [InlineData("Coreutil.Units", "Coreutil.Core")]
@@ -17,7 +18,7 @@ public sealed class DependencyTests
     [InlineData("Coreutil.UnitExecutor", "Coreutil.Supervisor")]
     [InlineData("Coreutil.Fleet", "Coreutil.Core Coreutil.Etcd.Api Coreutil.Etcd.Client Coreutil.Units")]
     [InlineData("Coreutil.Confd", "Coreutil.Core Coreutil.Etcd.Api Coreutil.Etcd.Client")]
-    [InlineData("Coreutil.CloudInit", "Coreutil.Core Coreutil.Units")]
+    [InlineData("Coreutil.CloudInit", "Coreutil.Core Coreutil.Units Coreutil.Yaml")]
     [InlineData(
         "Coreutil.Cluster", "Coreutil.CloudInit Coreutil.Core Coreutil.Etcd.Api Coreutil.Etcd.Client Coreutil.Etcd.Server Coreutil.Fleet")]
     public void An_assembly_references_only_what_the_architecture_allows(string assembly, string allowed)
