@@ -43,6 +43,19 @@ internal sealed class ChildMap : IReadOnlyCollection<(string Name, StoreNode Nod
         return place < 0 ? null : page._nodes[place];
     }
 
+    /// <summary>The last name that sorts before <paramref name="limit"/>, or null.</summary>
+    public string? LastNameBefore(string limit)
+    {
+        int found = Search(limit);
+        int place = (found >= 0 ? found : ~found) - 1;
+        if (place < 0)
+        {
+            return null;
+        }
+
+        return IsLeaf ? _names[place] : _pages[place].LastNameBefore(limit);
+    }
+
     public ChildMap With(string name, StoreNode node)
     {
         var root = Put(name, node);

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using Coreutil.Etcd.Api;
 
 namespace Coreutil.Etcd.Server.V2;
@@ -40,7 +39,7 @@ internal sealed class KeyStore(StoreView start)
         {
             StoreAction.Set => Set(command, path),
             StoreAction.Create => Create(command, path),
-            StoreAction.CreateInOrder => Create(command, path.Child((_view.Index + 1).ToString("D20", CultureInfo.InvariantCulture))),
+            StoreAction.CreateInOrder => Create(command, path.Child(QueueOrder.NextName(_view, command))),
             StoreAction.Update => Update(command, path),
             StoreAction.CompareAndSwap => CompareAndSwap(command, path),
             StoreAction.Delete => Delete(command, path),

@@ -28,7 +28,7 @@ internal sealed class ReplicatedStore(ConsensusLoop loop, StoreStateMachine mach
             return StoreResult.Refused(full);
         }
 
-        return StoreResult.Of(await loop.ProposeAsync(command, cancel));
+        return StoreResult.Of(await loop.ProposeAsync(QueueOrder.Marked(command, View), cancel));
     }
 
     /// <summary>Changes the members. A timeout is reported as for a command.</summary>

@@ -39,7 +39,7 @@ internal enum StoreAction : byte
 /// </summary>
 internal sealed record StoreCommand(StoreAction Action, string Key, DateTimeOffset Now) : ICommand
 {
-    byte ICommand.Format => StoreCommandCodec.Format;
+    byte ICommand.Format => FollowsLastEntry ? StoreCommandCodec.FormatWithQueueOrder : StoreCommandCodec.Format;
 
     public StoreSpace Space { get; init; }
 
@@ -52,6 +52,9 @@ internal sealed record StoreCommand(StoreAction Action, string Key, DateTimeOffs
     /// <summary>The command keeps the value, renews the TTL and wakes no watcher.</summary>
     public bool IsRefresh { get; init; }
 
+    /// <summary>A POST takes a higher number than all entries of its queue (<see cref="QueueOrder"/>).</summary>
+    public bool FollowsLastEntry { get; init; }
+
     public DateTimeOffset? Deadline { get; init; }
 
     /// <summary>The total shift of the cluster's time when <see cref="Now"/> was read.</summary>
@@ -62,6 +65,18 @@ internal sealed record StoreCommand(StoreAction Action, string Key, DateTimeOffs
 
     /// <summary>0: not compared.</summary>
     public ulong PrevIndex { get; init; }
+
+    /// <summary>Selects the action (etcd.md §1.3).</summary>
+    public static StoreAction ActionOf(string method, bool? prevExist, bool isCompare) => (method, prevExist, isCompare) switch
+    {
+        ("POST", _, _) => StoreAction.CreateInOrder,
+        ("DELETE", _, true) => StoreAction.CompareAndDelete,
+        ("DELETE", _, false) => StoreAction.Delete,
+        (_, false, _) => StoreAction.Create,
+        (_, _, true) => StoreAction.CompareAndSwap,
+        (_, true, _) => StoreAction.Update,
+        _ => StoreAction.Set,
+    };
 
     /// <summary>The same command after the cluster's time was moved. The target date of a <see cref="StoreAction.MoveTime"/> stays as it is.</summary>
     public StoreCommand InTimeMovedBy(TimeSpan shift)

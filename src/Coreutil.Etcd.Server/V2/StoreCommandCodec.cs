@@ -12,6 +12,9 @@ internal static class StoreCommandCodec
 {
     public const byte Format = 3;
 
+    /// <summary>Only a command with <see cref="Marks.FollowsLastEntry"/> has this format, because format 3 ignores the mark.</summary>
+    public const byte FormatWithQueueOrder = 4;
+
     [Flags]
     private enum Marks : byte
     {
@@ -20,6 +23,7 @@ internal static class StoreCommandCodec
         Recursive = 2,
         Refresh = 4,
         Deadline = 8,
+        FollowsLastEntry = 16,
     }
 
     public static void Write(RentedBuffer output, StoreCommand command)
@@ -53,6 +57,7 @@ internal static class StoreCommandCodec
             IsDirectory = marks.HasFlag(Marks.Directory),
             IsRecursive = marks.HasFlag(Marks.Recursive),
             IsRefresh = marks.HasFlag(Marks.Refresh),
+            FollowsLastEntry = marks.HasFlag(Marks.FollowsLastEntry),
             Deadline = marks.HasFlag(Marks.Deadline) ? now.AddTicks(lifetime) : null,
         };
     }
@@ -61,5 +66,6 @@ internal static class StoreCommandCodec
         (command.IsDirectory ? Marks.Directory : Marks.None)
         | (command.IsRecursive ? Marks.Recursive : Marks.None)
         | (command.IsRefresh ? Marks.Refresh : Marks.None)
+        | (command.FollowsLastEntry ? Marks.FollowsLastEntry : Marks.None)
         | (command.Deadline is null ? Marks.None : Marks.Deadline);
 }

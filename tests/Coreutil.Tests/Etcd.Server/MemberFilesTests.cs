@@ -31,7 +31,7 @@ public sealed class MemberFilesTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Theory]
-    [InlineData("command", "has command format 4, this release reads 2 to 3")]
+    [InlineData("command", "has command format 5, this release reads 2 to 4")]
     [InlineData("snapshot", "has snapshot format 3, this release reads 2")]
     [InlineData("log", "has log format 2, this release reads 1")]
     public async Task Data_of_a_newer_release_is_refused_and_none_of_its_damage_is_repaired(string kind, string reason)
@@ -98,7 +98,7 @@ public sealed class MemberFilesTests : IDisposable
     private void WriteNewerData(string kind)
     {
         byte[] command = Encode(default, Set("/k"));
-        WriteLog(kind == "command" ? [4, .. command[1..]] : command);
+        WriteLog(kind == "command" ? [5, .. command[1..]] : command);
         string segment = Assert.Single(Directory.GetFiles(Segments));
         if (kind == "log")
         {

@@ -112,7 +112,8 @@ internal abstract record KeysRequest
         }
 
         string prevValue = method == "POST" ? "" : form["prevValue"] ?? "";
-        var action = ActionOf(method, method == "PUT" && form["prevExist"] is { } word ? Flag(word) : null, prevValue.Length > 0 || prevIndex > 0);
+        bool? prevExist = method == "PUT" && form["prevExist"] is { } word ? Flag(word) : null;
+        var action = StoreCommand.ActionOf(method, prevExist, prevValue.Length > 0 || prevIndex > 0);
         return (new Write(new StoreCommand(action, key, now)
         {
             Value = form.Bytes("value") ?? default,
@@ -124,18 +125,6 @@ internal abstract record KeysRequest
             PrevIndex = method == "POST" ? 0 : prevIndex,
         }), null);
     }
-
-    /// <summary>Selects the action (etcd.md §1.3).</summary>
-    private static StoreAction ActionOf(string method, bool? prevExist, bool isCompare) => (method, prevExist, isCompare) switch
-    {
-        ("POST", _, _) => StoreAction.CreateInOrder,
-        ("DELETE", _, true) => StoreAction.CompareAndDelete,
-        ("DELETE", _, false) => StoreAction.Delete,
-        (_, false, _) => StoreAction.Create,
-        (_, _, true) => StoreAction.CompareAndSwap,
-        (_, true, _) => StoreAction.Update,
-        _ => StoreAction.Set,
-    };
 
     /// <summary>The nanoseconds since 1970 overflow as in Go, so a huge TTL can give a deadline in the past.</summary>
     private static DateTimeOffset? Deadline(ulong? ttlSeconds, DateTimeOffset now)

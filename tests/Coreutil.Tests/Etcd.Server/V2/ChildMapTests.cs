@@ -4,6 +4,17 @@ namespace Coreutil.Tests.Etcd.Server.V2;
 
 public sealed class ChildMapTests
 {
+    [Fact]
+    public void The_name_before_a_limit_is_found_on_every_page()
+    {
+        string[] names = [.. Enumerable.Range(0, 700).Select(number => $"{2 * number:D4}")];
+        var map = names.Aggregate(ChildMap.Empty, (children, name) => children.With(name, StoreNode.Root));
+
+        Assert.All(
+            Enumerable.Range(0, 1402).Select(number => $"{number:D4}"),
+            limit => Assert.Equal(names.LastOrDefault(name => string.CompareOrdinal(name, limit) < 0), map.LastNameBefore(limit)));
+    }
+
     [Theory]
     [InlineData(30)]
     [InlineData(3000)]
