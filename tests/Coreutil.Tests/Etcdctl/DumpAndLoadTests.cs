@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Coreutil.Applets.Etcdctl;
 using Coreutil.Applets.Etcdctl.Commands;
 using Coreutil.Etcd.Api;
@@ -9,6 +10,13 @@ namespace Coreutil.Tests.Etcdctl;
 
 public sealed class DumpAndLoadTests
 {
+    private const string Checked = """
+        {"dump":2,"authentication":false}
+        {"key":"/a","value":"1"}
+        {"key":"/b","value":"2"}
+        {"end":true,"records":2}
+        """;
+
     [Fact]
     public async Task Any_number_of_keys_is_loaded()
     {
@@ -49,7 +57,90 @@ public sealed class DumpAndLoadTests
     {
         var failure = await Assert.ThrowsAsync<EtcdctlFailure>(() => LoadAsync(new FakeKeys(), "\n{\"key\":\"/a\",\"value\":\"1\"}\n\n{}\n"));
 
-        Assert.Equal("etcdctl: line 4 has no key; the lines before it are loaded\n", failure.Message);
+        Assert.Equal("etcdctl: line 4 has no key; nothing was loaded\n", failure.Message);
+    }
+
+    [Fact]
+    public async Task A_checked_dump_that_is_cut_at_any_character_writes_nothing()
+    {
+        for (int length = 1; length < Checked.Length; length++)
+        {
+            var keys = new FakeKeys();
+
+            var failure = await Assert.ThrowsAsync<EtcdctlFailure>(() => LoadAsync(keys, Checked[..length]));
+
+            Assert.EndsWith("; nothing was loaded\n", failure.Message, StringComparison.Ordinal);
+            Assert.Empty(keys.History);
+        }
+    }
+
+    [Theory]
+    [InlineData(0, "line 3 ends a dump whose beginning is missing")]
+    [InlineData(1, "line 3 ends a dump of 2 records, but 1 are there")]
+    [InlineData(3, "the dump that begins at line 1 is cut off")]
+    public async Task A_missing_line_is_noticed_even_if_a_whole_dump_follows(int missing, string complaint)
+    {
+        string rest = string.Join('\n', Checked.Split('\n').Where((_, number) => number != missing));
+
+        var failure = await Assert.ThrowsAsync<EtcdctlFailure>(() => LoadAsync(new FakeKeys(), $"{rest}\n{Checked}"));
+
+        Assert.Contains(complaint, failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Joined_dumps_are_loaded_also_as_an_editor_of_Windows_saves_them()
+    {
+        Assert.Equal(4, await LoadAsync(new FakeKeys(), $"\uFEFF{Checked}\n{Checked}\n".ReplaceLineEndings("\r\n")));
+    }
+
+    // The clock shows 03:04:05.
+    [Fact]
+    public async Task The_time_since_a_checked_dump_counts_and_expired_keys_are_left_out()
+    {
+        var keys = new ScriptedKeys().Answer("set", "/d", 1).Answer("set", "/d/k", 2).Answer("set", "/e", 3);
+        var writer = new TreeWriter(keys, new SteppedTime());
+
+        await LoadAsync(writer, """
+            {"key":"/lock","value":"me","ttl":60,"expiration":"2026-01-02T03:04:05Z"}
+            {"key":"/d","dir":true,"ttl":90,"expiration":"2026-01-02T03:04:34.5Z"}
+            {"key":"/d/k","value":"permanent"}
+            {"key":"/gone","dir":true,"ttl":9,"expiration":"2026-01-02T03:00:00Z"}
+            {"key":"/gone/deep/k","value":"permanent"}
+            {"key":"/e","value":"by a clock that is ahead","ttl":7,"expiration":"2026-01-03T00:00:00Z"}
+            """);
+
+        Assert.Equal(["set /d= dir ttl=30 prevExist=False", "set /d/k=permanent", "set /e=by a clock that is ahead ttl=7"], keys.Asked);
+        Assert.Equal(["/gone", "/gone/deep/k", "/lock"], writer.Expired.Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public async Task Large_values_and_the_entries_of_a_queue_are_written_one_at_a_time()
+    {
+        string large = new('x', (TreeWriter.BatchCharacters / 2) + 1);
+        var entries = Enumerable.Range(300, 20).Select(number => new TreeRecord($"/q/{QueueEntry.NameOf((ulong)number)}", "v", null));
+        TreeRecord[] records = [.. Enumerable.Range(0, 4).Select(number => new TreeRecord($"/large/{number}", large, null)), .. entries];
+        var open = new ConcurrentDictionary<string, string>(StringComparer.Ordinal);
+        var keys = new FakeKeys
+        {
+            Writing = async (key, cancel) =>
+            {
+                Assert.True(open.TryAdd(key.Split('/')[1], key), $"{key} is sent before the answer for its sibling");
+                await Task.Delay(5, cancel);
+                open.TryRemove(key.Split('/')[1], out _);
+            },
+        };
+
+        Assert.Equal(24, await LoadAsync(keys, string.Join('\n', records.Select(record => record.ToJson()))));
+    }
+
+    [Fact]
+    public async Task The_key_of_a_failed_write_is_known()
+    {
+        var writer = new TreeWriter(new FakeKeys { FailingKey = ("/b", new EtcdUnavailableException(["refused"])) }, new SteppedTime());
+
+        await Assert.ThrowsAsync<EtcdUnavailableException>(() => LoadAsync(writer, Checked));
+
+        Assert.Equal("/b", writer.FailedKey);
     }
 
     [Fact]
@@ -58,16 +149,18 @@ public sealed class DumpAndLoadTests
         var keys = new ScriptedKeys().Answer("get", "/a", 1, "1").Answer("get", "/_hidden/b", 1, "2");
         using var output = new StringWriter { NewLine = "\n" };
 
-        await DumpCommand.RunAsync(keys, output, ["/a", "/_hidden"], progress: null, CancellationToken.None);
+        await DumpCommand.WriteAsync(keys, output, ["/a", "/_hidden"], hasDeadlines: false, progress: null, CancellationToken.None);
 
         Assert.Equal("{\"key\":\"/a\",\"value\":\"1\"}\n{\"key\":\"/_hidden/b\",\"value\":\"2\"}\n", output.ToString());
         Assert.Equal(["get /a recursive", "get /_hidden recursive"], keys.Asked);
     }
 
-    private static async Task<long> LoadAsync(IKeysApi keys, string text)
+    private static Task<long> LoadAsync(IKeysApi keys, string text) => LoadAsync(new TreeWriter(keys, new SteppedTime()), text);
+
+    private static async Task<long> LoadAsync(TreeWriter writer, string text)
     {
         using var input = DumpReader.Of(new StringReader(text));
-        return await LoadCommand.RunAsync(keys, input, progress: null, CancellationToken.None)
-            .WaitAsync(TimeSpan.FromMinutes(1));
+        await LoadCommand.LoadAsync(writer, input, progress: null, CancellationToken.None).WaitAsync(TimeSpan.FromMinutes(1));
+        return writer.Written;
     }
 }

@@ -332,6 +332,12 @@ public sealed class EtcdctlRequestTests
                 return;
             }
 
+            if (context.Request.Path == "/v2/auth/enable")
+            {
+                await context.Response.WriteAsync("""{"enabled":false}""");
+                return;
+            }
+
             if (context.Request.Path == "/v2/keys/key")
             {
                 context.RequestAborted.Register(() => isKeyGivenUp.TrySetResult());

@@ -20,7 +20,7 @@ public sealed class TreeRecordTests
             7));
         var output = new StringWriter { NewLine = "\n" };
 
-        await DumpCommand.RunAsync(_keys, output, ["/"], progress: null, CancellationToken.None);
+        await DumpCommand.WriteAsync(_keys, output, ["/"], hasDeadlines: false, progress: null, CancellationToken.None);
 
         Assert.Equal(
             """
@@ -35,11 +35,19 @@ public sealed class TreeRecordTests
     }
 
     [Fact]
+    public void A_key_in_its_last_moment_does_not_become_permanent()
+    {
+        var overdue = Leaf("/lock", "me") with { TtlSeconds = 0, Expiration = DateTimeOffset.UnixEpoch };
+
+        Assert.Equal(TimeSpan.FromSeconds(1), Assert.Single(TreeRecord.Of(overdue)).Ttl);
+    }
+
+    [Fact]
     public void A_record_can_be_parsed_from_its_text()
     {
         foreach (var record in (TreeRecord[])[new("/a", "v\n", TimeSpan.FromSeconds(9)), new("/d", null, null), new("/e", "", null), new("/\udcff", "a\udcfe\0", null)])
         {
-            Assert.Equal(record, TreeRecord.Parse(record.ToJson(), 1));
+            Assert.Equal(record, TreeRecord.ParseLine(record.ToJson(), 1));
         }
     }
 
@@ -49,9 +57,11 @@ public sealed class TreeRecordTests
     [InlineData("""{"key":"/a"}""", "line 3 must have either a value or")]
     [InlineData("""{"key":"/a","value":"v","dir":true}""", "line 3 must have either a value or")]
     [InlineData("""{"key":"/a","value":"v","ttl":-1}""", "line 3 has a ttl")]
+    [InlineData("""{"key":"/a","value":"v","ttl":1,"expiration":"soon"}""", "line 3 has an expiration")]
+    [InlineData("""{"dump":3}""", "line 3 begins a dump of format 3, and this release reads 2")]
     public void An_invalid_line_is_reported(string line, string complaint)
     {
-        Assert.StartsWith(complaint, Assert.Throws<FormatException>(() => TreeRecord.Parse(line, 3)).Message, StringComparison.Ordinal);
+        Assert.StartsWith(complaint, Assert.Throws<FormatException>(() => TreeRecord.ParseLine(line, 3)).Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -67,10 +77,11 @@ public sealed class TreeRecordTests
             {"key":"/t","dir":true,"ttl":90}
             {"key":"/t/y","value":"","ttl":5}
             """));
+        var writer = new TreeWriter(_keys, TimeProvider.System);
 
-        long loaded = await LoadCommand.RunAsync(_keys, input, progress: null, CancellationToken.None);
+        await LoadCommand.LoadAsync(writer, input, progress: null, CancellationToken.None);
 
-        Assert.Equal(3, loaded);
+        Assert.Equal(3, writer.Written);
         Assert.Equal(["set /a=1", "set /t= dir ttl=90 prevExist=False", "set /t= dir ttl=90 prevExist=True", "set /t/y= ttl=5"], _keys.Asked);
     }
 

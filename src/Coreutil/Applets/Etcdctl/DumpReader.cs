@@ -1,19 +1,23 @@
 namespace Coreutil.Applets.Etcdctl;
 
-/// <summary>Reads the lines of a dump and counts the progress. Empty lines are skipped.</summary>
+/// <summary>
+/// Reads the lines of a dump twice: for the check, and for the load. A pipe can be read only once, so its lines stay in memory in between.
+/// Empty lines are skipped.
+/// </summary>
 internal sealed class DumpReader : IDisposable
 {
     private readonly TextReader _text;
     private readonly FileStream? _file;
+    private readonly Queue<string> _kept = new();
+    private Func<CancellationToken, ValueTask<string?>> _readLine;
 
-    private DumpReader(TextReader text, FileStream? file) => (_text, _file) = (text, file);
+    private DumpReader(TextReader text, FileStream? file)
+    {
+        (_text, _file) = (text, file);
+        _readLine = file is { CanSeek: true } ? text.ReadLineAsync : ReadAndKeepAsync;
+    }
 
     public long LineNumber { get; private set; }
-
-    /// <summary>The number of bytes read so far. 0 if the input is not a file.</summary>
-    public long Position => _file?.Position ?? 0;
-
-    public long BaseStreamLength => _file is { CanSeek: true } ? _file.Length : 0;
 
     public static DumpReader Of(TextReader text) => new(text, null);
 
@@ -23,16 +27,34 @@ internal sealed class DumpReader : IDisposable
         return new(new StreamReader(file), file);
     }
 
-    public async Task<string?> ReadAsync(CancellationToken cancel)
+    /// <exception cref="FormatException">The line is invalid. The message contains the line number and the reason.</exception>
+    public async Task<DumpLine?> ReadAsync(CancellationToken cancel)
     {
-        for (; ; )
+        while (await _readLine(cancel) is { } line)
         {
-            string? line = await _text.ReadLineAsync(cancel);
             LineNumber++;
-            if (line is null || line.AsSpan().Trim().Length > 0)
+            // Editors of Windows put a byte order mark before the first line.
+            if (line.TrimStart('\uFEFF') is var text && !string.IsNullOrWhiteSpace(text))
             {
-                return line;
+                return TreeRecord.ParseLine(text, LineNumber);
             }
+        }
+
+        return null;
+    }
+
+    /// <summary>Begins the second reading.</summary>
+    public void Rewind()
+    {
+        LineNumber = 0;
+        if (_file is { CanSeek: true })
+        {
+            _file.Position = 0;
+            _readLine = new StreamReader(_file).ReadLineAsync;
+        }
+        else
+        {
+            _readLine = _ => new(_kept.TryDequeue(out string? line) ? line : null);
         }
     }
 
@@ -42,5 +64,16 @@ internal sealed class DumpReader : IDisposable
         {
             _text.Dispose();
         }
+    }
+
+    private async ValueTask<string?> ReadAndKeepAsync(CancellationToken cancel)
+    {
+        string? line = await _text.ReadLineAsync(cancel);
+        if (line is not null)
+        {
+            _kept.Enqueue(line);
+        }
+
+        return line;
     }
 }

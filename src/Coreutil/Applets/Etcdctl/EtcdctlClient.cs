@@ -21,6 +21,18 @@ internal sealed class EtcdctlClient(EtcdHttpClient http, ApiVersion api, TimePro
 
     public async Task<IAuthApi> AuthAsync(CancellationToken cancel) => await IsV3Async(cancel) ? new GatewayAuth(new(http)) : new AuthApi(http);
 
+    /// <summary>Everybody may ask this over the v2 API. Over the v3 API the only sign is that this client logs in.</summary>
+    public async Task<bool> IsAuthenticationOnAsync(CancellationToken cancel)
+    {
+        if (await IsV3Async(cancel))
+        {
+            return http.HasUser;
+        }
+
+        var reply = await http.SendAsync(new(HttpMethod.Get, "/v2/auth/enable"), cancel);
+        return reply.IsSuccess && reply.Body.AsSpan().IndexOf("\"enabled\":true"u8) >= 0;
+    }
+
     public void Dispose() => http.Dispose();
 
     private async Task<bool> IsV3Async(CancellationToken cancel) => (api == ApiVersion.Auto ? await ApiDetection.FindAsync(http, cancel) : api) == ApiVersion.V3;

@@ -91,11 +91,12 @@ internal sealed class EtcdctlSession(AppletContext context)
     }
 
     /// <summary>Runs a command on whole trees. Unless --timeout is set, a reply may take a minute.</summary>
-    public Task<int> OnTreeAsync(ParseResult parsed, Func<IKeysApi, CancellationToken, Task<int>> run, CancellationToken cancel) => TryAsync(
+    public Task<int> OnTreeAsync(
+        ParseResult parsed, Func<EtcdctlClient, CancellationToken, Task<int>> run, CancellationToken cancel) => TryAsync(
         async () =>
         {
             using var client = await Connection(parsed).OpenAsync(cancel, parsed.GetResult(Options.Timeout) is { Implicit: false } ? null : TimeSpan.FromMinutes(1));
-            return await run(client.Keys, cancel);
+            return await run(client, cancel);
         },
         cancel);
 

@@ -10,7 +10,7 @@ namespace Coreutil.Applets.Etcdctl;
 /// A line of a dumped tree, such as <c>{"key":"/a","value":"v","ttl":60}</c> or <c>{"key":"/d","dir":true}</c>. It is a key with its value, or a directory.
 /// Directories have a line only if they are empty or have a TTL.
 /// </summary>
-internal sealed record TreeRecord(string Key, string? Value, TimeSpan? Ttl)
+internal sealed record TreeRecord(string Key, string? Value, TimeSpan? Ttl) : DumpLine
 {
     private const string Base64 = "Base64";
 
@@ -19,21 +19,37 @@ internal sealed record TreeRecord(string Key, string? Value, TimeSpan? Ttl)
 
     public bool IsDirectory => Value is null;
 
+    /// <summary>The deadline by the clock of the source. Only <c>dump --checked</c> writes it.</summary>
+    public DateTimeOffset? Expiration { get; init; }
+
+    /// <summary>The TTL for a write at this time. It is never longer than at the dump, even if this machine's clock is behind.</summary>
+    public TimeSpan? TtlAt(DateTimeOffset now)
+    {
+        if (Ttl is not { } dumped || Expiration is not { } deadline)
+        {
+            return Ttl;
+        }
+
+        return TimeSpan.FromSeconds(Math.Clamp(Math.Ceiling((deadline - now).TotalSeconds), 1, dumped.TotalSeconds));
+    }
+
     /// <summary>Returns the records of a tree, parents before their children.</summary>
     public static IEnumerable<TreeRecord> Of(KeyNode node)
     {
-        TimeSpan? ttl = node.TtlSeconds == 0 ? null : TimeSpan.FromSeconds(Math.Max(1, node.TtlSeconds));
+        // A key that is about to be removed has a deadline, but no seconds left.
+        TimeSpan? ttl = node is { TtlSeconds: 0, Expiration: null } ? null : TimeSpan.FromSeconds(Math.Max(1, node.TtlSeconds));
         if (!node.IsDirectory)
         {
-            return [new TreeRecord(node.Key, node.Value ?? "", ttl)];
+            return [new TreeRecord(node.Key, node.Value ?? "", ttl) { Expiration = node.Expiration }];
         }
 
         bool isRoot = node.Key.Length == 0 || node.Key == "/";
-        ImmutableArray<TreeRecord> itself = !isRoot && (ttl is not null || node.Nodes.IsDefaultOrEmpty) ? [new TreeRecord(node.Key, null, ttl)] : [];
+        bool hasLine = !isRoot && (ttl is not null || node.Nodes.IsDefaultOrEmpty);
+        ImmutableArray<TreeRecord> itself = hasLine ? [new TreeRecord(node.Key, null, ttl) { Expiration = node.Expiration }] : [];
         return itself.Concat(node.Nodes.IsDefault ? [] : node.Nodes.SelectMany(Of));
     }
 
-    public string ToJson() => Encoding.UTF8.GetString(EtcdJson.Write(writer =>
+    public override string ToJson() => Encoding.UTF8.GetString(EtcdJson.Write(writer =>
     {
         writer.WriteStartObject();
         WriteText(writer, "key", Key);
@@ -51,16 +67,26 @@ internal sealed record TreeRecord(string Key, string? Value, TimeSpan? Ttl)
             writer.WriteNumber("ttl"u8, (long)left.TotalSeconds);
         }
 
+        if (Expiration is { } deadline)
+        {
+            writer.WriteString("expiration"u8, deadline.UtcDateTime);
+        }
+
         writer.WriteEndObject();
     }));
 
     /// <exception cref="FormatException">The line is invalid. The message contains the line number and the reason.</exception>
-    public static TreeRecord Parse(string line, long lineNumber)
+    public static DumpLine ParseLine(string line, long lineNumber)
     {
         try
         {
             using var document = JsonDocument.Parse(line);
             var record = document.RootElement;
+            if (record.ValueKind == JsonValueKind.Object && DumpMark.Read(record, lineNumber) is { } mark)
+            {
+                return mark;
+            }
+
             if (record.ValueKind != JsonValueKind.Object || ReadText(record, "key") is not { } key)
             {
                 throw new FormatException($"line {lineNumber} has no key");
@@ -79,12 +105,25 @@ internal sealed record TreeRecord(string Key, string? Value, TimeSpan? Ttl)
                 throw new FormatException(string.Create(CultureInfo.InvariantCulture, $"line {lineNumber} has a ttl that is not a number of seconds"));
             }
 
-            return new TreeRecord(key, value, seconds == 0 ? null : TimeSpan.FromSeconds(seconds));
+            var expiration = ReadExpiration(record, hasTtl: seconds > 0, lineNumber);
+            return new TreeRecord(key, value, seconds == 0 ? null : TimeSpan.FromSeconds(seconds)) { Expiration = expiration };
         }
         catch (Exception malformed) when (malformed is JsonException or InvalidOperationException)
         {
             throw new FormatException($"line {lineNumber} is no JSON: {malformed.Message}", malformed);
         }
+    }
+
+    private static DateTimeOffset? ReadExpiration(JsonElement record, bool hasTtl, long lineNumber)
+    {
+        if (!record.TryGetProperty("expiration"u8, out var text))
+        {
+            return null;
+        }
+
+        return hasTtl && text.ValueKind == JsonValueKind.String && text.TryGetDateTimeOffset(out var deadline)
+            ? deadline
+            : throw new FormatException($"line {lineNumber} has an expiration that is no date, or has no ttl beside it");
     }
 
     private static bool TryReadTtl(JsonElement ttl, out long seconds)

@@ -8,20 +8,27 @@ namespace Coreutil.Applets.Etcdctl.Commands;
 /// <summary>Writes whole trees to stdout, one key per line, as input for <c>load</c>. This command is an addition of coreutil.</summary>
 internal static class DumpCommand
 {
+    public const string NoUsers = "A dump has no users and roles: create them in the target, and run etcdctl auth enable there";
+
     public static Command Create(EtcdctlSession session)
     {
         var words = EtcdctlSession.Words("[key...]");
         var command = new Command("dump", "write a tree to stdout as JSON lines, with what is left of TTLs; hidden keys are dumped where they are named") { words };
+        var check = new Option<bool>("--checked") { Description = "add deadlines and an end mark, so that load notices expiry and a cut" };
+        command.Options.Add(check);
         command.Hidden = true;
         command.SetAction((parsed, cancel) => session.OnTreeAsync(
             parsed,
-            (keys, unlimited) => RunAsync(keys, session.Context.Out, parsed.GetRequiredValue(words) is { Length: > 0 } named ? named : ["/"], session.Context.Progress, unlimited),
+            (client, unlimited) => RunAsync(client, session.Context, parsed.GetRequiredValue(words), parsed.GetValue(check), unlimited),
             cancel));
         return command;
     }
 
-    internal static async Task<int> RunAsync(IKeysApi keys, TextWriter output, string[] roots, ProgressLine? progress, CancellationToken cancel)
+    /// <summary>Returns the number of records.</summary>
+    internal static async Task<long> WriteAsync(
+        IKeysApi keys, TextWriter output, string[] roots, bool hasDeadlines, ProgressLine? progress, CancellationToken cancel)
     {
+        long count = 0;
         foreach (string root in roots)
         {
             var reading = keys.GetAsync(root, new GetOptions(IsRecursive: true, IsSorted: true, NeedsTtl: true), cancel);
@@ -34,8 +41,38 @@ internal static class DumpCommand
 
             foreach (var record in TreeRecord.Of((await reading).Node))
             {
-                await output.WriteLineAsync(record.ToJson().AsMemory(), cancel);
+                await output.WriteLineAsync((hasDeadlines ? record : record with { Expiration = null }).ToJson().AsMemory(), cancel);
+                count++;
             }
+        }
+
+        return count;
+    }
+
+    private static async Task<int> RunAsync(
+        EtcdctlClient client, AppletContext context, string[] named, bool isChecked, CancellationToken cancel)
+    {
+        bool isProtected = await client.IsAuthenticationOnAsync(cancel);
+        if (isChecked)
+        {
+            await context.Out.WriteLineAsync(new DumpMark.Start(isProtected).ToJson());
+        }
+
+        long count = await WriteAsync(client.Keys, context.Out, named.Length > 0 ? named : ["/"], isChecked, context.Progress, cancel);
+        if (isChecked)
+        {
+            await context.Out.WriteLineAsync(new DumpMark.End(count).ToJson());
+        }
+
+        // No client can tell whether there are hidden keys. A script that dumps every night would get this line every night.
+        if (context.ErrorTerminal is not null)
+        {
+            await context.Error.WriteLineAsync("etcdctl: a key or directory whose name begins with _ is dumped only if you name it");
+        }
+
+        if (isProtected)
+        {
+            await context.Error.WriteLineAsync("etcdctl: warning: authentication is on in the source. " + NoUsers);
         }
 
         return ExitCode.Success;

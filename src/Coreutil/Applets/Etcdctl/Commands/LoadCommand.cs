@@ -2,130 +2,97 @@ using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Terminals;
-using Coreutil.Etcd.Api;
-using Coreutil.Etcd.Client;
 
 namespace Coreutil.Applets.Etcdctl.Commands;
 
 /// <summary>Sets the keys from the output of <c>dump</c>. This command is an addition of coreutil.</summary>
 internal static class LoadCommand
 {
-    /// <summary>The number of keys that are written at the same time. Their order does not matter, but a directory is written before its keys.</summary>
-    private const int Clients = 16;
-    private const int Batch = 256;
-
     public static Command Create(EtcdctlSession session)
     {
         var words = EtcdctlSession.Words("[file]");
         var command = new Command("load", "set the keys of a dump, from a file or stdin; keys that are not in it stay") { words };
         command.Hidden = true;
         command.SetAction((parsed, cancel) => session.OnTreeAsync(
-            parsed,
-            async (keys, unlimited) =>
-            {
-                using var input = Open(session.Context, parsed.GetRequiredValue(words));
-                long loaded = await RunAsync(keys, input, session.Context.Progress, unlimited);
-                session.Answer(parsed, session.Context.OutTerminal is null ? "" : $"Loaded {loaded} records\n", writer => writer.WriteNumber("loaded"u8, loaded));
-                return ExitCode.Success;
-            },
-            cancel));
+            parsed, (client, unlimited) => RunAsync(session, parsed, client, parsed.GetRequiredValue(words), unlimited), cancel));
         return command;
     }
 
-    internal static async Task<long> RunAsync(IKeysApi keys, DumpReader input, ProgressLine? progress, CancellationToken cancel)
-    {
-        var pending = new List<TreeRecord>();
-        var directories = new MissingDirectories();
-        long loaded = 0;
-        long size = input.BaseStreamLength;
-        long read = 0;
-        using var step = progress?.Begin(() => $"Loaded {loaded} records{(size > 0 ? $" ({read * 100 / size}%)" : "")}");
-        while (await NextAsync(input, cancel) is { } record)
-        {
-            if (record.IsDirectory || pending.Count == Batch)
-            {
-                await SetAsync(keys, pending, cancel);
-            }
-
-            if (record.IsDirectory)
-            {
-                await SetDirectoryAsync(keys, record, directories, cancel);
-            }
-            else
-            {
-                pending.Add(directories.WithTtl(record));
-            }
-
-            loaded++;
-            read = input.Position;
-        }
-
-        await SetAsync(keys, pending, cancel);
-        return loaded;
-    }
-
-    private static async Task<TreeRecord?> NextAsync(DumpReader input, CancellationToken cancel)
+    /// <summary>Checks the whole dump, and then writes it.</summary>
+    internal static async Task<DumpCheck> LoadAsync(TreeWriter writer, DumpReader input, ProgressLine? progress, CancellationToken cancel)
     {
         try
         {
-            return await input.ReadAsync(cancel) is { } line ? TreeRecord.Parse(line, input.LineNumber) : null;
-        }
-        catch (FormatException malformed)
-        {
-            throw EtcdctlFailure.BadArguments($"etcdctl: {malformed.Message}; the lines before it are loaded");
-        }
-    }
-
-    private static async Task SetAsync(IKeysApi keys, List<TreeRecord> pending, CancellationToken cancel)
-    {
-        await Parallel.ForEachAsync(
-            pending,
-            new ParallelOptions { MaxDegreeOfParallelism = Clients, CancellationToken = cancel },
-            async (record, limit) => await keys.SetAsync(record.Key, record.Value, new SetOptions(record.Ttl), limit));
-        pending.Clear();
-    }
-
-    /// <summary>Creates a directory. If it exists, it gets the new TTL and keeps its content.</summary>
-    private static async Task SetDirectoryAsync(IKeysApi keys, TreeRecord record, MissingDirectories missing, CancellationToken cancel)
-    {
-        try
-        {
-            await keys.SetAsync(record.Key, null, new SetOptions(record.Ttl, PrevExist: false, IsDirectory: true), cancel);
-        }
-        catch (EtcdException refused) when (refused.Error.Code == EtcdErrorCode.NodeExist)
-        {
-            await keys.SetAsync(record.Key, null, new SetOptions(record.Ttl, PrevExist: true, IsDirectory: true), cancel);
-        }
-        catch (EtcdApiException)
-        {
-            missing.Add(record);
-        }
-    }
-
-    /// <summary>The directories of a dump that the server does not support. etcd 3 has only keys. Their TTLs apply to the keys below them.</summary>
-    private sealed class MissingDirectories
-    {
-        private readonly Dictionary<string, TimeSpan> _ttls = new(StringComparer.Ordinal);
-
-        public void Add(TreeRecord directory)
-        {
-            if (directory.Ttl is { } ttl)
+            var dump = await DumpCheck.OfAsync(input, cancel);
+            input.Rewind();
+            using var step = progress?.Begin(() => $"Loaded {writer.Written} of {dump.Records} records");
+            while (await input.ReadAsync(cancel) is { } line)
             {
-                _ttls[directory.Key] = ttl;
-            }
-        }
-
-        public TreeRecord WithTtl(TreeRecord record)
-        {
-            for (int slash = _ttls.Count == 0 ? 0 : record.Key.LastIndexOf('/'); slash > 0; slash = record.Key.LastIndexOf('/', slash - 1))
-            {
-                if (_ttls.TryGetValue(record.Key[..slash], out var ttl) && !(record.Ttl < ttl))
+                if (line is TreeRecord record)
                 {
-                    record = record with { Ttl = ttl };
+                    await writer.AddAsync(record, cancel);
                 }
             }
 
-            return record;
+            await writer.FlushAsync(cancel);
+            return dump;
+        }
+        catch (FormatException malformed)
+        {
+            // The second reading fails only if the file changes meanwhile.
+            string loaded = writer.Written == 0 ? "nothing was loaded" : $"{writer.Written} records are loaded";
+            throw EtcdctlFailure.BadArguments($"etcdctl: {malformed.Message}; {loaded}");
+        }
+    }
+
+    private static async Task<int> RunAsync(
+        EtcdctlSession session, ParseResult parsed, EtcdctlClient client, string[] words, CancellationToken cancel)
+    {
+        var context = session.Context;
+        using var input = Open(context, words);
+        var writer = new TreeWriter(client.Keys, context.Time);
+        DumpCheck dump;
+        try
+        {
+            dump = await LoadAsync(writer, input, context.Progress, cancel);
+        }
+        finally
+        {
+            await ReportAsync(writer, context.Error);
+        }
+
+        if (dump.Records == 0)
+        {
+            await context.Error.WriteLineAsync("etcdctl: warning: the dump has no keys");
+        }
+
+        if (dump.IsProtected && !await client.IsAuthenticationOnAsync(cancel))
+        {
+            await context.Error.WriteLineAsync(
+                "etcdctl: warning: authentication was on in the source, and is off here. " + DumpCommand.NoUsers);
+        }
+
+        session.Answer(parsed, context.OutTerminal is null ? "" : $"Loaded {writer.Written} records\n", json =>
+        {
+            json.WriteNumber("loaded"u8, writer.Written);
+            if (writer.Expired.Count > 0)
+            {
+                json.WriteNumber("expired"u8, writer.Expired.Count);
+            }
+        });
+        return ExitCode.Success;
+    }
+
+    private static async Task ReportAsync(TreeWriter writer, TextWriter error)
+    {
+        foreach (string key in writer.Expired.Order(StringComparer.Ordinal))
+        {
+            await error.WriteLineAsync($"etcdctl: {key} has expired since the dump, and is not loaded");
+        }
+
+        if (writer.FailedKey is { } failed)
+        {
+            await error.WriteLineAsync($"etcdctl: the load stopped at {failed}, after {writer.Written} records. It can be repeated");
         }
     }
 

@@ -1,0 +1,139 @@
+using System.Collections.Concurrent;
+using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Client;
+
+namespace Coreutil.Applets.Etcdctl;
+
+/// <summary>
+/// Writes the records of a dump, many at a time. A directory is written before its keys. The entries of a queue are written one after the
+/// other, so that their indexes have the order of their names.
+/// </summary>
+internal sealed class TreeWriter(IKeysApi keys, TimeProvider time)
+{
+    /// <summary>A batch of several values has at most this many characters, because a server has little room for bodies.</summary>
+    public const int BatchCharacters = 2 << 20;
+
+    private const int Clients = 16;
+    private const int BatchRecords = 256;
+
+    private readonly List<TreeRecord> _batch = [];
+    private readonly ConcurrentQueue<string> _expired = new();
+
+    /// <summary>The directories whose end is that of the keys below them. The server does not have them, or they have a deadline.</summary>
+    private readonly Dictionary<string, TreeRecord> _limits = new(StringComparer.Ordinal);
+
+    private long _characters;
+    private long _written;
+    private string? _failedKey;
+
+    public long Written => Interlocked.Read(ref _written);
+
+    /// <summary>The keys that were left out, because their deadline or that of a directory above them has passed.</summary>
+    public IReadOnlyCollection<string> Expired => _expired;
+
+    /// <summary>The key of the first write that failed.</summary>
+    public string? FailedKey => _failedKey;
+
+    public async Task AddAsync(TreeRecord record, CancellationToken cancel)
+    {
+        if (record.IsDirectory || _batch.Count == BatchRecords || _characters + record.Value!.Length > BatchCharacters)
+        {
+            await FlushAsync(cancel);
+        }
+
+        if (record.IsDirectory)
+        {
+            await WriteAsync(record, cancel);
+            return;
+        }
+
+        _batch.Add(record);
+        _characters += record.Value!.Length;
+    }
+
+    public async Task FlushAsync(CancellationToken cancel)
+    {
+        await Parallel.ForEachAsync(
+            _batch.GroupBy(record => QueueOrKeyOf(record.Key), StringComparer.Ordinal),
+            new ParallelOptions { MaxDegreeOfParallelism = Clients, CancellationToken = cancel },
+            async (row, limit) =>
+            {
+                foreach (var record in row)
+                {
+                    await WriteAsync(record, limit);
+                }
+            });
+        _batch.Clear();
+        _characters = 0;
+    }
+
+    private static string QueueOrKeyOf(string key) => QueueEntry.NumberOf(key) is null ? key : key[..(key.LastIndexOf('/') + 1)];
+
+    private async Task WriteAsync(TreeRecord record, CancellationToken cancel)
+    {
+        var now = time.GetUtcNow();
+        if (LimitsOf(record.Key).Append(record).Any(limit => limit.Expiration <= now))
+        {
+            _expired.Enqueue(record.Key);
+            Remember(record with { Ttl = null });
+            return;
+        }
+
+        try
+        {
+            await (record.IsDirectory ? SetDirectoryAsync(record, record.TtlAt(now), cancel) : SetKeyAsync(record, now, cancel));
+            Interlocked.Increment(ref _written);
+        }
+        catch (Exception failure) when (failure is not OperationCanceledException)
+        {
+            Interlocked.CompareExchange(ref _failedKey, record.Key, null);
+            throw;
+        }
+    }
+
+    private Task<KeyResponse> SetKeyAsync(TreeRecord record, DateTimeOffset now, CancellationToken cancel)
+    {
+        var ttl = LimitsOf(record.Key).Append(record).Min(limit => limit.TtlAt(now));
+        return keys.SetAsync(record.Key, record.Value, new SetOptions(ttl), cancel);
+    }
+
+    /// <summary>Creates a directory. If it exists, it gets the new TTL and keeps its content.</summary>
+    private async Task SetDirectoryAsync(TreeRecord record, TimeSpan? ttl, CancellationToken cancel)
+    {
+        // The server applies the TTL of its own directory. Only a passed deadline still concerns the keys below it.
+        Remember(record with { Ttl = null });
+        try
+        {
+            await keys.SetAsync(record.Key, null, new SetOptions(ttl, PrevExist: false, IsDirectory: true), cancel);
+        }
+        catch (EtcdException refused) when (refused.Error.Code == EtcdErrorCode.NodeExist)
+        {
+            await keys.SetAsync(record.Key, null, new SetOptions(ttl, PrevExist: true, IsDirectory: true), cancel);
+        }
+        catch (EtcdApiException)
+        {
+            // etcd 3 has only keys, so they get the TTL of the directory.
+            Remember(record);
+        }
+    }
+
+    /// <summary>A directory is never part of a batch, so no other write runs during a change of the limits.</summary>
+    private void Remember(TreeRecord record)
+    {
+        if (record.IsDirectory && (record.Ttl is not null || record.Expiration is not null))
+        {
+            _limits[record.Key] = record;
+        }
+    }
+
+    private IEnumerable<TreeRecord> LimitsOf(string key)
+    {
+        for (int slash = _limits.Count == 0 ? 0 : key.LastIndexOf('/'); slash > 0; slash = key.LastIndexOf('/', slash - 1))
+        {
+            if (_limits.TryGetValue(key[..slash], out var directory))
+            {
+                yield return directory;
+            }
+        }
+    }
+}
