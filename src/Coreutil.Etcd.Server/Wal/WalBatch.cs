@@ -115,7 +115,7 @@ internal static class WalBatch
         return isMissing ? new BatchReading.Torn(offset) : new BatchReading.Corrupt(offset);
     }
 
-    private static bool HasHeader(ReadOnlySpan<byte> bytes) =>
+    public static bool HasHeader(ReadOnlySpan<byte> bytes) =>
         bytes.Length >= HeaderSize
         && BinaryPrimitives.ReadUInt32LittleEndian(bytes) == Magic
         && BinaryPrimitives.ReadInt32LittleEndian(bytes[4..]) >= 0

@@ -8,13 +8,13 @@ namespace Coreutil.Tests.Etcd.Client;
 internal sealed class RealEtcd : IAsyncDisposable
 {
     private const string Program = "/usr/bin/etcd";
-    private readonly string _directory = Directory.CreateTempSubdirectory("real-etcd-").FullName;
     private readonly Process _process;
 
     private RealEtcd(Uri url, string[] arguments)
     {
         Url = url;
-        var start = new ProcessStartInfo(Program, ["--data-dir", _directory, "--log-level", "error", .. arguments]) { RedirectStandardError = true };
+        string[] all = ["--data-dir", Data, "--log-level", "error", .. arguments];
+        var start = new ProcessStartInfo(Program, all) { RedirectStandardError = true };
         start.Environment["ETCD_UNSUPPORTED_ARCH"] = "";
         _process = Process.Start(start)!;
         _process.ErrorDataReceived += (_, _) => { };
@@ -23,8 +23,10 @@ internal sealed class RealEtcd : IAsyncDisposable
 
     public Uri Url { get; }
 
+    public string Data { get; } = Directory.CreateTempSubdirectory("real-etcd-").FullName;
+
     /// <param name="hasV2">True: the server also offers the v2 API.</param>
-    public static async Task<RealEtcd> StartAsync(bool hasV2)
+    public static async Task<RealEtcd> StartAsync(bool hasV2, params string[] flags)
     {
         Assert.SkipUnless(File.Exists(Program), "Debian's etcd-server is not installed here, and apt-get could not bring it");
         string url = $"http://127.0.0.1:{FreePorts.Next()}";
@@ -33,7 +35,7 @@ internal sealed class RealEtcd : IAsyncDisposable
             new(url),
             [
                 $"--enable-v2={hasV2}", "--name", "m", "--listen-client-urls", url, "--advertise-client-urls", url,
-                "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", $"m={peer}",
+                "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", $"m={peer}", .. flags,
             ]);
         using var http = new HttpClient();
         for (var waited = Stopwatch.StartNew(); !await IsHealthyAsync(http, $"{url}/health"); await Task.Delay(50))
@@ -47,12 +49,18 @@ internal sealed class RealEtcd : IAsyncDisposable
     public EtcdHttpClient Connect(string? user = null, string? password = null) =>
         new(new() { Endpoints = [Url], EndpointTimeout = TimeSpan.FromSeconds(30), Username = user, Password = password });
 
-    public async ValueTask DisposeAsync()
+    /// <summary>Ends the process, and keeps its data.</summary>
+    public Task KillAsync()
     {
         _process.Kill();
-        await _process.WaitForExitAsync();
+        return _process.WaitForExitAsync();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await KillAsync();
         _process.Dispose();
-        Directory.Delete(_directory, recursive: true);
+        Directory.Delete(Data, recursive: true);
     }
 
     private static async Task<bool> IsHealthyAsync(HttpClient http, string url)

@@ -1,6 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Coreutil.Applets.Etcdctl.Commands;
 using Coreutil.Cluster.Join;
+using Coreutil.Etcd.Server.Import;
+using Coreutil.Etcd.Server.V2;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
@@ -31,7 +34,21 @@ internal static class DeclaredFields
         .. List("overview-change", "", OverviewJson.Default.OverviewChange),
         .. List("join-request", "", JoinJson.Default.JoinRequest),
         .. List("join-reply", "", JoinJson.Default.JoinReply),
+        .. ListImportReport(),
     ];
+
+    /// <summary>No tour shows this output, because it needs the files of upstream etcd.</summary>
+    private static IEnumerable<string> ListImportReport()
+    {
+        var report = new ImportReport("2.3", 1, new KeyCounts(StoreNode.Root, default), 1, 1, true, ["warning"]);
+        var written = FleetJson.One(report, (json, value) =>
+        {
+            json.WriteStartObject();
+            ImportDataCommand.WriteFields(json, value);
+            json.WriteEndObject();
+        });
+        return JsonPaths.Of(written).Select(path => $"field import-data {path}");
+    }
 
     private static IEnumerable<string> ListWritten<T>(string body, Action<Utf8JsonWriter, T> write) =>
         JsonPaths.Of(FleetJson.One(FilledValue.Of<T>(), write)).Select(path => $"field {body} {path}");

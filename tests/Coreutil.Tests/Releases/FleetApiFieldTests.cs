@@ -31,7 +31,7 @@ public sealed class FleetApiFieldTests
     {
         var page = new ReferencePage(Repository.Root, "fleet-api.md");
 
-        var declared = DeclaredFields.List().Where(entry => !entry.StartsWith("field join-", StringComparison.Ordinal));
+        var declared = DeclaredFields.List().Where(entry => entry.Split(' ')[1] is not ("join-request" or "join-reply" or "import-data"));
         var documented = _objects.SelectMany(known => page.FieldsOf(known.Heading).Select(path => $"field {known.Body} {path}"));
 
         ReferencePage.AssertSame(declared, documented);

@@ -43,6 +43,7 @@ internal static class EtcdctlApplet
             AuthCommand.Create(session),
             DumpCommand.Create(session),
             LoadCommand.Create(session),
+            ImportDataCommand.Create(session),
         };
         root.Subcommands.Add(CompletionCommand.Create(session, root));
         foreach (var option in session.Options.All)
