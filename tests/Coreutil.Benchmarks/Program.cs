@@ -17,6 +17,7 @@ OrderedDictionary<string, Action<Bench>> groups = new()
     ["fleet"] = Fleet.MeasureStart,
     ["fleet-idle"] = Fleet.MeasureIdle,
     ["fleetctl"] = Fleetctl.Measure,
+    ["deploy"] = Deploy.Measure,
     ["units"] = Units.Measure,
 };
 string[]? targets = args.Where(argument => argument != "--quick").ToArray() switch

@@ -91,7 +91,7 @@ internal sealed class StepForecast(ClusterState state)
 
         if (step.Machine is { } only)
         {
-            return _board.UnitsOn(only).Any(job => job.Name == step.Unit) ? [only] : [];
+            return _board.Machines.ContainsKey(only) && _board.On(only).Has(step.Unit) ? [only] : [];
         }
 
         return present.IsGlobal && next is not null ? [] : [.. _board.MachinesOf(present)];
@@ -142,7 +142,8 @@ internal sealed class StepForecast(ClusterState state)
     private List<Job> TakeDisplaced(Job cause, HashSet<string> left, StepEffect effect)
     {
         string machineId = cause.TargetMachine!;
-        var opponents = _board.JobsOn(machineId).Where(other => Placement.IsConflict(cause, other) || Placement.IsReplacedBy(other, cause));
+        var opponents = _board.JobsOn(machineId).Around(cause)
+            .Where(other => Placement.IsConflict(cause, other) || Placement.IsReplacedBy(other, cause));
         var suspects = new Queue<Job>([cause, .. opponents]);
         var taken = new List<Job>();
         while (suspects.TryDequeue(out var job))
@@ -156,7 +157,7 @@ internal sealed class StepForecast(ClusterState state)
             effect.Stops.AddRange(_board.StopsWith(job, machineId));
             taken.Add(job with { TargetMachine = null });
             Change(job.Name, taken[^1], effect);
-            foreach (var follower in _board.JobsOn(machineId).Where(other => other.Requirements.Peers.Contains(job.Name)))
+            foreach (var follower in _board.JobsOn(machineId).FollowersOf(job.Name))
             {
                 suspects.Enqueue(follower);
             }

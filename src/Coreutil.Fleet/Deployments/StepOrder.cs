@@ -19,20 +19,23 @@ internal sealed class StepOrder(ClusterState state, IReadOnlyDictionary<string, 
 
     public (ImmutableArray<DeployStep> Steps, string? Refusal) Find(IEnumerable<DeployStep> preferred)
     {
-        var services = preferred
+        var services = new LinkedList<List<DeployStep>>(preferred
             .GroupBy(step => (Instance.ServiceOf(step.Unit), IsNew: step.From is null, IsIdle: step.Target == TargetState.Inactive))
-            .Select(steps => steps.ToList()).ToList();
-        while (services is [var first, ..])
+            .Select(steps => steps.ToList()));
+        while (services.First?.Value is { } first)
         {
             // Other steps may rely on a command such as a migration, and it may rely on them. So no step overtakes it, and it overtakes
             // none.
             var candidates = HasCommand(first) ? [first] : services.TakeWhile(steps => !HasCommand(steps));
-            if (!candidates.Any(TakePossible))
+            if (candidates.FirstOrDefault(TakePossible) is not { } open)
             {
                 return ([], $"{first[0].Unit}: in every order of the steps, {_obstacles[first[0]]}");
             }
 
-            services.RemoveAll(steps => steps.Count == 0);
+            if (open.Count == 0)
+            {
+                services.Remove(open);
+            }
         }
 
         return ([.. _ordered], null);

@@ -38,12 +38,17 @@ internal static class Dependents
     public static ImmutableArray<string> Of(string name, IEnumerable<(string Name, ImmutableArray<string> Needs)> units) =>
         Follow(name, needed => [.. units.Where(unit => unit.Needs.Contains(needed)).Select(unit => unit.Name)]);
 
+    /// <summary>Returns the units that need this one, directly or through others.</summary>
+    public static ImmutableArray<string> Of(string name, Func<string, IEnumerable<string>> findDirect) =>
+        Follow(name, needed => [.. findDirect(needed)]);
+
     private static ImmutableArray<string> Follow(string name, Func<string, ImmutableArray<string>> neighboursOf)
     {
         List<string> found = [name];
+        HashSet<string> known = [name];
         for (int next = 0; next < found.Count; next++)
         {
-            found.AddRange([.. neighboursOf(found[next]).Except(found)]);
+            found.AddRange(neighboursOf(found[next]).Where(known.Add));
         }
 
         return [.. found.Skip(1)];

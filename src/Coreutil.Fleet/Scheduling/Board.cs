@@ -7,10 +7,10 @@ namespace Coreutil.Fleet.Scheduling;
 /// <summary>A working copy of the cluster during scheduling: the units and the load of each machine.</summary>
 internal sealed class Board
 {
+    private readonly UnitIndex _noJobs = new();
     private readonly List<Job> _globals = [];
-    private readonly Dictionary<string, List<Job>> _placed = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, ImmutableArray<Job>> _units = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, Resources> _resources = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, UnitIndex> _placed = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, MachineUnits> _units = new(StringComparer.Ordinal);
     private readonly SortedSet<(int Load, string MachineId)> _byLoad =
         new(Comparer<(int Load, string MachineId)>.Create((one, other) => one.Load != other.Load ? one.Load.CompareTo(other.Load) : string.CompareOrdinal(one.MachineId, other.MachineId)));
 
@@ -44,21 +44,21 @@ internal sealed class Board
     public IEnumerable<MachineState> ByLoad => _byLoad.Select(entry => Machines[entry.MachineId]);
 
     /// <summary>The jobs that are scheduled to the machine, without global units.</summary>
-    public IReadOnlyList<Job> JobsOn(string machineId) => _placed.TryGetValue(machineId, out var jobs) ? jobs : [];
+    public UnitIndex JobsOn(string machineId) => _placed.GetValueOrDefault(machineId, _noJobs);
 
-    public IEnumerable<Job> AllJobs => _placed.Values.SelectMany(jobs => jobs);
+    public IEnumerable<Job> AllJobs => _placed.Values.SelectMany(placed => placed.Jobs);
 
     /// <summary>The units of the machine: its scheduled jobs, and all global units that fit beside them.</summary>
-    public ImmutableArray<Job> UnitsOn(string machineId) => _units.TryGetValue(machineId, out var units) ? units : [];
+    public ImmutableArray<Job> UnitsOn(string machineId) => _units.TryGetValue(machineId, out var units) ? units.All : [];
 
-    /// <summary>The units that the machine would have without this job. They include global units that the job keeps away.</summary>
-    public ImmutableArray<Job> UnitsWithout(Job job, MachineState machine) => Placement.UnitsOn(machine, JobsOn(machine.Id).Where(other => other.Name != job.Name), _globals);
+    /// <summary>The same units of a registered machine, for questions about one job.</summary>
+    public MachineUnits On(string machineId) => _units[machineId];
 
-    public IEnumerable<string> MachinesOf(Job job) => job.IsGlobal ? Machines.Keys.Where(id => UnitsOn(id).Any(unit => unit.Name == job.Name))
+    public IEnumerable<string> MachinesOf(Job job) => job.IsGlobal ? Machines.Keys.Where(id => On(id).Has(job.Name))
         : job.TargetMachine is { } machineId ? [machineId] : [];
 
     /// <summary>Returns the job, and all jobs of the machine that <c>MachineOf=</c> ties to it in either direction.</summary>
-    public ImmutableArray<Job> GroupOf(Job job, string machineId) => GroupOf(job, machineId, IsPeer);
+    public ImmutableArray<Job> GroupOf(Job job, string machineId) => GroupOf(job, one => PeersOf(one, JobsOn(machineId)));
 
     /// <summary>
     /// Returns the jobs of the machine in groups that must move together, because of <c>MachineOf=</c> or <c>Requires=</c>.
@@ -66,9 +66,11 @@ internal sealed class Board
     public IEnumerable<ImmutableArray<Job>> GroupsOn(string machineId)
     {
         var grouped = new HashSet<string>(StringComparer.Ordinal);
-        foreach (var job in JobsOn(machineId).ToArray().Where(job => !grouped.Contains(job.Name)))
+        var jobs = JobsOn(machineId);
+        foreach (var job in jobs.Jobs.ToArray().Where(job => !grouped.Contains(job.Name)))
         {
-            var group = GroupOf(job, machineId, (one, other) => IsPeer(one, other) || one.Requirements.Needs.Contains(other.Name));
+            var group = GroupOf(
+                job, one => [.. PeersOf(one, jobs), .. jobs.InOrder(one.Requirements.Needs), .. jobs.DependentsOf(one.Name)]);
             grouped.UnionWith(group.Select(member => member.Name));
             yield return group;
         }
@@ -77,9 +79,8 @@ internal sealed class Board
     /// <summary>Returns the job's instance on the machine, and the instances that the unit manager stops together with it.</summary>
     public ImmutableArray<Instance> StopsWith(Job job, string machineId)
     {
-        var units = UnitsOn(machineId);
-        var names = Dependents.Of(job.Name, units.Select(unit => (unit.Name, unit.Requirements.Needs)));
-        return [.. units.Where(unit => names.Contains(unit.Name)).Prepend(job).Select(unit => Instance.Of(unit, machineId))];
+        var dependents = _units.GetValueOrDefault(machineId)?.DependentsOf(job.Name) ?? [];
+        return [.. dependents.Prepend(job).Select(unit => Instance.Of(unit, machineId))];
     }
 
     /// <summary>Returns the number of the service's instances that are scheduled to the machine.</summary>
@@ -88,12 +89,12 @@ internal sealed class Board
     /// <summary>Returns the lowest number of the service's instances on any machine.</summary>
     public int FewestOf(string service) => Spread.FewestOf(service);
 
-    public MachineUse UseOf(MachineState machine) => new(_resources[machine.Id], machine.Memory, machine.Cpus);
+    public MachineUse UseOf(MachineState machine) => new(On(machine.Id).Resources, machine.Memory, machine.Cpus);
 
     /// <summary>Returns the share of the machine's memory or processors that its units may use with these needs, whichever share is larger.</summary>
     public double PressureOn(MachineState machine, Resources needs)
     {
-        var sum = _resources[machine.Id].Plus(needs);
+        var sum = On(machine.Id).Resources.Plus(needs);
 
         // A machine that reports no size counts as full.
         return machine is { Memory: > 0, Cpus: > 0 } ? Math.Max(sum.Memory / machine.Memory, sum.Cpus / machine.Cpus) : 1;
@@ -134,7 +135,7 @@ internal sealed class Board
 
     public void Take(Job job, string machineId)
     {
-        int taken = PlacedOn(machineId).RemoveAll(other => other.Name == job.Name);
+        int taken = PlacedOn(machineId).Remove(job.Name) ? 1 : 0;
         _spread?.Add(job.Service, machineId, -taken);
         Recount(machineId);
     }
@@ -156,26 +157,26 @@ internal sealed class Board
 
     private Spread Spread => _spread ??= new(Machines, _placed);
 
-    private static bool IsPeer(Job one, Job other) => one.Requirements.Peers.Contains(other.Name);
+    private static IEnumerable<Job> PeersOf(Job job, UnitIndex jobs) =>
+        jobs.InOrder(job.Requirements.Peers).Concat(jobs.FollowersOf(job.Name));
 
-    private ImmutableArray<Job> GroupOf(Job job, string machineId, Func<Job, Job, bool> follows)
+    private static ImmutableArray<Job> GroupOf(Job job, Func<Job, IEnumerable<Job>> findTied)
     {
         List<Job> group = [job];
+        HashSet<string> known = [job.Name];
         for (int next = 0; next < group.Count; next++)
         {
-            var one = group[next];
-            var tied = JobsOn(machineId).Where(other => follows(one, other) || follows(other, one));
-            group.AddRange([.. tied.Where(other => group.TrueForAll(known => known.Name != other.Name))]);
+            group.AddRange(findTied(group[next]).Where(other => known.Add(other.Name)));
         }
 
         return [.. group.OrderBy(one => one.Requirements.Peers.Count).ThenBy(one => one.Name, StringComparer.Ordinal)];
     }
 
-    private List<Job> PlacedOn(string machineId)
+    private UnitIndex PlacedOn(string machineId)
     {
         if (!_placed.TryGetValue(machineId, out var jobs))
         {
-            _placed[machineId] = jobs = [];
+            _placed[machineId] = jobs = new();
         }
 
         return jobs;
@@ -190,12 +191,11 @@ internal sealed class Board
 
         if (_units.TryGetValue(machineId, out var before))
         {
-            _byLoad.Remove((before.Length, machineId));
+            _byLoad.Remove((before.Count, machineId));
         }
 
-        var after = Placement.UnitsOn(machine, JobsOn(machineId), _globals);
+        var after = new MachineUnits(machine, JobsOn(machineId), _globals);
         _units[machineId] = after;
-        _resources[machineId] = Resources.Sum(after);
-        _byLoad.Add((after.Length, machineId));
+        _byLoad.Add((after.Count, machineId));
     }
 }

@@ -17,8 +17,8 @@ internal static class Forecast
             from machine in before.Machines.Values
             from old in boardBefore.UnitsOn(machine.Id)
             let job = after.Jobs[old.Name]
-            let obstacle = Placement.FindObstacle(job, machine, boardAfter.UnitsOn(machine.Id))
-            where obstacle is not null && Placement.FindObstacle(old, machine, boardBefore.UnitsOn(machine.Id)) is null
+            let obstacle = boardAfter.On(machine.Id).FindObstacle(job)
+            where obstacle is not null && boardBefore.On(machine.Id).FindObstacle(old) is null
             let loss = job switch
             {
                 // A global unit may choose other machines by their metadata.

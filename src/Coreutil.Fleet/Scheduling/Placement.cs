@@ -24,14 +24,18 @@ public static class Placement
     }
 
     /// <summary>Returns the first reason why the job cannot run there, or null.</summary>
-    public static string? FindObstacle(Job job, MachineState machine, IEnumerable<Job> neighbours) =>
-        FindMismatch(job, machine, neighbours) ?? FindShortage(job, machine, neighbours);
+    public static string? FindObstacle(Job job, MachineState machine, IEnumerable<Job> neighbours)
+    {
+        var others = job.Requirements.Resources.Reserved == 0 ? [] : neighbours.Where(other => other.Name != job.Name);
+        return FindMismatch(job, machine, neighbours) ?? FindShortage(job, machine, Resources.Sum(others).Reserved);
+    }
 
     /// <summary>Returns why the machine cannot reserve the job's memory, or null.</summary>
-    public static string? FindShortage(Job job, MachineState machine, IEnumerable<Job> neighbours)
+    /// <param name="reserved">The bytes that the other units have reserved.</param>
+    public static string? FindShortage(Job job, MachineState machine, double reserved)
     {
         double needed = job.Requirements.Resources.Reserved;
-        double free = needed == 0 ? 0 : Math.Max(0, machine.Memory - Resources.Sum(neighbours.Where(other => other.Name != job.Name)).Reserved);
+        double free = Math.Max(0, machine.Memory - reserved);
         return needed <= free ? null : $"not enough memory: {Resources.Size(needed)} needed, {Resources.Size(free)} of {Resources.Size(machine.Memory)} free";
     }
 

@@ -36,6 +36,8 @@ public static class Schedule
 
         decisions.AddRange(TakeMisplaced(state, board));
         var waiting = new SortedDictionary<string, Job>(StringComparer.Ordinal);
+        var followers = homeless.Values.SelectMany(job => job.Requirements.Peers, (job, peer) => (Job: job, Peer: peer))
+            .ToLookup(pair => pair.Peer, pair => pair.Job, StringComparer.Ordinal);
         while (homeless.Count > 0)
         {
             var job = homeless.First().Value;
@@ -50,7 +52,7 @@ public static class Schedule
             board.Place(job, placed.MachineId);
 
             // A new placement can only help the jobs that need this job as a peer.
-            foreach (var follower in waiting.Values.Where(other => other.Requirements.Peers.Contains(job.Name)).ToList())
+            foreach (var follower in followers[job.Name].Where(other => waiting.ContainsKey(other.Name)))
             {
                 waiting.Remove(follower.Name);
                 homeless[follower.Name] = follower;
@@ -113,7 +115,7 @@ public static class Schedule
             board.Take(job, machineId);
 
             // Removing this job can only affect jobs that need it as a peer on the same machine.
-            again.UnionWith(board.JobsOn(machineId).Where(other => other.Requirements.Peers.Contains(job.Name)).Select(other => other.Name));
+            again.UnionWith(board.JobsOn(machineId).FollowersOf(job.Name).Select(other => other.Name));
         }
 
         IEnumerable<Job> InOrder()
@@ -163,11 +165,11 @@ public static class Schedule
 
         // Global units that conflict with a scheduled one are not in this list. The others may be peers of the job. If two scheduled units conflict, the later
         // one leaves.
-        var neighbours = board.UnitsOn(machineId).Where(other => !(Placement.IsConflict(job, other) && IsEarlier(job, other)));
+        var neighbours = board.On(machineId).Around(job).Where(other => !(Placement.IsConflict(job, other) && IsEarlier(job, other)));
 
         // A unit that is already there keeps its memory. A new version that needs more must leave, and not its neighbours.
         bool isNew = job.Requirements.Resources.Reserved > 0 && state.StateOf(job, machineId) is null;
-        return Placement.FindMismatch(job, machine, neighbours) ?? (isNew ? Placement.FindShortage(job, machine, board.UnitsWithout(job, machine)) : null);
+        return Placement.FindMismatch(job, machine, neighbours) ?? (isNew ? board.On(machineId).FindShortageOnArrival(job) : null);
     }
 
     private static bool IsStuck(Job job, string machineId, Board board) => board.GroupOf(job, machineId).Any(other => other.Requirements.IsSticky);
@@ -176,7 +178,7 @@ public static class Schedule
 
     private static string? FindObstacle(Job job, MachineState machine, ClusterState state, Board board)
     {
-        if (Placement.FindObstacle(job, machine, board.UnitsOn(machine.Id)) is { } obstacle)
+        if (board.On(machine.Id).FindObstacle(job) is { } obstacle)
         {
             return obstacle;
         }
@@ -231,7 +233,7 @@ public static class Schedule
 
         if (Choose(job, state, board) is { } best)
         {
-            return new(job.Name, best.Id, $"least loaded machine that fits, with {board.UnitsOn(best.Id).Length} units");
+            return new(job.Name, best.Id, $"least loaded machine that fits, with {board.On(best.Id).Count} units");
         }
 
         bool canReturn = move is not null && CanReturn(job, move.From, state, board);
@@ -248,7 +250,7 @@ public static class Schedule
     private static bool CanReturn(Job job, string machineId, ClusterState state, Board board) =>
         state.Move?.Takes(job.Name, machineId) != true
         && board.Machines.TryGetValue(machineId, out var machine) && machine.LeavesWith?.Contains(job.Name) != false
-        && Placement.FindObstacle(job, machine, board.UnitsOn(machineId)) is null;
+        && board.On(machineId).FindObstacle(job) is null;
 
     /// <summary>Returns why a job must wait for its previous machine, or null.</summary>
     private static string? WhyHeld(Job job, ClusterState state, Board board) => state.HoldersOf(job.Name).ToArray() switch

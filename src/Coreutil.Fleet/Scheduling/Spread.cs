@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 
 namespace Coreutil.Fleet.Scheduling;
@@ -12,12 +11,15 @@ internal sealed class Spread
     // By service and machine. A machine without an instance has no entry.
     private readonly Dictionary<string, Dictionary<string, int>> _counts = new(StringComparer.Ordinal);
 
-    public Spread(ImmutableSortedDictionary<string, MachineState> machines, Dictionary<string, List<Job>> placed)
+    public Spread(ImmutableSortedDictionary<string, MachineState> machines, Dictionary<string, UnitIndex> placed)
     {
         _machines = machines;
         foreach (var (machineId, jobs) in placed)
         {
-            jobs.ForEach(job => Add(job.Service, machineId, 1));
+            foreach (var job in jobs.Jobs)
+            {
+                Add(job.Service, machineId, 1);
+            }
         }
     }
 

@@ -20,6 +20,7 @@ internal sealed record Scale
         Templates = [1, 5],
         Machines = [2, 4],
         Units = [2, 10],
+        DeployedUnits = [2, 20],
     };
 
     public string SampleDirectory { get; init; } = "out/bench";
@@ -47,4 +48,6 @@ internal sealed record Scale
     public int[] Machines { get; init; } = [10, 100, 1_000];
 
     public int[] Units { get; init; } = [10, 100, 1_000];
+
+    public int[] DeployedUnits { get; init; } = [200, 2_000];
 }
