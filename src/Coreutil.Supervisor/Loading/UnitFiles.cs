@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Core.Files;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Supervisor.Loading;
@@ -21,7 +22,7 @@ public sealed class UnitFiles(UnitdOptions options)
     public UnitSources? Find(string name)
     {
         string? path = (UnitName.Template(name) is { } template ? (string[])[name, template] : [name]).Select(FindFile).FirstOrDefault(found => found is not null);
-        return path is null ? null : new(path, File.ReadAllText(path), ReadDropIns(name), LinkedInto(name, "wants"), LinkedInto(name, "requires"));
+        return path is null ? null : new(path, Read(path), ReadDropIns(name), LinkedInto(name, "wants"), LinkedInto(name, "requires"));
     }
 
     /// <summary>
@@ -67,6 +68,8 @@ public sealed class UnitFiles(UnitdOptions options)
             }
         }
 
-        return [.. files.Values.Select(path => (path, File.ReadAllText(path)))];
+        return [.. files.Values.Select(path => (path, Read(path)))];
     }
+
+    private static string Read(string path) => TextFile.Read(path, TypedUnitFile.Largest).WithOwnLineEnds;
 }

@@ -28,11 +28,17 @@ public sealed class UnitVerifier(SpecifierContext specifiers)
             problems.Add(new(1, 1, $"{refusal}: fleet takes no such unit"));
         }
 
+        problems.AddRange(TypedUnitFile.FindRemarks(text).Select(remark => new UnitProblem(remark.Line, remark.Column, remark.What)));
+        var parsed = TypedUnitFile.Parse(text);
+
+        // Other machines get the file from fleet, which removes the blanks after a backslash.
+        text = IsForOtherMachines ? TypedUnitFile.Tidy(text) : text;
         var content = UnitFileReader.Read(text);
         problems.AddRange(content.Remarks.Select(remark => new UnitProblem(remark.Line, remark.Column, remark.What)));
-        if (UnitFileParser.Parse(text) is UnitFileResult.Refused { Failure: var failure })
+        if (parsed is UnitFileResult.Refused { Failure: var failure })
         {
-            problems.Add(new(failure.Line, failure.Column, $"{failure.What}: fleetctl refuses the file"));
+            string advice = failure.Advice is null ? "" : $" ({failure.Advice})";
+            problems.Add(new(failure.Line, failure.Column, $"{failure.What}: fleetctl refuses the file{advice}"));
         }
 
         foreach (var placed in content.Options)

@@ -14,7 +14,12 @@ internal static unsafe class SmallFile
     /// <summary>
     /// Returns the file's text, or its first <paramref name="most"/> bytes. Returns null if the file cannot be read, and then the last error has the reason.
     /// </summary>
-    public static string? TryReadText(string path, int most = int.MaxValue)
+    public static string? TryReadText(string path, int most = int.MaxValue) =>
+        TryRead(path, most, static bytes => Encoding.UTF8.GetString(bytes));
+
+    /// <summary>Like <see cref="TryReadText"/>, with another conversion of the bytes.</summary>
+    public static T? TryRead<T>(string path, int most, Func<ReadOnlySpan<byte>, T> convert)
+        where T : class
     {
         int descriptor = LibC.Open(path, LibC.OpenRead | LibC.OpenNonBlocking | LibC.OpenCloseOnExec, 0);
         if (descriptor < 0)
@@ -41,7 +46,7 @@ internal static unsafe class SmallFile
 
                 if (count <= 0)
                 {
-                    return count == 0 ? Encoding.UTF8.GetString(buffer, 0, length) : null;
+                    return count == 0 ? convert(buffer.AsSpan(0, length)) : null;
                 }
 
                 length += (int)count;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Runtime.InteropServices;
+using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Supervisor.Exec;
 using Coreutil.Supervisor.Loading;
@@ -44,6 +45,9 @@ public sealed record CommandCircumstances
 
     /// <summary>The directory with the service's own /tmp and /var/tmp, if it has them.</summary>
     public string PrivateDirectory { get; init; } = "";
+
+    /// <summary>Gets a message for each line of an environment file that is ignored or misleading.</summary>
+    public Action<string>? Remark { get; init; }
 }
 
 /// <summary>Converts a command of a unit file to the spec that the executor applies.</summary>
@@ -51,8 +55,6 @@ public sealed class CommandSpecs(string stateDirectory, ImmutableArray<KeyValueP
 {
     /// <summary>Larger than any environment that the kernel accepts for a command.</summary>
     private const int LargestEnvironmentFile = 8 * 1024 * 1024;
-
-    private const char ByteOrderMark = '\uFEFF';
 
     private static readonly UserDatabase _users = new();
 
@@ -192,7 +194,7 @@ public sealed class CommandSpecs(string stateDirectory, ImmutableArray<KeyValueP
             }
         }
 
-        foreach (var (name, value) in context.Environment.Concat(ReadFiles(context)))
+        foreach (var (name, value) in context.Environment.Concat(ReadFiles(context, circumstances.Remark)))
         {
             environment[name] = value;
         }
@@ -209,15 +211,26 @@ public sealed class CommandSpecs(string stateDirectory, ImmutableArray<KeyValueP
         }
     }
 
-    private static IEnumerable<KeyValuePair<string, string>> ReadFiles(ServiceContext context) => context.EnvironmentFiles
-        .SelectMany(Find).SelectMany(file => EnvironmentText.ParseFile(Read(file)));
+    private static IEnumerable<KeyValuePair<string, string>> ReadFiles(ServiceContext context, Action<string>? remark) =>
+        context.EnvironmentFiles.SelectMany(Find).SelectMany(path =>
+        {
+            var file = Read(path);
+            if (file.Warning is { } warning)
+            {
+                remark?.Invoke(warning);
+            }
 
-    private static string Read(string file)
+            return EnvironmentText.ParseFile(file.Text, (line, what) => remark?.Invoke($"{path}:{line}: {what}"));
+        });
+
+    private static TextFile Read(string path)
     {
-        string text = SmallFile.TryReadText(file, LargestEnvironmentFile + 1)
-            ?? throw new EnvironmentFileException(file, new IOException(Marshal.GetLastPInvokeErrorMessage()));
-        return text.Length <= LargestEnvironmentFile ? text.TrimStart(ByteOrderMark)
-            : throw new EnvironmentFileException(file, new IOException($"it is longer than {LargestEnvironmentFile} bytes"));
+        return SmallFile.TryRead(path, LargestEnvironmentFile + 1, Decode)
+            ?? throw new EnvironmentFileException(path, new IOException(Marshal.GetLastPInvokeErrorMessage()));
+
+        TextFile Decode(ReadOnlySpan<byte> bytes) => bytes.Length <= LargestEnvironmentFile
+            ? TextFile.Decode(bytes, path)
+            : throw new EnvironmentFileException(path, new IOException($"it is longer than {LargestEnvironmentFile} bytes"));
     }
 
     /// <summary>

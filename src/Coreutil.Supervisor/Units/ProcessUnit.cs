@@ -409,6 +409,7 @@ public abstract partial class ProcessUnit : SupervisedUnit
         return new()
         {
             InvocationId = _invocation,
+            Remark = RemarkOnce,
             IsStart = isStart,
             MainPid = role == ProcessRole.Control ? MainPid : null,
             Result = isEnding ? _machine.Result : null,

@@ -13,14 +13,25 @@ public static class EnvironmentText
         (UnitWords.Split(value) ?? []).Select(word => expand(word.Text) is { } text ? ParseAssignment(text) : null).OfType<KeyValuePair<string, string>>();
 
     /// <summary>Parses the assignments of an environment file, in order. Those without a valid name are left out. Nothing is expanded.</summary>
-    public static IEnumerable<KeyValuePair<string, string>> ParseFile(string text)
+    /// <param name="text">The file.</param>
+    /// <param name="remark">Gets each line that is ignored or misleading, with a reason that shows no secret value.</param>
+    public static IEnumerable<KeyValuePair<string, string>> ParseFile(string text, Action<int, string>? remark = null)
     {
-        var reader = new EnvironmentFileReader(text);
+        var reader = new EnvironmentFileReader(text, remark);
         while (reader.TryRead(out var assignment))
         {
             if (IsName(assignment.Key))
             {
                 yield return assignment;
+            }
+            else if (assignment.Key.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries) is [var command, var name] && IsName(name)
+                && command is "export" or "set" or "declare" or "readonly")
+            {
+                reader.Remark($"{name} is not set, because no shell reads this file: remove \"{command}\"");
+            }
+            else
+            {
+                reader.Remark("the line is ignored: a name has only letters, digits and _, and begins with no digit");
             }
         }
     }
@@ -41,15 +52,28 @@ public static class EnvironmentText
 /// Reads an environment file like systemd 252. Comments start with # or ;, and a backslash at their end continues them. Quoted parts at the start of a value
 /// may span several lines. Quotes in the middle of an unquoted value are kept.
 /// </summary>
-internal sealed class EnvironmentFileReader(string text)
+internal sealed class EnvironmentFileReader(string text, Action<int, string>? remark)
 {
     private int _position;
+
+    // Where the present assignment or comment begins.
+    private int _start;
+    private int _line = 1;
+
+    /// <summary>Reports a problem of the present assignment or comment.</summary>
+    public void Remark(string what) => remark?.Invoke(_line, what);
 
     public bool TryRead(out KeyValuePair<string, string> assignment)
     {
         while (SkipBlanksAndComments())
         {
+            Begin();
             int end = text.AsSpan(_position).IndexOfAny('=', '\n', '\r');
+            if (end < 0 || text[_position + end] != '=')
+            {
+                Remark("the line is ignored: write NAME=value, or # before a comment");
+            }
+
             if (end < 0)
             {
                 break;
@@ -66,6 +90,12 @@ internal sealed class EnvironmentFileReader(string text)
 
         assignment = default;
         return false;
+    }
+
+    private void Begin()
+    {
+        _line += text.AsSpan(_start, _position - _start).Count('\n');
+        _start = _position;
     }
 
     private bool SkipBlanksAndComments()
@@ -88,8 +118,14 @@ internal sealed class EnvironmentFileReader(string text)
     /// <summary>Skips a comment, up to but not including its newline.</summary>
     private void SkipComment()
     {
+        Begin();
         while (_position < text.Length && !IsNewline(text[_position]))
         {
+            if (text.AsSpan(_position).StartsWith("\\\n") && text.AsSpan(_position + 2).TrimStart(" \t") is [not ('#' or ';' or '\n'), ..])
+            {
+                Remark("this comment also hides the line after its backslash: remove the backslash, or begin that line with #");
+            }
+
             _position += text[_position] == '\\' ? 2 : 1;
         }
     }
@@ -132,6 +168,11 @@ internal sealed class EnvironmentFileReader(string text)
         {
             if (current != '\\')
             {
+                if (current == '#' && IsBlank(text[_position - 2]))
+                {
+                    Remark("# and the text after it are a part of the value: move a comment to its own line, or quote the value");
+                }
+
                 value.Append(current);
                 kept = IsBlank(current) ? kept : value.Length;
                 continue;
@@ -150,10 +191,20 @@ internal sealed class EnvironmentFileReader(string text)
 
     private void ReadSingleQuoted(StringBuilder value)
     {
-        while (_position < text.Length && text[_position++] is var current && current != '\'')
+        while (HasMoreInQuotes() && text[_position++] is var current && current != '\'')
         {
             value.Append(current);
         }
+    }
+
+    private bool HasMoreInQuotes()
+    {
+        if (_position == text.Length)
+        {
+            Remark("the quote is not closed, so the rest of the file is a part of this value");
+        }
+
+        return _position < text.Length;
     }
 
     /// <summary>
@@ -161,7 +212,7 @@ internal sealed class EnvironmentFileReader(string text)
     /// </summary>
     private void ReadDoubleQuoted(StringBuilder value)
     {
-        while (_position < text.Length && text[_position++] is var current && current != '"')
+        while (HasMoreInQuotes() && text[_position++] is var current && current != '"')
         {
             if (current != '\\' || _position == text.Length)
             {

@@ -219,7 +219,7 @@ public static class UnitWords
         var words = ImmutableArray.CreateBuilder<UnitWord>();
         for (int i = 0; i < text.Length;)
         {
-            if (char.IsWhiteSpace(text[i]))
+            if (IsSeparator(text[i]))
             {
                 i++;
                 continue;
@@ -230,7 +230,7 @@ public static class UnitWords
             bool isQuoted = false;
             bool hasUnknownEscape = false;
             char quote = '\0';
-            for (; i < text.Length && (quote != '\0' || !char.IsWhiteSpace(text[i])); i++)
+            for (; i < text.Length && (quote != '\0' || !IsSeparator(text[i])); i++)
             {
                 char current = text[i];
                 if (current == '\\' && i + 1 < text.Length)
@@ -277,7 +277,7 @@ public static class UnitWords
         for (int i = 0; i < value.Length; i++)
         {
             char current = value[i];
-            if (quote == '\0' && char.IsWhiteSpace(current))
+            if (quote == '\0' && IsSeparator(current))
             {
                 if (word is not null)
                 {
@@ -315,6 +315,9 @@ public static class UnitWords
 
         return words.ToImmutable();
     }
+
+    /// <summary>Other white space, such as the no-break space, is a part of a word for systemd.</summary>
+    private static bool IsSeparator(char letter) => letter is ' ' or '\t' or '\n' or '\r';
 
     /// <summary>Joins continued lines. A backslash and its newline become one space. Comment lines between continued lines are removed.</summary>
     private static string JoinLines(string value)

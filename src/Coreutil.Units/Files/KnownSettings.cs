@@ -102,6 +102,10 @@ public static class KnownSettings
     /// <summary>True if a systemd version after 252 may know the setting.</summary>
     public static bool IsOfLaterSystemd(UnitOption option) => _later.Contains(option.Name) || _later.Contains($"{option.Name}={option.Value}");
 
+    /// <summary>Returns the usual section that has this setting, or null.</summary>
+    public static string? HomeOf(string name) =>
+        ((string[])["Service", "Unit", "Install"]).FirstOrDefault(section => _sections[section].Contains(name));
+
     /// <summary>Suggests a correction for an unknown setting.</summary>
     public static string Advise(UnitOption option)
     {
@@ -110,7 +114,7 @@ public static class KnownSettings
             return $"unknown section [{option.Section}]{(Spelling.Nearest(option.Section, [.. _sections.Keys, "X-Fleet"]) is { } section ? $", did you mean [{section}]?" : "")}";
         }
 
-        return ((string[])["Service", "Unit", "Install"]).FirstOrDefault(section => _sections[section].Contains(option.Name)) is { } home
+        return HomeOf(option.Name) is { } home
             ? $"{option.Name}= belongs into [{home}], not into [{option.Section}]"
             : $"unknown setting {option.Name}={(Spelling.Nearest(option.Name, names) is { } name ? $", did you mean {name}=?" : "")}";
     }

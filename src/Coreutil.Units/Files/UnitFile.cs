@@ -17,10 +17,10 @@ public sealed record UnitFile(ImmutableArray<UnitOption> Options)
     public string Serialise()
     {
         var text = new StringBuilder();
-        foreach (string section in Options.Select(option => option.Section).Distinct(StringComparer.Ordinal))
+        foreach (var section in Options.GroupBy(option => option.Section, StringComparer.Ordinal))
         {
-            text.Append(text.Length == 0 ? "" : "\n").Append('[').Append(section).Append("]\n");
-            foreach (var option in Options.Where(option => option.Section == section))
+            text.Append(text.Length == 0 ? "" : "\n").Append('[').Append(section.Key).Append("]\n");
+            foreach (var option in section)
             {
                 text.Append(option.Name).Append('=').Append(option.Value).Append('\n');
             }
@@ -52,7 +52,11 @@ public sealed record UnitFile(ImmutableArray<UnitOption> Options)
 }
 
 /// <summary>The position and reason of a syntax error. Line and column start at one.</summary>
-public sealed record ParseFailure(int Line, int Column, string What);
+public sealed record ParseFailure(int Line, int Column, string What)
+{
+    /// <summary>Names the cause and the right form where <see cref="What"/>, the text of upstream fleet, does not.</summary>
+    public string? Advice { get; init; }
+}
 
 public abstract record UnitFileResult
 {
@@ -60,7 +64,10 @@ public abstract record UnitFileResult
     {
     }
 
-    public sealed record Parsed(UnitFile File) : UnitFileResult;
+    /// <param name="File">The options.</param>
+    /// <param name="Lines">For each option, the line where it begins.</param>
+    /// <param name="CommentedLines">The lines with text that a backslash has made a part of the comment above them.</param>
+    public sealed record Parsed(UnitFile File, ImmutableArray<int> Lines, ImmutableArray<int> CommentedLines) : UnitFileResult;
 
     public sealed record Refused(ParseFailure Failure) : UnitFileResult;
 }

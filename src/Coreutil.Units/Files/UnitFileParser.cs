@@ -17,14 +17,20 @@ public static class UnitFileParser
         var parser = new Parser(text);
         return parser.Parse() is { } failure
             ? new UnitFileResult.Refused(failure)
-            : new UnitFileResult.Parsed(new UnitFile(parser.Options.ToImmutable()));
+            : new UnitFileResult.Parsed(new UnitFile(parser.Options.ToImmutable()), [.. parser.Lines], [.. parser.CommentedLines]);
     }
 
     private sealed class Parser(string text)
     {
         private int _position;
+        private int _counted;
+        private int _line = 1;
 
         public ImmutableArray<UnitOption>.Builder Options { get; } = ImmutableArray.CreateBuilder<UnitOption>();
+
+        public List<int> Lines { get; } = [];
+
+        public List<int> CommentedLines { get; } = [];
 
         private bool IsAtEnd => _position >= text.Length;
 
@@ -93,9 +99,15 @@ public static class UnitFileParser
             }
 
             string garbage = rest.Trim();
-            return garbage.Length == 0
-                ? null
-                : FailAt(restStart, $"found garbage after section name : [{string.Join(' ', Encoding.UTF8.GetBytes(garbage))}]");
+            if (garbage.Length == 0)
+            {
+                return null;
+            }
+
+            return FailAt(restStart, $"found garbage after section name : [{string.Join(' ', Encoding.UTF8.GetBytes(garbage))}]") with
+            {
+                Advice = $"\"{garbage}\" follows [{section}]: move it to a line of its own",
+            };
         }
 
         private ParseFailure? ReadOptions(string section)
@@ -126,9 +138,15 @@ public static class UnitFileParser
             string line;
             do
             {
+                int start = _position;
                 if (ReadLine(out line) is { } failure)
                 {
                     return failure;
+                }
+
+                if (line.AsSpan().Trim() is [not ('#' or ';'), ..])
+                {
+                    CommentedLines.Add(LineOf(start));
                 }
             }
             while (!IsAtEnd && line.TrimEnd().EndsWith('\\'));
@@ -158,6 +176,7 @@ public static class UnitFileParser
             }
 
             Options.Add(new(section, name, value));
+            Lines.Add(LineOf(start));
             return null;
         }
 
@@ -206,6 +225,14 @@ public static class UnitFileParser
             int lineStart = start == 0 ? 0 : text.LastIndexOf('\n', start - 1) + 1;
             int length = Encoding.UTF8.GetByteCount(text.AsSpan(lineStart, _position - lineStart)) + (newline < 0 ? 1 : 0);
             return length > LongestLine ? FailAt(start, $"line too long (max {LongestLine} bytes)") : null;
+        }
+
+        /// <summary>The positions must come in ascending order, so that each character is counted once.</summary>
+        private int LineOf(int position)
+        {
+            _line += text.AsSpan(_counted, position - _counted).Count('\n');
+            _counted = position;
+            return _line;
         }
 
         private ParseFailure FailAt(int position, string what)

@@ -9,6 +9,9 @@ namespace Coreutil.Units.Files;
 /// </summary>
 public static class UnitFileReader
 {
+    // Other white space, such as the no-break space, is text for systemd.
+    private static readonly char[] _blanks = [' ', '\t'];
+
     /// <summary>An option with the position where its line begins, starting at one.</summary>
     public readonly record struct PlacedOption(UnitOption Option, int Line, int Column);
 
@@ -25,8 +28,8 @@ public static class UnitFileReader
         string? section = null;
         foreach (var (line, number) in JoinLines(text))
         {
-            string content = line.Trim();
-            int column = line.Length - line.TrimStart().Length + 1;
+            string content = line.Trim(_blanks);
+            int column = line.Length - line.TrimStart(_blanks).Length + 1;
             if (content.Length == 0)
             {
                 continue;
@@ -50,11 +53,15 @@ public static class UnitFileReader
                 continue;
             }
 
-            options.Add(new(new(section, content[..equals].TrimEnd(), content[(equals + 1)..].TrimStart()), number, column));
+            string value = content[(equals + 1)..].TrimStart(_blanks);
+            options.Add(new(new(section, content[..equals].TrimEnd(_blanks), value), number, column));
         }
 
         return new(options.ToImmutable(), remarks.ToImmutable());
     }
+
+    /// <summary>Converts the other line ends that systemd knows, CRLF and CR, to newlines.</summary>
+    internal static string WithNewlines(string text) => text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
 
     /// <summary>Returns the joined lines without comments, each with the number of its first line.</summary>
     private static IEnumerable<(string Line, int Number)> JoinLines(string text)
@@ -62,10 +69,10 @@ public static class UnitFileReader
         var joined = new StringBuilder();
         int number = 0;
         int start = 0;
-        foreach (string line in text.Split('\n'))
+        foreach (string line in WithNewlines(text).Split('\n'))
         {
             number++;
-            if (line.AsSpan().TrimStart() is ['#' or ';', ..])
+            if (line.AsSpan().TrimStart(_blanks) is ['#' or ';', ..])
             {
                 continue;
             }

@@ -26,6 +26,9 @@ public static class UnitName
     /// <summary>True if the name ends with a unit type of systemd.</summary>
     public static bool HasType(string name) => name.Contains('.', StringComparison.Ordinal) && _types.Contains(Suffix(name));
 
+    /// <summary>True if some unit type ends with this text.</summary>
+    public static bool IsEndOfType(string text) => _types.Any(type => type.EndsWith(text, StringComparison.Ordinal));
+
     /// <summary>True if the name is valid in systemd. This includes templates.</summary>
     public static bool IsValid(string name) =>
         HasType(name) && !_bygoneTypes.Contains(Suffix(name)) && name.Length < LongestName && name[0] is not ('.' or '@') && !WithoutSuffix(name).AsSpan().ContainsAnyExcept(_characters);

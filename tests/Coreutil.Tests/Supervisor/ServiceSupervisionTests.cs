@@ -314,6 +314,24 @@ public sealed class ServiceSupervisionTests : IAsyncLifetime
             ((string[])["PATH", "HOME", "COREUTIL_NONE", "A", "B", "C", "D", "E", "F", "CACHE_DIRECTORY", "STATE_DIRECTORY"]).Select(process.Variable));
     }
 
+    [Fact]
+    public async Task Each_way_to_save_a_unit_and_its_environment_file_starts_the_same_command()
+    {
+        var variables = Shared.SavedText.VariantsOf("AB=ä\\\nb\nexport C=1\nD=4\n");
+        var units = Shared.SavedText.VariantsOf($"[Service]\nEnvironmentFile={_host["variables"]}\nExecStart=/%N one \\\n  $AB $C $D\n");
+        foreach (var (number, (unit, file)) in units.Zip(variables).Index())
+        {
+            File.WriteAllBytes(_host[$"units/a{number}.service"], unit.Bytes);
+            File.WriteAllBytes(_host["variables"], file.Bytes);
+
+            await _host.DoAsync("start", $"a{number}.service");
+
+            Assert.Equal([$"/a{number}", "one", "äb", "4"], _host.Children.Find($"/a{number}").Spec.Arguments);
+            var journal = await _host.JournalAsync($"a{number}.service");
+            Assert.Single(journal, line => line.Contains("variables:3: C is not set", StringComparison.Ordinal));
+        }
+    }
+
     [Theory]
     [InlineData("", false, "failed/failed", "resources")]
     [InlineData("", true, "active/running", "success")]

@@ -32,5 +32,23 @@ public sealed class EnvironmentTextTests
     [InlineData("no assignment\nexport A=1\nB=", "B=")]
     public void A_file_is_read_as_systemd_reads_it(string text, string assignments) => Assert.Equal(assignments, Join(EnvironmentText.ParseFile(text)));
 
+    [Theory]
+    [InlineData("export A=secret", "A is not set, because no shell reads this file: remove \"export\"")]
+    [InlineData("A-B=secret", "the line is ignored: a name has")]
+    [InlineData("A: secret", "the line is ignored: write NAME=value")]
+    [InlineData("A=secret # note", "# and the text after it")]
+    [InlineData("A=\"secret\" # note", "# and the text after it")]
+    [InlineData("A='secret\nB=2", "the quote is not closed")]
+    [InlineData("# note \\\nA=secret", "this comment also hides the line")]
+    public void A_line_that_is_ignored_or_misleading_gets_a_remark_without_its_value(string lines, string words)
+    {
+        var remarks = new List<string>();
+        string text = $"X=\"1 #\n2\"\n# c \\\n# d\n{lines}";
+
+        Assert.NotEmpty(EnvironmentText.ParseFile(text, (line, what) => remarks.Add($"{line}: {what}")).ToList());
+        Assert.StartsWith($"5: {words}", Assert.Single(remarks), StringComparison.Ordinal);
+        Assert.DoesNotContain("secret", remarks[0], StringComparison.Ordinal);
+    }
+
     private static string Join(IEnumerable<KeyValuePair<string, string>> assignments) => string.Join('|', assignments.Select(pair => $"{pair.Key}={pair.Value}"));
 }
