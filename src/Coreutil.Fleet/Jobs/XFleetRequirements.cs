@@ -86,7 +86,7 @@ public sealed record XFleetRequirements
             Triggered = Dependents.ReadTriggered(unitName, file),
             Service = service,
             Mistake = memory is null ? $"Memory={Last("Memory")} is not a size such as 512M"
-                : Last("Sticky") is { } sticky && !IsTruthy(sticky) && sticky.ToUpperInvariant() is not ("FALSE" or "NO" or "0" or "OFF" or "F") ? $"Sticky={sticky} is not true or false"
+                : Last("Sticky") is { } sticky && !IsTruthy(sticky) && !IsFalsy(sticky) ? $"Sticky={sticky} is not true or false"
                 : mistake,
         };
 
@@ -143,7 +143,7 @@ public sealed record XFleetRequirements
     }
 
     // "region=us" "disk=ssd" is two values. A text without a quote at each end is one value.
-    private static IEnumerable<string> SplitQuoted(string value)
+    internal static IEnumerable<string> SplitQuoted(string value)
     {
         if (value.Length < 2 || value[0] != '"' || value[^1] != '"')
         {
@@ -180,7 +180,14 @@ public sealed record XFleetRequirements
             .GroupBy(halves => halves[0], halves => halves[1], StringComparer.Ordinal)
             .ToImmutableSortedDictionary(group => group.Key, Words, StringComparer.Ordinal);
 
-    private static bool IsTruthy(string? value) => value?.ToUpperInvariant() is "TRUE" or "YES" or "1" or "ON" or "T";
+    internal static bool IsTruthy(string? value) => value?.ToUpperInvariant() is "TRUE" or "YES" or "1" or "ON" or "T";
+
+    internal static bool IsFalsy(string value) => value.ToUpperInvariant() is "FALSE" or "NO" or "0" or "OFF" or "F";
+
+    /// <summary>Returns the name that a setting has since fleet 0.8.</summary>
+    internal static string PresentName(string name) => name == "X-ConditionMachineBootID"
+        ? "MachineID"
+        : name.Replace("X-Condition", "", StringComparison.Ordinal).Replace("X-", "", StringComparison.Ordinal);
 
     private static ImmutableSortedSet<string> Words(IEnumerable<string> words) => words.ToImmutableSortedSet(StringComparer.Ordinal);
 }

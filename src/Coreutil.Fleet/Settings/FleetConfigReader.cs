@@ -38,24 +38,34 @@ public static class FleetConfigReader
             values[setting.Option] = setting;
         }
 
-        foreach (string option in Options)
+        foreach (var setting in ReadOverrides(variable, flags))
         {
-            string name = $"FLEET_{option.ToUpperInvariant()}";
-            if (flags.TryGetValue(option, out string? flag))
-            {
-                values[option] = new(option, flag, $"--{option.Replace('_', '-')}");
-            }
-            else if (variable(name) is { } text)
-            {
-                values[option] = new(option, text, name);
-            }
+            values[setting.Option] = setting;
         }
 
         return values.Values.Aggregate(new FleetConfig(), Apply);
     }
 
+    internal static string VariableOf(string option) => $"FLEET_{option.ToUpperInvariant()}";
+
+    /// <summary>Returns the flags, and the variables that no flag overrides.</summary>
+    internal static IEnumerable<Setting> ReadOverrides(Func<string, string?> variable, IReadOnlyDictionary<string, string> flags)
+    {
+        foreach (string option in Options)
+        {
+            if (flags.TryGetValue(option, out string? flag))
+            {
+                yield return new(option, flag, $"--{option.Replace('_', '-')}");
+            }
+            else if (variable(VariableOf(option)) is { } text)
+            {
+                yield return new(option, text, VariableOf(option));
+            }
+        }
+    }
+
     // The file has no sections. Values may be quoted. Like upstream fleet, fleetd ignores unknown keys.
-    private static IEnumerable<Setting> ReadFile(string text, string fileName)
+    internal static IEnumerable<Setting> ReadFile(string text, string fileName)
     {
         int number = 0;
         foreach (string raw in text.Split('\n'))
@@ -74,12 +84,10 @@ public static class FleetConfigReader
             }
 
             string value = line[(equals + 1)..].Trim();
-            if (value.Length >= 2 && value[0] is '"' or '\'' && value[^1] == value[0])
-            {
-                value = value[1..^1];
-            }
-
-            yield return new(line[..equals].Trim(), value, $"{fileName}:{number}: {line[..equals].Trim()}");
+            bool isQuoted = value.Length >= 2 && value[0] is '"' or '\'' && value[^1] == value[0];
+            string option = line[..equals].Trim();
+            value = isQuoted ? value[1..^1] : value;
+            yield return new(option, value, $"{fileName}:{number}: {option}") { Line = number, IsQuoted = isQuoted };
         }
     }
 
@@ -150,8 +158,14 @@ public static class FleetConfigReader
         return metadata.ToImmutable();
     }
 
-    private sealed record Setting(string Option, string Value, string Source)
+    internal sealed record Setting(string Option, string Value, string Source)
     {
+        /// <summary>The number of the line. Zero for a variable or a flag.</summary>
+        public int Line { get; init; }
+
+        /// <summary>True if the file has the value in quotes, which <see cref="Value"/> lacks.</summary>
+        public bool IsQuoted { get; init; }
+
         public FleetStartException Refuse(string expected) => new($"{Source}: {GoQuote.Quote(Value)} is not {expected}");
 
         public string? Optional() => Value.Length == 0 ? null : Value;

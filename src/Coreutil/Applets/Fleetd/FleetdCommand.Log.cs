@@ -18,4 +18,7 @@ internal static partial class FleetdLog
 
     [LoggerMessage(5, LogLevel.Information, "Gracefully shutting down")]
     public static partial void LogStopping(this ILogger log);
+
+    [LoggerMessage(6, LogLevel.Warning, "{Warning}")]
+    public static partial void LogMisleadingSetting(this ILogger log, string warning);
 }

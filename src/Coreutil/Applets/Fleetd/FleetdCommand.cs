@@ -22,16 +22,18 @@ internal static class FleetdCommand
 
         try
         {
-            var config = ReadConfig(context, request);
+            var (config, warnings) = ReadConfig(context, request);
             var minimum = new Minimum(config);
             using var logs = LineLoggerProvider.CreateFactory(
                 context.Error, (now, level, category, message) => level < minimum.Level ? null : FormatLine(level, category, message), LogLevel.Debug, context.Time);
             var log = logs.CreateLogger("fleetd");
             log.LogStarting(FleetVersion.Current);
+            Array.ForEach(warnings, log.LogMisleadingSetting);
             var manager = LocalUnitManager.Choose(context, config);
             await using var daemon = await FleetDaemon.StartAsync(
                 config, manager, stop => LocalUnitManager.EnsureRunningAsync(context, config, manager, new(IPAddress.Loopback, 2379), stop), log, context.Time, cancel);
-            using var signals = new FleetdSignals(daemon, () => minimum.Follow(ReadConfig(context, request)), request.ConfigFile ?? FleetConfig.DefaultFile, context.Out, log);
+            string file = request.ConfigFile ?? FleetConfig.DefaultFile;
+            using var signals = new FleetdSignals(daemon, () => minimum.Follow(Reread(context, request, log)), file, context.Out, log);
             await Task.WhenAny(daemon.WaitForFailureAsync(cancel), signals.RunAsync(cancel));
             if (cancel.IsCancellationRequested)
             {
@@ -48,15 +50,22 @@ internal static class FleetdCommand
         }
     }
 
-    private static FleetConfig ReadConfig(AppletContext context, FleetdRequest request)
+    private static FleetConfig Reread(AppletContext context, FleetdRequest request, ILogger log)
+    {
+        var (config, warnings) = ReadConfig(context, request);
+        Array.ForEach(warnings, log.LogMisleadingSetting);
+        return config;
+    }
+
+    private static (FleetConfig Config, string[] Warnings) ReadConfig(AppletContext context, FleetdRequest request)
     {
         string file = request.ConfigFile ?? FleetConfig.DefaultFile;
-        string? text = null;
+        TextFile? text = null;
         if (request.ConfigFile is not null || File.Exists(file))
         {
             try
             {
-                text = File.ReadAllText(file);
+                text = TextFile.Read(file);
             }
             catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
             {
@@ -64,10 +73,12 @@ internal static class FleetdCommand
             }
         }
 
-        return FleetConfigReader.Read(text, file, context.Variable, request.Options) with
+        var config = FleetConfigReader.Read(text?.Text, file, context.Variable, request.Options) with
         {
             ListenDescriptors = SocketActivation.Sockets(context.Variable, Environment.ProcessId),
         };
+        var warnings = FleetConfigWarnings.Find(text?.Text ?? "", file, context.Environment, request.Options);
+        return (config, [.. text?.Warning is { } encoding ? warnings.Prepend(encoding) : warnings]);
     }
 
     private static string FormatLine(LogLevel level, string category, string message) => $"{Word(level)} {category}: {message}";

@@ -64,10 +64,11 @@ public sealed class FleetdCommandTests : IAsyncLifetime
         await using var unitd = new MemoryUnitd(Path.Combine(_directory, "unitd"));
         using var client = new FleetApiClient(new($"unix://{_directory}/fleet.sock"));
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
-        Configure("verbosity=0\nmetadata=disk=hdd\nleave_running=true");
+        Configure("verbosity=0\nmetadata=disk=hdd\nleave_running=true\nagent-ttl=50s");
         var options = ImmutableDictionary<string, string>.Empty.Add("machine_id", "m1");
         var running = FleetdCommand.RunAsync(_context, new(ConfigFile, IsVersionAsked: false, options), stop.Token);
         await client.UntilServingAsync(machine => machine.Metadata["disk"] == "hdd");
+        Assert.Equal(1, Count($"WARN fleetd: {ConfigFile}:11: unknown option \"agent-ttl\" has no effect: write agent_ttl="));
         Assert.DoesNotContain("DEBUG", _error.ToString(), StringComparison.Ordinal);
 
         foreach (string disk in (string[])["ssd", "tape"])
@@ -83,8 +84,8 @@ public sealed class FleetdCommandTests : IAsyncLifetime
             _error.Clear();
         }
 
-        Configure("verbosity=0");
-        await SignalUntilAsync(HangUp, () => Count("Restarting server components") > 0);
+        Configure("verbosity=0\nmetdata=a=b");
+        await SignalUntilAsync(HangUp, () => Count("Restarting server components") > 0 && Count(":9: unknown option \"metdata\"") > 0);
         await client.UntilServingAsync(machine => machine.Metadata.IsEmpty);
         await SignalUntilAsync(User, () => _output.ToString().Contains("\"MachineID\": \"m1\"", StringComparison.Ordinal));
 
