@@ -3,6 +3,7 @@ using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Output;
 
 namespace Coreutil.Applets.Fleetctl;
 
@@ -28,7 +29,8 @@ internal sealed class DeployRun(IOperationsApi operations, AppletContext context
             ["UNIT", "CHANGE", "FROM", "TO"],
             .. deployment.Plan.Steps.Select(step => (string[])[NameOf(step), step.From is null ? "create" : "replace", ShortHash(step.From), ShortHash(step.To)]),
         ];
-        await context.Out.WriteAsync(context.OutTerminal?.Table(rows, hasHeading: true) ?? ColumnWriter.Format(rows));
+        string table = context.OutTerminal?.Table(rows, hasHeading: true) ?? ColumnWriter.Format(rows);
+        await context.Out.WritePaintedAsync(table, CancellationToken.None);
         if (request.IsDryRun)
         {
             return ExitCode.Success;

@@ -6,6 +6,7 @@ using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Settings;
+using Coreutil.Output;
 
 namespace Coreutil.Applets.Fleetctl;
 
@@ -34,7 +35,7 @@ internal sealed class FleetctlSession
 
     public FleetctlSession(AppletContext context)
     {
-        Context = context;
+        Context = PlainWriter.Guard(context);
         Options =
         [
             _endpoint = Text("--endpoint", "Location of the fleet API if --driver=API. Alternatively, if --driver=etcd, location of the etcd API.", DefaultEndpoint),

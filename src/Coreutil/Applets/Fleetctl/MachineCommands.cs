@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Core.CommandLine;
-using Coreutil.Core.Go;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Machines;
 
@@ -42,11 +42,11 @@ internal sealed class MachineCommands(FleetctlConnection connection, AppletConte
 
     private string LocalId => _localId ??= File.Exists(LocalMachine.MachineIdFile) ? File.ReadAllText(LocalMachine.MachineIdFile).Trim() : "";
 
-    /// <summary>Builds the command line for the remote shell. All words after the program are quoted like in Go.</summary>
+    /// <summary>Builds the command line for the remote shell. All words after the program are quoted.</summary>
     internal static string LineOf(ImmutableArray<string> command)
     {
         int bare = command[0] == "sudo" ? 2 : 1;
-        return string.Join(' ', command.Take(bare).Concat(command.Skip(bare).Select(GoQuote.Quote)));
+        return string.Join(' ', command.Take(bare).Concat(command.Skip(bare).Select(ShellWord.QuoteLikeUpstream)));
     }
 
     /// <summary>

@@ -1,5 +1,6 @@
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Go;
+using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 
 namespace Coreutil.Applets.Fleetctl;
@@ -19,7 +20,7 @@ internal sealed class OperationWatch(AppletContext context, string advice)
     {
         var pause = new PollPause(context.Time);
         string? reason = "", told = null;
-        using var step = context.Progress?.Begin(() => $"Waiting: {reason}");
+        using var step = context.Progress?.Begin(() => PlainText.Of($"Waiting: {reason}"));
         try
         {
             for (; pause.Waited < timeout; await pause.TakeAsync(cancel))

@@ -19,7 +19,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context)
     private readonly UnitFileWarnings _warnings = new(context);
 
     /// <summary>The text of a unit and the path of its local file. The path is empty for a template in the registry.</summary>
-    internal sealed record Source(UnitFile File, string Path = "", string Text = "");
+    internal sealed record Source(UnitFile File, string Path = "", TextFile? Text = null);
 
     /// <summary>Makes sure that each unit exists. Returns the names of all units, and of those that were created or replaced.</summary>
     /// <param name="arguments">The names or paths of the units.</param>
@@ -75,11 +75,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context)
 
     private async Task CreateOneAsync(string name, Source source, CancellationToken cancel)
     {
-        if (source.Path.Length > 0)
-        {
-            await _warnings.TellAsync(name, source.Path, source.Text, cancel);
-        }
-
+        await _warnings.TellAsync(name, source, cancel);
         if (UnitName.Refusal(name) is { } badName)
         {
             throw new UnitCreationException(badName);
@@ -112,6 +108,11 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context)
         }
 
         bool isSame = local.File.Serialise() == present.File.Serialise();
+        if (isSame)
+        {
+            await _warnings.TellAsync(present.Name, local, cancel);
+        }
+
         if (!isReplacing)
         {
             if (!isSame)
@@ -150,12 +151,13 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context)
 
         try
         {
-            string text = File.ReadAllText(path);
-            return UnitFileParser.Parse(text) switch
+            var text = TextFile.Read(path, TypedUnitFile.Largest);
+            return TypedUnitFile.Parse(text.WithOwnLineEnds) switch
             {
                 UnitFileResult.Parsed parsed => new(parsed.File, path, text),
-                UnitFileResult.Refused { Failure: var failure } =>
-                    throw new UnitCreationException($"failed getting Unit({name}) from file: {failure.What} ({path}:{failure.Line}:{failure.Column})"),
+                UnitFileResult.Refused { Failure: var failure } => throw new UnitCreationException(
+                    $"failed getting Unit({name}) from file: {failure.What} ({path}:{failure.Line}:{failure.Column})"
+                    + (failure.Advice is null ? "" : $"\n{failure.Advice}")),
                 _ => throw new InvalidOperationException("unknown result"),
             };
         }

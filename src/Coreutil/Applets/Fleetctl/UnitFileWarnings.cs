@@ -1,9 +1,6 @@
-using System.Collections.Immutable;
-using System.Globalization;
+using Coreutil.Applets.Unitctl;
 using Coreutil.Core.CommandLine;
-using Coreutil.Fleet.Jobs;
 using Coreutil.Supervisor.Loading;
-using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl;
 
@@ -13,41 +10,25 @@ internal sealed class UnitFileWarnings(AppletContext context)
     private readonly UnitVerifier _verifier = new(HostFacts.Specifiers()) { IsForOtherMachines = true };
 
     // Several instances may be links to the same template.
-    private readonly HashSet<string> _texts = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _files = new(StringComparer.Ordinal);
 
-    public async Task TellAsync(string name, string path, string text, CancellationToken cancel)
+    public async Task TellAsync(string name, UnitArguments.Source source, CancellationToken cancel)
     {
-        if (_texts.Add(text))
+        if (source.Text is not { } text || !_files.Add(FinalTargetOf(Path.GetFullPath(source.Path))))
         {
-            foreach (var problem in Find(_verifier, name, path, text))
-            {
-                await context.Error.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"{path}:{problem.Line}: {problem.What}").AsMemory(), cancel);
-            }
+            return;
+        }
+
+        if (text.Warning is { } warning)
+        {
+            await context.Error.WriteLineAsync(warning.AsMemory(), cancel);
+        }
+
+        foreach (var problem in UnitFileProblems.Find(_verifier, name, source.Path, text.WithOwnLineEnds))
+        {
+            await context.Error.WriteLineAsync($"{source.Path}:{problem.Line}: {problem.What}".AsMemory(), cancel);
         }
     }
 
-    internal static ImmutableArray<UnitProblem> Find(UnitVerifier verifier, string name, string path, string text) =>
-    [
-        .. UnitFileReader.Read(text).Options
-            .Select(placed => (placed.Line, placed.Column, What: FindRequirementProblem(placed.Option)))
-            .Where(placed => placed.What is not null)
-            .Select(placed => new UnitProblem(placed.Line, placed.Column, placed.What!))
-            .Concat(verifier.Verify(name, path, text))
-            .OrderBy(problem => problem.Line),
-    ];
-
-    /// <summary>
-    /// Finds misspelt names. systemd ignores unknown sections with X-, and fleet ignores unknown settings, so the unit could run on any machine.
-    /// </summary>
-    private static string? FindRequirementProblem(UnitOption option)
-    {
-        if (option.Section != XFleetRequirements.Section)
-        {
-            bool isMeant = option.Section.StartsWith("X-", StringComparison.Ordinal) && Spelling.Nearest(option.Section, [XFleetRequirements.Section]) is not null;
-            return isMeant ? $"unknown section [{option.Section}], did you mean [{XFleetRequirements.Section}]?" : null;
-        }
-
-        return XFleetRequirements.Names.Contains(option.Name) ? null
-            : $"unknown setting {option.Name}={(Spelling.Nearest(option.Name, XFleetRequirements.Names) is { } meant ? $", did you mean {meant}=?" : $" in [{option.Section}]")}";
-    }
+    private static string FinalTargetOf(string path) => File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path;
 }

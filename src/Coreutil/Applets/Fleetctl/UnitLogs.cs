@@ -1,6 +1,7 @@
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
+using Coreutil.Output;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
@@ -210,7 +211,8 @@ internal sealed class UnitLogs(IFleetApi api, AppletContext context, IReadOnlyLi
         if (line != "-- No entries --")
         {
             string label = $"{PlainText.Of(source.Label).PadRight(_labelWidth)} |";
-            await context.Out.WriteAsync(context.OutTerminal is { } terminal ? $"{terminal.Bold(label)} {PlainText.Of(line)}\n" : $"{label} {line}\n");
+            string text = context.OutTerminal is { } terminal ? $"{terminal.Bold(label)} {PlainText.Of(line)}\n" : $"{label} {line}\n";
+            await context.Out.WritePaintedAsync(text, CancellationToken.None);
         }
     }
 

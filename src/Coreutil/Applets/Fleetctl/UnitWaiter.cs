@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
@@ -23,8 +24,16 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
 {
     public static readonly TimeSpan Window = TimeSpan.FromSeconds(2);
     private const int LinesOfFailure = 10;
+
+    /// <summary>
+    /// The most requests at the same time, however many units wait. Each needs a connection, and through a tunnel an ssh. sshd begins to
+    /// refuse at ten open logins.
+    /// </summary>
+    internal const int MostRequests = 8;
+
     private static readonly TimeSpan _firstExplanation = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan _explanationPeriod = TimeSpan.FromSeconds(5);
+    private readonly Turns _turns = new(MostRequests);
 
     /// <summary>Waits for all units at the same time and prints each failure. Returns true if there was none.</summary>
     public async Task<bool> TryAllAsync(IEnumerable<string> names, Func<string, Task> wait, CancellationToken cancel)
@@ -103,7 +112,7 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
         string? told = null;
         for (; ; )
         {
-            var state = (await api.FindStatesAsync(unit.Name, cancel)).FirstOrDefault(state => state.MachineId == machineId);
+            var state = (await FindStatesAsync(unit.Name, cancel)).FirstOrDefault(state => state.MachineId == machineId);
             switch (watch.Look(state, pause.Waited))
             {
                 case StartAnswer.Succeeded:
@@ -135,7 +144,7 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
         var pause = new PollPause(context.Time);
         string? told = null;
         using var step = context.Progress?.Begin(() => $"Waiting for {name} to stop");
-        while ((await api.FindStatesAsync(name, cancel)).FirstOrDefault(state => !state.Activity.IsDown()) is { } running)
+        while ((await FindStatesAsync(name, cancel)).FirstOrDefault(state => !state.Activity.IsDown()) is { } running)
         {
             if (policy.IsOver(pause.Waited))
             {
@@ -151,7 +160,11 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
 
     public static bool IsOneshot(UnitEntry unit) => unit.File.Value("Service", "Type") == "oneshot";
 
-    public async Task<string> NameMachineAsync(string id, CancellationToken cancel) => MachineLegend.Of(id, await api.ListMachinesAsync(cancel), isFull: false);
+    public async Task<string> NameMachineAsync(string id, CancellationToken cancel) =>
+        MachineLegend.Of(id, await _turns.RunAsync(() => api.ListMachinesAsync(cancel)), isFull: false);
+
+    private Task<ImmutableArray<UnitStateEntry>> FindStatesAsync(string name, CancellationToken cancel) =>
+        _turns.RunAsync(() => api.FindStatesAsync(name, cancel));
 
     /// <param name="mustExist">False: a missing unit may still be created, as upstream fleetctl assumes.</param>
     private async Task<UnitEntry> UntilAsync(
@@ -163,7 +176,7 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
         string? told = null;
         for (; ; )
         {
-            var unit = await api.FindUnitAsync(name, cancel);
+            var unit = await _turns.RunAsync(() => api.FindUnitAsync(name, cancel));
             if (unit is not null && isThere(unit))
             {
                 return unit;
@@ -194,7 +207,7 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
     /// <summary>Prints the engine's reasons, like <c>fleetctl why</c>. They are printed again only if they have changed.</summary>
     private async Task<string> ExplainAsync(string name, string state, string? told, CancellationToken cancel)
     {
-        var report = await api.ExplainAsync(name, cancel);
+        var report = await _turns.RunAsync(() => api.ExplainAsync(name, cancel));
         string reason = report is null
             ? ""
             : $": {report.Summary}{string.Concat(report.Machines.Where(machine => report.MachineId is null && machine.Obstacle is not null).Select(machine => $"\n  {machine.MachineId}: {machine.Obstacle}"))}";
@@ -221,7 +234,13 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
 
     private async Task<string> DescribeFailureAsync(string name, string machineId, StartAnswer.Failed failed, CancellationToken cancel)
     {
-        var text = new StringBuilder($"Unit {name} {failed.What} on {await NameMachineAsync(machineId, cancel)}");
+        string what = $"Unit {name} {failed.What} on {await NameMachineAsync(machineId, cancel)}";
+        return what + await _turns.RunAsync(() => ReadCauseAsync(name, machineId, failed, cancel));
+    }
+
+    private async Task<string> ReadCauseAsync(string name, string machineId, StartAnswer.Failed failed, CancellationToken cancel)
+    {
+        var text = new StringBuilder();
         if (!failed.HasBegun && (await api.ExplainAsync(name, cancel))?.Failure is { } reason)
         {
             text.Append(": ").Append(reason);

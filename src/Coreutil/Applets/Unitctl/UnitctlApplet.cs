@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Coreutil.Applets.Unitctl.Commands;
 using Coreutil.Core.CommandLine;
+using Coreutil.Output;
 using Coreutil.Supervisor.Requests;
 using Coreutil.Units;
 
@@ -23,7 +24,7 @@ internal static class UnitctlApplet
     private static Command CreateCommand(AppletContext context)
     {
         var options = new UnitctlOptions(context);
-        var session = new UnitctlSession(context, options);
+        var session = new UnitctlSession(PlainWriter.Guard(context), options);
         var root = new Command(Declaration.Name, Declaration.Summary)
         {
             JobCommand.Create(session, "start", "Start (activate) one or more units"),

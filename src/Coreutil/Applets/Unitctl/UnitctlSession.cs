@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
+using Coreutil.Output;
 using Coreutil.Supervisor;
 using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Processes;
@@ -36,8 +37,15 @@ internal sealed class UnitctlSession(AppletContext context, UnitctlOptions optio
     {
         using var step = context.Progress?.Begin(() => $"Waiting for unitd: {request.Verb} {string.Join(' ', request.Names)}");
         var reply = await Connect(parsed).CallAsync(request, cancel);
-        string text = request.Verb == "status" && TerminalFor(parsed) is { } terminal ? terminal.Report(reply.Text) : reply.Text;
-        await context.Out.WriteAsync(text.AsMemory(), cancel);
+        if (request.Verb == "status" && TerminalFor(parsed) is { } terminal)
+        {
+            await context.Out.WritePaintedAsync(terminal.Report(PlainWriter.Clean(reply.Text)), cancel);
+        }
+        else
+        {
+            await context.Out.WriteAsync(reply.Text.AsMemory(), cancel);
+        }
+
         if (reply.Error.Length > 0)
         {
             await context.Error.WriteLineAsync(reply.Error.AsMemory(), cancel);

@@ -45,7 +45,14 @@ internal sealed class FakeFleetApi : IFleetApi
 
     public async Task<ImmutableArray<UnitStateEntry>> FindStatesAsync(string name, CancellationToken cancel) => [.. (await ListStatesAsync(cancel)).Where(state => state.Name == name)];
 
-    public Task<UnitEntry?> FindUnitAsync(string name, CancellationToken cancel) => Task.FromResult(_units.GetValueOrDefault(name));
+    /// <summary>Each request for a unit waits for this function.</summary>
+    public Func<Task> BeforeFinding { get; set; } = () => Task.CompletedTask;
+
+    public async Task<UnitEntry?> FindUnitAsync(string name, CancellationToken cancel)
+    {
+        await BeforeFinding();
+        return _units.GetValueOrDefault(name);
+    }
 
     /// <summary>The writes, as <c>a.service launched</c>.</summary>
     public List<string> Written { get; } = [];
@@ -66,10 +73,14 @@ internal sealed class FakeFleetApi : IFleetApi
     /// <summary>False simulates upstream fleetd, which lacks coreutil's additions to the API.</summary>
     public bool HasAdditions { get; set; } = true;
 
+    /// <summary>If set, the status of each active unit.</summary>
+    public string? Status { get; set; }
+
     public List<string> Restarted { get; } = [];
 
     public Task<(string Text, int ExitCode)?> ReadStatusAsync(string name, string machineId, CancellationToken cancel) =>
-        Task.FromResult<(string, int)?>(!HasAdditions ? null : ActiveState == "active" ? ($"{name} runs\n", 0) : ($"{name} is dead\n", 3));
+        Task.FromResult<(string, int)?>(
+            !HasAdditions ? null : ActiveState == "active" ? (Status ?? $"{name} runs\n", 0) : ($"{name} is dead\n", 3));
 
     /// <summary>If set, this function gives the journal of a unit on a machine.</summary>
     public Func<string, JournalQuery, IAsyncEnumerable<string>?>? OpenJournal { get; set; }

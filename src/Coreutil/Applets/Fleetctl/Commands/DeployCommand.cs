@@ -39,7 +39,7 @@ internal static class DeployCommand
             {
                 string name = Path.GetFileName(path);
                 var source = UnitArguments.ReadLocal(name, path) ?? throw new FleetApiException($"{path}: {(Permission.Hides(path) ? Permission.Denied : "no such file")}");
-                await warnings.TellAsync(name, path, source.Text, cancel);
+                await warnings.TellAsync(name, source, cancel);
                 files.Add(new(name, source.File.Serialise()));
             }
         }

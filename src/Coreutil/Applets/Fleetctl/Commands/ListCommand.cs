@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
+using Coreutil.Output;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
 
@@ -110,7 +111,7 @@ internal static class ListCommand
 
         table.AddRange(rows.Select(row => chosen.Select(field => columns[field](row)).ToArray()));
         string text = context.OutTerminal?.Widen(request.IsFull).Table(table, hasHeading: !request.HasNoLegend) ?? ColumnWriter.Format(table);
-        await context.Out.WriteAsync(text.AsMemory(), cancel);
+        await context.Out.WritePaintedAsync(text, cancel);
         return ExitCode.Success;
     }
 

@@ -1,6 +1,7 @@
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
+using Coreutil.Output;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
 
@@ -19,7 +20,7 @@ internal static class ListWatch
             if (round != shown)
             {
                 string before = isJson || isRefused ? "" : context.OutTerminal is { CanRedraw: true } ? ClearScreen : shown is null ? "" : "\n";
-                await context.Out.WriteAsync((before + round.Output).AsMemory(), cancel);
+                await context.Out.WritePaintedAsync(before + round.Output, cancel);
                 await context.Error.WriteAsync(round.Error.AsMemory(), cancel);
                 shown = round;
             }

@@ -3,6 +3,7 @@ using System.CommandLine;
 using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Output;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
@@ -91,7 +92,7 @@ internal static class StatusCommand
             return await runOn(machine, ["systemctl", "status", "-l", name], cancel);
         }
 
-        await context.Out.WriteAsync((context.OutTerminal?.Report(text) ?? text).AsMemory(), cancel);
+        await context.Out.WritePaintedAsync(context.OutTerminal?.Report(PlainWriter.Clean(text)) ?? text, cancel);
         return code;
     }
 }

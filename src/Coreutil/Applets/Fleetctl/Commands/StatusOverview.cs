@@ -5,6 +5,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Overview;
+using Coreutil.Output;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
 
@@ -50,7 +51,7 @@ internal sealed partial class StatusOverview
         }
 
         string text = isJson ? OutputOption.Format(json => JsonSerializer.Serialize(json, overview, OverviewJson.Default.ClusterOverview)) : Write(overview, context.OutTerminal);
-        await context.Out.WriteAsync(text.AsMemory(), cancel);
+        await context.Out.WritePaintedAsync(text, cancel);
         return ExitCode.Success;
     }
 

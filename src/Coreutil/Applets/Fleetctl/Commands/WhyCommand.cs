@@ -4,6 +4,7 @@ using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Scheduling;
+using Coreutil.Output;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
@@ -45,7 +46,8 @@ internal static class WhyCommand
             {
                 var state = (await api.FindStatesAsync(name, cancel)).FirstOrDefault(state => state.MachineId == report.MachineId);
                 string there = state is null or { Activity: Activity.Active } ? "" : $"\nThere it is {state.ActiveState} ({state.SubState}): see 'fleetctl journal {name}'.";
-                await context.Out.WriteAsync(Write(report with { Summary = report.Summary + there }, machines, context.OutTerminal).AsMemory(), cancel);
+                string text = Write(report with { Summary = report.Summary + there }, machines, context.OutTerminal);
+                await context.Out.WritePaintedAsync(text, cancel);
             }
             else
             {
@@ -74,7 +76,9 @@ internal static class WhyCommand
                 machine.Obstacle ?? (machine.MachineId == report.MachineId ? "it is here" : "fits"),
             ]),
         ];
-        return terminal is null ? summary + ColumnWriter.Format(rows) : terminal.Wrap(summary) + terminal.Table(rows, hasHeading: true);
+        return terminal is null
+            ? summary + ColumnWriter.Format(rows)
+            : terminal.Wrap(PlainWriter.Clean(summary)) + terminal.Table(rows, hasHeading: true);
     }
 
     private static string[] Numbers(MachineUse use) =>

@@ -40,8 +40,11 @@ internal sealed record SshSettings
         if (Tunnel.Length > 0)
         {
             var (bastion, bastionPort) = Split(Tunnel);
-            string jump = string.Join(' ', ((string[])["ssh", .. Options(bastion, bastionPort, isForwardingAgent: false), .. To(bastion, bastionPort, ["-W", "[%h]:%p"])]).Select(Quote));
-            words.AddRange("-o", $"ProxyCommand={jump}");
+
+            // ssh replaces the tokens such as %h in the proxy command, and then runs it in a shell.
+            var options = Options(bastion, bastionPort, isForwardingAgent: false).Select(WithoutTokens);
+            string[] jump = ["ssh", .. options, .. To(WithoutTokens(bastion), bastionPort, ["-W", "[%h]:%p"])];
+            words.AddRange("-o", $"ProxyCommand={string.Join(' ', jump.Select(ShellWord.Quote))}");
         }
 
         words.AddRange(To(host, port, [isTerminal ? "-t" : "-T"]));
@@ -64,7 +67,8 @@ internal sealed record SshSettings
     public ImmutableArray<string> SocketThroughTunnel(string path)
     {
         var (bastion, port) = Split(Tunnel);
-        return [.. Options(bastion, port, isForwardingAgent: false), .. To(bastion, port, ["-T"]), $"fleetctl fd-forward {path}"];
+        string command = $"fleetctl fd-forward {ShellWord.QuoteIfNeeded(path)}";
+        return [.. Options(bastion, port, isForwardingAgent: false), .. To(bastion, port, ["-T"]), command];
     }
 
     /// <summary>Returns the ssh arguments for a local port that the bastion forwards to a TCP address.</summary>
@@ -85,7 +89,7 @@ internal sealed record SshSettings
         "-o", $"ForwardAgent={(isForwardingAgent ? "yes" : "no")}",
         "-o", "GlobalKnownHostsFile=/dev/null",
         .. IsStrict
-            ? (string[])["-o", $"UserKnownHostsFile={KnownHostsFile}", "-o", "StrictHostKeyChecking=ask", "-o", "HashKnownHosts=no", "-o", "CheckHostIP=no"]
+            ? (string[])["-o", KnownHostsOption(), "-o", "StrictHostKeyChecking=ask", "-o", "HashKnownHosts=no", "-o", "CheckHostIP=no"]
             : ["-o", "UserKnownHostsFile=/dev/null", "-o", "StrictHostKeyChecking=no", "-o", "LogLevel=ERROR"],
     ];
 
@@ -97,6 +101,13 @@ internal sealed record SshSettings
         return types.Length == 0 || types.Any(type => type.StartsWith("ecdsa", StringComparison.Ordinal));
     }
 
-    // ssh runs the proxy command in a shell. Quote it, so that %h and %p reach ssh unchanged.
-    private static string Quote(string word) => $"'{word.Replace("'", "'\\''", StringComparison.Ordinal)}'";
+    /// <summary>ssh divides the value into several files at blanks, and reads quotes and backslashes (ssh_config(5)).</summary>
+    private string KnownHostsOption()
+    {
+        string file = WithoutTokens(KnownHostsFile);
+        string escaped = file.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal);
+        return file.AsSpan().ContainsAny(" \t\"'\\#") ? $"UserKnownHostsFile=\"{escaped}\"" : $"UserKnownHostsFile={file}";
+    }
+
+    private static string WithoutTokens(string text) => text.Replace("%", "%%", StringComparison.Ordinal);
 }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using System.Globalization;
 using Coreutil.Core.CommandLine;
+using Coreutil.Output;
 using Coreutil.Supervisor.Requests;
 using Coreutil.Units.Files;
 
@@ -55,6 +56,6 @@ internal static class ListCommand
         UnitctlSession session, ParseResult parsed, ImmutableArray<string> titles, ImmutableArray<ImmutableArray<string>> rows, string ending, CancellationToken cancel)
     {
         string table = SystemctlTable.Format(titles, [.. rows], $"\n{ending}", session.HasLegend(parsed), session.TerminalFor(parsed));
-        await session.Context.Out.WriteAsync(table.AsMemory(), cancel);
+        await session.Context.Out.WritePaintedAsync(table, cancel);
     }
 }

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
+using Coreutil.Output;
 using Coreutil.Supervisor.Requests;
 using Coreutil.Supervisor.Supervision;
 using Coreutil.Units;
@@ -40,7 +41,7 @@ internal static class ListUnitsCommand
             (types.Length == 0 || types.Contains(UnitName.Suffix(row.Name)))
             && (states.Length == 0 || states.Contains(row.LoadState) || states.Contains(row.ActiveState) || states.Contains(row.SubState))).ToArray();
         string text = Format(rows, session.HasLegend(parsed), parsed.GetValue(session.Options.IsPlain), isAll, states.Length > 0, session.TerminalFor(parsed));
-        await session.Context.Out.WriteAsync(text.AsMemory(), cancel);
+        await session.Context.Out.WritePaintedAsync(text, cancel);
         return ExitCode.Success;
     }
 

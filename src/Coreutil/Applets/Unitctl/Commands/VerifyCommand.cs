@@ -2,6 +2,7 @@ using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Supervisor.Loading;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Unitctl.Commands;
 
@@ -20,9 +21,16 @@ internal static class VerifyCommand
             {
                 try
                 {
-                    string text = await File.ReadAllTextAsync(file, cancel);
+                    var read = TextFile.Read(file, TypedUnitFile.Largest);
+                    if (read.Warning is { } warning)
+                    {
+                        isClean = false;
+                        await session.Context.Out.WriteLineAsync(warning.AsMemory(), cancel);
+                    }
+
+                    string text = read.WithOwnLineEnds;
                     var (name, path) = (Path.GetFileName(file), Path.GetFullPath(file));
-                    foreach (var problem in verifier.Verify(name, path, text))
+                    foreach (var problem in UnitFileProblems.Find(verifier, name, path, text))
                     {
                         isClean = false;
                         await session.Context.Out.WriteLineAsync($"{file}:{problem}".AsMemory(), cancel);

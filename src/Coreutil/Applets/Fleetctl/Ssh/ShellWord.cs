@@ -1,0 +1,15 @@
+namespace Coreutil.Applets.Fleetctl.Ssh;
+
+/// <summary>Writes a word so that a shell passes it on unchanged. ssh gives each command to a shell as one line.</summary>
+internal static class ShellWord
+{
+    public static string Quote(string word) => $"'{word.Replace("'", "'\\''", StringComparison.Ordinal)}'";
+
+    public static string QuoteIfNeeded(string word) => word.Length > 0 && word.All(IsPlain) ? word : Quote(word);
+
+    /// <summary>Uses the double quotes of upstream fleetctl where they are safe. A shell would replace $ and ` between them.</summary>
+    public static string QuoteLikeUpstream(string word) =>
+        word.All(letter => IsPlain(letter) || letter == ' ') ? $"\"{word}\"" : Quote(word);
+
+    private static bool IsPlain(char letter) => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '.' or '/' or ':' or '@';
+}

@@ -1,0 +1,20 @@
+using System.Collections.Immutable;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Supervisor.Loading;
+
+namespace Coreutil.Applets.Unitctl;
+
+/// <summary>The problems that systemd and fleet have with a unit file. fleetctl and <c>unitctl verify</c> both report them.</summary>
+internal static class UnitFileProblems
+{
+    public static ImmutableArray<UnitProblem> Find(UnitVerifier verifier, string name, string path, string text)
+    {
+        UnitProblem[] ofFleet = [.. XFleetWarnings.Find(name, text).Select(warning => new UnitProblem(warning.Line, 1, warning.What))];
+
+        // systemd takes a misplaced rule of fleet for an unknown setting, which would be a second and worse message about that line.
+        var lines = ofFleet.Select(problem => problem.Line).ToHashSet();
+        var ofSystemd = verifier.Verify(name, path, text)
+            .Where(problem => !lines.Contains(problem.Line) || !problem.What.StartsWith("unknown", StringComparison.OrdinalIgnoreCase));
+        return [.. ofFleet.Concat(ofSystemd).OrderBy(problem => problem.Line)];
+    }
+}

@@ -1,0 +1,173 @@
+using System.CommandLine.Invocation;
+using System.Diagnostics;
+using System.Text;
+using Coreutil.Applets.Fleetctl;
+using Coreutil.Applets.Fleetctl.Ssh;
+using Coreutil.Core.CommandLine;
+using Coreutil.Core.Terminals;
+
+namespace Coreutil.Tests.Applets.Fleetctl;
+
+// What users type reaches fleet, a terminal and a remote shell as text, or they get a message.
+public sealed class TypedInputTests : IDisposable
+{
+    private const string Misleading = "[Service]\r\nExecStart=/bin/echo \\\r\n  one\r\nMachineOf=a.service\r\n[X-Fleet]\r\nConflicts=a\r\n";
+    private const string Misplaced = "MachineOf= belongs into [X-Fleet], not into [Service]";
+    private const string NoMatch = "Conflicts=a: \"a\" matches no unit that can run, so it has no effect: write Conflicts=a.service";
+    private const string Controls = "a\e]0;title\a\e[31mb\u009b2J";
+
+    private readonly string _directory = Directory.CreateTempSubdirectory("coreutil-").FullName;
+    private readonly FakeFleetApi _api = new();
+    private readonly Screen _screen = new();
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    private string UnitPath => Path.Combine(_directory, "web.service");
+
+    private AppletContext OnTerminal =>
+        _screen.Context with { OutTerminal = new(200, HasColour: true), ErrorTerminal = new(200, HasColour: true) };
+
+    public void Dispose() => Directory.Delete(_directory, recursive: true);
+
+    [Theory]
+    [InlineData("submit")]
+    [InlineData("load")]
+    [InlineData("start")]
+    public async Task A_command_names_each_misleading_rule_and_stores_it_unchanged(string verb)
+    {
+        await File.WriteAllTextAsync(UnitPath, Misleading, Encoding.Unicode, Cancel);
+        string warnings = $"{UnitPath}:4: {Misplaced}\n{UnitPath}:6: {NoMatch}\n";
+
+        Assert.Equal(0, await RunAsync(_screen.Context, verb, UnitPath));
+        Assert.Equal(warnings, _screen.Error);
+        Assert.Equal("a", _api.Units["web.service"].File.Value("X-Fleet", "Conflicts"));
+
+        // The unit exists, and its rules are still without effect.
+        Assert.Equal(0, await RunAsync(_screen.Context, verb, UnitPath));
+        Assert.Equal(warnings + warnings, _screen.Error);
+    }
+
+    [Fact]
+    public async Task Unitctl_verify_names_the_same_rules()
+    {
+        await File.WriteAllTextAsync(UnitPath, Misleading, Cancel);
+
+        var verified = await ProgramRun.OfAsync($"unitctl verify {UnitPath}");
+
+        Assert.Equal(new(1, $"{UnitPath}:4:1: {Misplaced}\n{UnitPath}:6:1: {NoMatch}\n", ""), verified);
+    }
+
+    [Fact]
+    public async Task A_continued_line_with_CRLF_and_an_equals_sign_is_no_unknown_setting()
+    {
+        await File.WriteAllTextAsync(UnitPath, "[Service]\r\nExecStart=/bin/echo \\\r\n  --two=2\r\n", Cancel);
+
+        Assert.Equal((0, ""), (await RunAsync(_screen.Context, "submit", UnitPath), _screen.Error));
+    }
+
+    [Fact]
+    public async Task An_endless_file_is_refused_at_its_limit()
+    {
+        File.CreateSymbolicLink(UnitPath, "/dev/zero");
+
+        Assert.Equal(1, await RunAsync(_screen.Context, "submit", UnitPath));
+        Assert.EndsWith($"{UnitPath} is larger than the limit of 16 MiB\n", _screen.Error, StringComparison.Ordinal);
+
+        var verified = await ProgramRun.OfAsync($"unitctl verify {UnitPath}");
+        Assert.Equal(new(1, "", $"unitctl: {UnitPath} is larger than the limit of 16 MiB\n"), verified);
+
+        var daemon = await ProgramRun.OfAsync($"fleetd --config {UnitPath}");
+        Assert.Contains("larger than the limit of 4 MiB", daemon.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("cat web")]
+    [InlineData("status web")]
+    [InlineData("journal web")]
+    [InlineData("list-unit-files --fields=unit,desc --no-legend")]
+    public async Task A_terminal_gets_no_control_character_of_a_unit(string command)
+    {
+        _api.Add("web.service", "launched", $"[Unit]\nDescription={Controls}\n");
+        _api.Status = $"web.service - {Controls}\n";
+        _api.OpenJournal = (_, _) => ((string[])[Controls]).ToAsyncEnumerable();
+
+        Assert.Equal(0, await RunAsync(OnTerminal, command.Split(' ')));
+        Assert.Contains("a?]0;title?", _screen.Output, StringComparison.Ordinal);
+        Assert.DoesNotContain(_screen.Output, letter => char.IsControl(letter) && letter != '\n');
+    }
+
+    [Fact]
+    public async Task A_terminal_keeps_the_colours_of_fleetctl_and_a_pipe_gets_all_characters()
+    {
+        _api.Add("web.service", "launched", $"[Unit]\nDescription={Controls}\n");
+
+        await RunAsync(OnTerminal, "list-units");
+        await RunAsync(_screen.Context, "cat", "web");
+
+        Assert.Contains("\e[32mactive\e[0m", _screen.Output, StringComparison.Ordinal);
+        Assert.EndsWith($"Description={Controls}\n", _screen.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_terminal_gets_no_control_character_in_a_warning()
+    {
+        await File.WriteAllTextAsync(UnitPath, $"[Service]\nExecStart=/bin/true\n{Controls}=1\n", Cancel);
+
+        await RunAsync(OnTerminal, "submit", UnitPath);
+        var verified = await ProgramRun.OfAsync($"unitctl verify {UnitPath}", new Terminal(200, HasColour: true));
+
+        Assert.Contains("a?]0;title?b?2J", _screen.Error, StringComparison.Ordinal);
+        Assert.Contains("a?]0;title?b?2J", verified.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_shell_passes_on_each_word_unchanged()
+    {
+        var random = new Random(1);
+        string[] words = [.. Enumerable.Range(0, 100).Select(_ => random.GetString("aä $`'\"\\;*!#~%\n\t", random.Next(5))), "a$HOME"];
+        string forward = new SshSettings { Tunnel = "b" }.SocketThroughTunnel("/srv/my cluster/$a.sock")[^1];
+        string script = $"fleetctl() {{ printf '%s|' \"$@\"; }}; {MachineCommands.LineOf(["fleetctl", .. words])}; {forward}";
+
+        using var shell = Process.Start(new ProcessStartInfo("/bin/sh", ["-c", script]) { RedirectStandardOutput = true })!;
+
+        Assert.Equal($"{string.Join('|', words)}|fd-forward|/srv/my cluster/$a.sock|", await shell.StandardOutput.ReadToEndAsync(Cancel));
+    }
+
+    [Fact]
+    public void The_known_hosts_file_stays_one_path_for_ssh()
+    {
+        var words = new SshSettings { KnownHostsFile = "/my files/100%", Tunnel = "b" }.CommandOn("h", 22, false, false, "");
+
+        Assert.Contains("UserKnownHostsFile=\"/my files/100%%\"", words);
+        Assert.Contains(words, word => word.Contains("'UserKnownHostsFile=\"/my files/100%%%%\"'", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_wait_for_many_units_has_few_open_requests()
+    {
+        string[] names = [.. Enumerable.Range(0, 100).Select(number => $"u{number}.service")];
+        Array.ForEach(names, name => _api.Add(name, "loaded", "[Service]\nExecStart=/a\n"));
+        var answers = new TaskCompletionSource();
+        int requests = 0;
+        _api.BeforeFinding = () =>
+        {
+            Interlocked.Increment(ref requests);
+            return answers.Task;
+        };
+        var waiter = new UnitWaiter(_api, _screen.Context);
+
+        var waiting = waiter.TryAllAsync(names, name => waiter.WaitForStateAsync(name, "loaded", new(0, false), Cancel), Cancel);
+        Assert.Equal(UnitWaiter.MostRequests, requests);
+        answers.SetResult();
+
+        Assert.True(await waiting);
+        Assert.Equal(names.Length, _screen.Output.Count(letter => letter == '\n'));
+    }
+
+    private Task<int> RunAsync(AppletContext context, params string[] arguments)
+    {
+        var parsed = FleetctlApplet.CreateCommand(new(context with { Time = new EagerTime() }) { Api = _api }).Parse(arguments);
+        Assert.Empty(parsed.Errors);
+        return ((AsynchronousCommandLineAction)parsed.Action!).InvokeAsync(parsed, Cancel);
+    }
+}
