@@ -11,6 +11,7 @@ public sealed class FleetOptionsTests
         { "verbosity=1", "Verbosity", "1" },
         { "etcd_servers=http://h:1", "EtcdServers", "http://h:1/" },
         { "etcd_root_socket=/a", "EtcdRootSocket", "/a" },
+        { "etcd_peers=true", "EtcdPeers", "True" },
         { "etcd_username=a", "EtcdUsername", "a" },
         { "etcd_password=a", "EtcdPassword", "a" },
         { "etcd_keyfile=a", "EtcdKeyFile", "a" },
