@@ -48,7 +48,7 @@ Long tests:
       kill etcd under load many times, and check that no acknowledged write is lost
   upgrade COMMIT
       build COMMIT, and upgrade a running cluster of three machines, a node and a unitd from it to this tree (needs root)
-  bench [--quick] [--target limits,etcd,cluster,watchers,keys,etcdctl,confd,fleet,fleet-idle,fleetctl,units]
+  bench [--quick] [--target limits,etcd,cluster,watchers,keys,etcdctl,confd,fleet,fleet-idle,fleetctl,deploy,units]
       compare the speed with the upstream programs in ORIGINALS, and write docs/performance.md; --quick uses tiny sizes and writes only to out
   bench --target page
       write docs/performance.md again from the samples in out/bench
