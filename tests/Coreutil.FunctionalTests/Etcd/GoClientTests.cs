@@ -67,7 +67,7 @@ public sealed partial class GoClientTests : IDisposable
         }
     }
 
-    private static async Task<string> UnpackAsync(string package, string program)
+    internal static async Task<string> UnpackAsync(string package, string program)
     {
         string directory = Path.Combine(Published.Root, "out", "debian", package);
         string file = Path.Combine(directory, program);
