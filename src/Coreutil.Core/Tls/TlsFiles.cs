@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using Coreutil.Core.Files;
 
 namespace Coreutil.Core.Tls;
@@ -135,7 +134,7 @@ public sealed class TlsFiles
             return identity is not null && texts.SequenceEqual(before, StringComparer.Ordinal)
                 ? (before, identity)
                 : (texts, new(
-                    _settings.IsEmpty ? null : ReadOwn(texts[0], texts[1]),
+                    _settings.IsEmpty ? null : OwnCertificate.Read(texts[0], texts[1], isRenewal: identity is not null),
                     _settings.TrustedCaFile.Length == 0 ? TrustedAuthorities.OfSystem : new(texts[2])));
         }
         catch (Exception failure) when (failure is CryptographicException or IOException or UnauthorizedAccessException or ArgumentException)
@@ -147,14 +146,6 @@ public sealed class TlsFiles
             ];
             throw new TlsFilesException($"cannot use {string.Join(" and ", files)}: {failure.Reason()}", failure);
         }
-    }
-
-    /// <summary>Reads this program's certificate. The file may also contain intermediate authorities, because the other side may know only the root.</summary>
-    private static SslStreamCertificateContext ReadOwn(string certificates, string key)
-    {
-        var chain = new X509Certificate2Collection();
-        chain.ImportFromPem(certificates);
-        return SslStreamCertificateContext.Create(X509Certificate2.CreateFromPem(certificates, key), chain, offline: true);
     }
 
     /// <param name="Own">This program's certificate. Null for a client without one.</param>

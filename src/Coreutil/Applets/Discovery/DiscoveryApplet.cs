@@ -68,6 +68,9 @@ internal static partial class DiscoveryApplet
     {
         using var logging = LineLoggerProvider.CreateFactory(context.Error, EtcdCommand.FormatLine, LogLevel.Information);
         var logger = logging.CreateLogger("discovery");
+
+        // The service knows only the addresses on which it listens, and not those that its clients use.
+        EtcdCommand.WarnAboutCertificates(config with { AdvertiseClientUrls = [] }, logger, context.Time);
         try
         {
             await using var server = await EtcdServer.StartAsync(config, logger, context.Time, cancel);

@@ -4,6 +4,7 @@ using Coreutil.Cluster.Discovery;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Logging;
 using Coreutil.Core.ServiceManager;
+using Coreutil.Core.Tls;
 using Coreutil.Etcd.Server.Settings;
 using Microsoft.Extensions.Logging;
 
@@ -39,13 +40,14 @@ internal static partial class EtcdCommand
             return ExitCode.Failure;
         }
 
+        WarnAboutCertificates(settings.Config, logger, context.Time);
         var config = Inherit(settings.Config, SocketActivation.Sockets(context.Variable, Environment.ProcessId));
         var roles = new EtcdRoles(() => SystemdNotify.Send(context.Variable("NOTIFY_SOCKET"), "READY=1"), logger, context.Time);
         try
         {
             await roles.RunAsync(config, settings.Joining, cancel);
         }
-        catch (EtcdStartException refused)
+        catch (Exception refused) when (refused is EtcdStartException or TlsFilesException)
         {
             LogCannotStart(logger, refused.Message);
             return ExitCode.Failure;
@@ -61,6 +63,14 @@ internal static partial class EtcdCommand
         }
 
         return ExitCode.Success;
+    }
+
+    internal static void WarnAboutCertificates(EtcdConfig config, ILogger logger, TimeProvider time)
+    {
+        foreach (string warning in CertificateWarnings.Of(config, time.GetUtcNow()))
+        {
+            LogRemark(logger, LogLevel.Warning, $"etcdmain: {warning}");
+        }
     }
 
     /// <summary>Assigns the sockets from systemd. Those with FileDescriptorName=peer are for peers, all others for clients.</summary>

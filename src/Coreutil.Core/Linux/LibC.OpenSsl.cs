@@ -1,0 +1,20 @@
+using System.Runtime.InteropServices;
+
+namespace Coreutil.Core.Linux;
+
+// The calls into OpenSSL for which .NET has no API. The published binary binds them to its own copy of the library.
+public static unsafe partial class LibC
+{
+    private const string OpenSsl = "libssl.so.3";
+
+    /// <param name="onNew">OpenSSL calls it for each new object of this kind, with the object as its first argument.</param>
+    [LibraryImport(OpenSsl, EntryPoint = "CRYPTO_get_ex_new_index")]
+    internal static partial int AddOpenSslHook(
+        int kind, nint number, nint pointer, delegate* unmanaged<nint, nint, nint, int, nint, nint, void> onNew, nint onCopy, nint onFree);
+
+    [LibraryImport(OpenSsl, EntryPoint = "SSL_CTX_get_security_callback")]
+    internal static partial delegate* unmanaged<nint, nint, int, int, int, nint, nint, int> GetSecurityCallback(nint context);
+
+    [LibraryImport(OpenSsl, EntryPoint = "SSL_CTX_set_security_callback")]
+    internal static partial void SetSecurityCallback(nint context, delegate* unmanaged<nint, nint, int, int, int, nint, nint, int> check);
+}
