@@ -13,6 +13,9 @@ public sealed partial class EtcdServer
     [LoggerMessage(EventId = 3, Level = LogLevel.Warning, Message = "wal: a crash interrupted the last write to the log. The incomplete batch was never acknowledged and is removed. Copy of the damaged file: {File}")]
     private static partial void LogTorn(ILogger logger, string file);
 
+    [LoggerMessage(EventId = 13, Level = LogLevel.Warning, Message = "wal: {Remark}")]
+    private static partial void LogDamage(ILogger logger, string remark);
+
     [LoggerMessage(EventId = 9, Level = LogLevel.Warning, Message = "etcdmain: {Warning}")]
     private static partial void LogExposed(ILogger logger, string warning);
 

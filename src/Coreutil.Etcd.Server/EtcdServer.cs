@@ -98,6 +98,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
             var (member, ports) = await server.OpenAsync(plan, cancel);
             server._loop = server.RunLoopAsync(member.Loop);
             await member.Loop.Recovered.WaitAsync(cancel);
+            await PeerAddress.CheckAsync(member, config, server._log, cancel);
             server._watching = server.WatchForRemovalAsync(member);
             var announcing = new MemberAnnouncer(member, server._log).RunAsync(server._stopping.Token);
             server._announcing = announcing;
@@ -195,6 +196,11 @@ public sealed partial class EtcdServer : IAsyncDisposable
                 $"{_config.EffectiveDataDirectory} is a backup and belongs to no cluster: start it with --force-new-cluster to make a new cluster with its keys");
         }
 
+        foreach (string remark in files.Remarks)
+        {
+            LogDamage(_log, remark);
+        }
+
         if (content.TornFile is { } torn)
         {
             LogTorn(_log, Path.Combine(_data.WalPath, torn));
@@ -222,7 +228,9 @@ public sealed partial class EtcdServer : IAsyncDisposable
         if (plan.Identity != identity)
         {
             throw new EtcdStartException(
-                $"{_data!.WalPath} belongs to member {identity.Member:x} of cluster {identity.Cluster:x} and is empty, but the flags describe member {plan.Identity.Member:x} of cluster {plan.Identity.Cluster:x}: remove the data directory and start again");
+                $"{_data!.WalPath} belongs to member {identity.Member:x} of cluster {identity.Cluster:x} and is empty, "
+                + $"but the flags describe member {plan.Identity.Member:x} of cluster {plan.Identity.Cluster:x}: "
+                + "correct the flags, or move the data directory aside and start again");
         }
 
         if (plan.IsJoining)

@@ -29,7 +29,7 @@ public sealed partial class EtcdRoles(Action onReady, ILogger logger, TimeProvid
         {
             throw new EtcdStartException(
                 $"invalid datadir {config.EffectiveDataDirectory}: both member and proxy directories exist. "
-                + "Remove the directory of the role that this process should no longer have");
+                + "Move aside the directory of the role that this process should no longer have");
         }
 
         if (!wasMember && !wasProxy)

@@ -167,7 +167,8 @@ internal sealed partial class ConsensusLoop
         {
             GiveWay();
             metrics.CountFailedProposal();
-            proposal.Waiting.TrySetResult(ProposalResult.Failed(RequestFailure.DiskIsFull));
+            var cause = storage.LacksDescriptor ? RequestFailure.NoDescriptor : RequestFailure.DiskIsFull;
+            proposal.Waiting.TrySetResult(ProposalResult.Failed(cause));
             return;
         }
 
@@ -220,8 +221,8 @@ internal sealed partial class ConsensusLoop
         node.Step(forwarded);
     }
 
-    /// <summary>Hands leadership over because this leader's disk is full. Members with free space can then accept writes.</summary>
-    private void GiveWay() => HandOver("no space is left on the disk of the log; make room");
+    /// <summary>Hands leadership over because this leader's log cannot grow. The other members can then accept writes.</summary>
+    private void GiveWay() => HandOver(storage.Obstacle);
 
     /// <summary>Transfers leadership to the most complete connected voter, or only to <paramref name="wanted"/> if it is given.</summary>
     private bool HandOver(string reason, NodeId? wanted = null)

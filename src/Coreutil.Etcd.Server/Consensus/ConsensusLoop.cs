@@ -76,6 +76,9 @@ internal sealed partial class ConsensusLoop(
     /// <inheritdoc cref="LogStorage.IsFull"/>
     public bool IsDiskFull => storage.IsFull;
 
+    /// <inheritdoc cref="LogStorage.LacksDescriptor"/>
+    public bool LacksDescriptor => storage.LacksDescriptor;
+
     /// <summary>How long the present write of the log has lasted. Zero between writes.</summary>
     public TimeSpan DiskWait => Interlocked.Read(ref _persistingSince) is > 0 and var since ? time.GetElapsedTime(since) : TimeSpan.Zero;
 

@@ -7,6 +7,8 @@ namespace Coreutil.Etcd.Server.Consensus;
 /// <summary>Writes the core's state to the disk: the log, and the snapshots that the leader sends.</summary>
 internal sealed partial class LogStorage(WriteAheadLog log, HardState state, ILogger logger, CancellationToken stopping)
 {
+    public const string NoDescriptor = "too many open files: the log gets no file descriptor; raise the limit (LimitNOFILE=, ulimit -n)";
+
     /// <summary>The retry after a refusal asks for no more than this, so that one huge batch does not keep the disk full.</summary>
     private const int LargestRetry = 1 << 20;
 
@@ -16,17 +18,26 @@ internal sealed partial class LogStorage(WriteAheadLog log, HardState state, ILo
     /// <summary>The size of the records for which the disk had no room, until it has room for as many. Otherwise 0.</summary>
     private volatile int _refusedBytes;
 
+    private volatile bool _wasRefusedDescriptor;
+
     /// <summary>
     /// True if the log cannot grow, even while its reserve still takes entries. A refusal counts too, because the free space shows neither
     /// a quota nor the size of a batch. Any thread may read it.
     /// </summary>
-    public bool IsFull => _refusedBytes > 0 || !log.CanGrow;
+    public bool IsFull => (_refusedBytes > 0 && !_wasRefusedDescriptor) || !log.CanGrow;
 
-    /// <summary>False if the disk has no room for records of this size.</summary>
+    /// <summary>True while the log's next segment gets no file descriptor. Any thread may read it.</summary>
+    public bool LacksDescriptor => _refusedBytes > 0 && _wasRefusedDescriptor;
+
+    /// <summary>The cause of the last refusal, with its remedy.</summary>
+    public string Obstacle => _wasRefusedDescriptor ? NoDescriptor : "no space is left on the disk of the log; make room";
+
+    /// <summary>False if the disk has no room for records of this size, or the log lacks a file descriptor.</summary>
     public bool TryReserve(int recordBytes)
     {
         if (!log.TryReserve(recordBytes))
         {
+            _wasRefusedDescriptor = log.LacksDescriptor;
             _refusedBytes = Math.Clamp(recordBytes, 1, LargestRetry);
             return false;
         }
@@ -51,9 +62,9 @@ internal sealed partial class LogStorage(WriteAheadLog log, HardState state, ILo
     /// <exception cref="IOException">The disk is full.</exception>
     public void ReserveAtStart()
     {
-        if (!log.TryReserve(0))
+        if (!TryReserve(0))
         {
-            throw new IOException("no space is left on the disk of the log: make room and start again");
+            throw new IOException($"{Obstacle} and start again");
         }
     }
 
@@ -68,15 +79,33 @@ internal sealed partial class LogStorage(WriteAheadLog log, HardState state, ILo
         if (ready.HardState is { } state && (state.Term, state.VotedFor) != (_state.Term, _state.VotedFor))
         {
             _state = state with { Commit = _state.Commit };
+            WaitForRoom(0);
             log.Append(_state, []);
         }
 
         File.Move(stagedPath, path, overwrite: true);
-        WalDirectory.SyncDirectory(Path.GetDirectoryName(path)!);
+        while (!TrySyncDirectory(Path.GetDirectoryName(path)!))
+        {
+            Pause();
+        }
+
         Append(ready, ready.Snapshot!.Position);
     }
 
     public void DeleteThrough(ulong index, int segmentsKept) => log.DeleteThrough(index, segmentsKept);
+
+    private static bool TrySyncDirectory(string path)
+    {
+        try
+        {
+            WalDirectory.SyncDirectory(path);
+            return true;
+        }
+        catch (IOException failure) when (Shortage.IsOfDescriptors(failure))
+        {
+            return false;
+        }
+    }
 
     private void Append(Ready ready, LogPosition? installed)
     {
@@ -93,17 +122,29 @@ internal sealed partial class LogStorage(WriteAheadLog log, HardState state, ILo
     {
         for (bool isTold = false; !TryReserve(recordBytes); isTold = true)
         {
-            if (!isTold)
+            if (!isTold && _wasRefusedDescriptor)
+            {
+                LogNoDescriptor(logger);
+            }
+            else if (!isTold)
             {
                 LogDiskFull(logger);
             }
 
-            if (stopping.WaitHandle.WaitOne(_pause))
-            {
-                stopping.ThrowIfCancellationRequested();
-            }
+            Pause();
         }
     }
+
+    private void Pause()
+    {
+        if (stopping.WaitHandle.WaitOne(_pause))
+        {
+            stopping.ThrowIfCancellationRequested();
+        }
+    }
+
+    [LoggerMessage(EventId = 86, Level = LogLevel.Error, Message = $"wal: {NoDescriptor}. This member accepts no entries until then")]
+    private static partial void LogNoDescriptor(ILogger logger);
 
     [LoggerMessage(EventId = 85, Level = LogLevel.Error, Message = "wal: no space left on the disk of the log: this member accepts no entries until there is; make room")]
     private static partial void LogDiskFull(ILogger logger);

@@ -6,6 +6,7 @@ namespace Coreutil.Etcd.Server.Consensus;
 internal enum RequestFailure
 {
     DiskIsFull,
+    NoDescriptor,
     TooManyUncommitted,
 
     /// <summary>A member could not read the command's format.</summary>

@@ -61,8 +61,7 @@ internal sealed partial class SnapshotKeeper(string directory, SnapshotPolicy po
             // This also holds after a failure: the next attempt comes after the same number of entries, and the log keeps all of them until then.
             _dueIndex = applied.Index + policy.Count;
             _bytes = 0;
-            var snapshot = take(applied.Position);
-            _writing = Task.Factory.StartNew(() => Write(snapshot) ? applied : null, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            _writing = BeginWrite(take(applied.Position), applied);
         }
 
         return isNews ? written : null;
@@ -80,6 +79,20 @@ internal sealed partial class SnapshotKeeper(string directory, SnapshotPolicy po
 
     /// <summary>Waits for a snapshot being written, so that a clean stop leaves no temporary file.</summary>
     public Task StopAsync() => _writing;
+
+    private Task<SnapshotMetadata?> BeginWrite(ISnapshot snapshot, SnapshotMetadata applied)
+    {
+        try
+        {
+            return Task.Factory.StartNew(
+                () => Write(snapshot) ? applied : null, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        }
+        catch (TaskSchedulerException)
+        {
+            LogNotWritten(logger, directory, "no thread can be started", "raise the limit of open files or of tasks");
+            return Task.FromResult<SnapshotMetadata?>(null);
+        }
+    }
 
     /// <summary>False if the file could not be written.</summary>
     private bool Write(ISnapshot snapshot)
@@ -99,7 +112,8 @@ internal sealed partial class SnapshotKeeper(string directory, SnapshotPolicy po
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            LogNotWritten(logger, directory, failure.Message);
+            string remedy = Shortage.IsOfDescriptors(failure) ? "raise the limit of open files" : "make room";
+            LogNotWritten(logger, directory, failure.Message, remedy);
             return false;
         }
     }
@@ -107,6 +121,8 @@ internal sealed partial class SnapshotKeeper(string directory, SnapshotPolicy po
     [LoggerMessage(EventId = 20, Level = LogLevel.Information, Message = "etcdserver: saved snapshot at index {Index}")]
     private static partial void LogWritten(ILogger logger, ulong index);
 
-    [LoggerMessage(EventId = 21, Level = LogLevel.Error, Message = "etcdserver: cannot save a snapshot in {Directory}: {Cause}. The member continues and keeps the whole log; make room")]
-    private static partial void LogNotWritten(ILogger logger, string directory, string cause);
+    [LoggerMessage(
+        EventId = 21, Level = LogLevel.Error,
+        Message = "etcdserver: cannot save a snapshot in {Directory}: {Cause}. The member continues and keeps the whole log; {Remedy}")]
+    private static partial void LogNotWritten(ILogger logger, string directory, string cause, string remedy);
 }

@@ -3,6 +3,7 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Peers;
 using Coreutil.Raft;
 
@@ -34,6 +35,11 @@ internal sealed class HealthCheck(LocalMember member, CorruptionCheck corruption
         if (member.Loop.IsDiskFull)
         {
             return HealthReport.Unhealthy(DiskIsFull);
+        }
+
+        if (member.Loop.LacksDescriptor)
+        {
+            return HealthReport.Unhealthy(LogStorage.NoDescriptor);
         }
 
         if (!member.Loop.Status.HasLeader)

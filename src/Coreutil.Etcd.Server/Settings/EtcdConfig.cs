@@ -34,6 +34,9 @@ public sealed record EtcdConfig
     /// <summary>Removes all other members from the cluster in the data directory. This member continues alone, as a new cluster.</summary>
     public bool ForcesNewCluster { get; init; }
 
+    /// <summary>Lets <see cref="ForcesNewCluster"/> take damaged data whose last intact entry has this index. 0 accepts no loss.</summary>
+    public ulong AcceptsLossAfter { get; init; }
+
     /// <summary>Refuses a membership change after which the running members would be no quorum.</summary>
     public bool IsReconfigurationStrict { get; init; } = true;
 

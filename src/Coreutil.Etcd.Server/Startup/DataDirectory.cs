@@ -1,5 +1,6 @@
 using Coreutil.Core.Files;
 using Coreutil.Etcd.Server.Settings;
+using Coreutil.Etcd.Server.Wal;
 using Microsoft.Win32.SafeHandles;
 
 namespace Coreutil.Etcd.Server.Startup;
@@ -16,12 +17,16 @@ internal sealed class DataDirectory : IDisposable
     public string SnapshotPath { get; }
 
     /// <summary>Whether a member has written here before. If so, the flags that create a member have no effect.</summary>
-    public static bool HasMember(EtcdConfig config) => HasLog(WalPathOf(config)) || HasLog(WalPathOf(config) + SetAside);
+    public static bool HasMember(EtcdConfig config) =>
+        HasLog(WalPathOf(config)) || HasFile(SnapshotPathOf(config), SnapshotFile.Extension);
 
-    /// <summary>Suffix of the path to which the old log moves when <see cref="ForcedCluster"/> replaces it.</summary>
-    public const string SetAside = ".before-force-new-cluster";
+    /// <summary>Suffix of the path at which <see cref="ForcedCluster"/> writes the new log.</summary>
+    public const string Staged = ".new";
 
-    private static bool HasLog(string path) => Directory.Exists(path) && Directory.EnumerateFiles(path, "*.wal").Any();
+    private static bool HasLog(string path) => HasFile(path, LogReader.Extension);
+
+    private static bool HasFile(string path, string extension) =>
+        Directory.Exists(path) && Directory.EnumerateFiles(path, "*" + extension).Any();
 
     public static DataDirectory Open(EtcdConfig config)
     {
@@ -38,15 +43,15 @@ internal sealed class DataDirectory : IDisposable
             Directory.CreateDirectory(Path.Combine(path, "member"), OwnerOnly);
             var locked = Lock(path);
             var opened = new DataDirectory(config, locked);
-            if (HasLog(opened.WalPath + SetAside) && !HasLog(opened.WalPath))
+            if (HasLog(opened.WalPath + Staged) && !HasLog(opened.WalPath))
             {
-                // The process crashed while it replaced the log. Restore the old one.
+                // The process crashed while it replaced the log. The snapshot already belongs to the new one.
                 if (Directory.Exists(opened.WalPath))
                 {
                     Directory.Delete(opened.WalPath);
                 }
 
-                Directory.Move(opened.WalPath + SetAside, opened.WalPath);
+                Directory.Move(opened.WalPath + Staged, opened.WalPath);
             }
 
             Directory.CreateDirectory(opened.WalPath, OwnerOnly);

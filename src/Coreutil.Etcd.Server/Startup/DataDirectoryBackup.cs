@@ -7,13 +7,12 @@ using Coreutil.Raft;
 namespace Coreutil.Etcd.Server.Startup;
 
 /// <summary>
-/// Copies a data directory of coreutil's etcd. The member may be running. The log is copied before the snapshots, so that the copy lacks no entry. Every
-/// copied byte is checked. The copy gets new member and cluster ids, because an old state of a member must never rejoin its cluster.
+/// Copies a data directory of coreutil's etcd: its newest intact snapshot, and the entries after it. The member may be running. Every
+/// copied byte is checked. The copy gets new IDs, because an old state of a member must never rejoin its cluster.
 /// </summary>
 public static class DataDirectoryBackup
 {
     private const int Attempts = 3;
-    private const string SegmentPattern = "*.wal";
 
     /// <exception cref="EtcdStartException">The directory cannot be copied. The message says why.</exception>
     public static void Copy(string dataDirectory, string walDirectory, string backupDirectory, string backupWalDirectory)
@@ -28,12 +27,12 @@ public static class DataDirectoryBackup
             Prepare(snapshotsCopy);
             try
             {
-                CopyFiles(segments, snapshots, segmentsCopy, snapshotsCopy);
-                GiveNewIds(segmentsCopy, snapshotsCopy);
+                var log = CopySnapshot(segments, snapshots, snapshotsCopy);
+                WriteLog(segmentsCopy, log.After, log.State, log.Entries);
             }
             catch (IOException)
             {
-                // An unfinished copy still has the member's IDs, so it must not stay.
+                // An unfinished copy would look like a backup with fewer entries.
                 DeleteFiles(segmentsCopy);
                 DeleteFiles(snapshotsCopy);
                 throw;
@@ -84,70 +83,46 @@ public static class DataDirectoryBackup
         }
     }
 
-    private static void CopyFiles(string segments, string snapshots, string segmentsCopy, string snapshotsCopy)
+    /// <summary>Returns the log that continues the copied snapshot.</summary>
+    private static LogReader CopySnapshot(string segments, string snapshots, string snapshotsCopy)
     {
-        for (int attempt = 1; !TryCopy(segments, snapshots, segmentsCopy, snapshotsCopy); attempt++)
+        for (int attempt = 1; ; attempt++)
         {
-            DeleteFiles(segmentsCopy);
-            if (attempt == Attempts)
+            try
             {
-                throw new IOException("the running member deletes log segments faster than they can be copied");
+                var log = ReadComplete(segments, snapshots);
+                if (log.After.Index > 0)
+                {
+                    string name = SnapshotFile.NameOf(log.After);
+                    Write(Path.Combine(snapshotsCopy, name), File.ReadAllBytes(Path.Combine(snapshots, name)));
+                    WalDirectory.SyncDirectory(snapshotsCopy);
+                }
+
+                return log;
+            }
+            catch (IOException failure) when (failure is FileNotFoundException or WalException && attempt < Attempts)
+            {
+                // A running member deletes old files, and a batch that it writes during the read can look damaged.
             }
         }
+    }
+
+    private static LogReader ReadComplete(string segments, string snapshots)
+    {
+        using var directory = new WalDirectory(segments);
+        var stored = StoredData.Read(snapshots, directory);
+        if (stored.Fault is not { } fault)
+        {
+            return stored.Log.Segments.Count > 0 ? stored.Log : throw new IOException($"{segments} holds no log");
+        }
+
+        string upstream = stored.Log.Writer.Length == 0 ? " Use the upstream etcdctl for a data directory of upstream etcd." : "";
+        throw new WalException(
+            $"{fault}.{upstream} Back up another member, or copy the directory with 'cp -a' and start etcd on the copy, which tells how "
+            + "to recover the intact data");
     }
 
     private static void DeleteFiles(string directory) => Array.ForEach(Directory.GetFiles(directory), File.Delete);
-
-    /// <summary>False if the member deleted a segment during the copy, because a new snapshot covers it.</summary>
-    private static bool TryCopy(string segments, string snapshots, string segmentsCopy, string snapshotsCopy)
-    {
-        string[] names = [.. Directory.GetFiles(segments, SegmentPattern).Order(StringComparer.Ordinal)];
-        if (names.Length == 0)
-        {
-            throw new IOException($"{segments} holds no log");
-        }
-
-        uint crc = 0;
-        foreach (string name in names)
-        {
-            byte[] bytes;
-            try
-            {
-                bytes = File.ReadAllBytes(name);
-            }
-            catch (FileNotFoundException)
-            {
-                return false;
-            }
-
-            crc = name == names[0] ? WalBatch.ChainStart(bytes) : crc;
-            int length = LengthOf(name, bytes, ref crc);
-            Write(Path.Combine(segmentsCopy, Path.GetFileName(name)), bytes.AsSpan(0, length));
-        }
-
-        foreach (string name in Directory.GetFiles(snapshots, "*" + SnapshotFile.Extension))
-        {
-            if (SnapshotFile.PositionOf(name) is not null)
-            {
-                Write(Path.Combine(snapshotsCopy, Path.GetFileName(name)), File.ReadAllBytes(name));
-            }
-        }
-
-        WalDirectory.SyncDirectory(segmentsCopy);
-        WalDirectory.SyncDirectory(snapshotsCopy);
-        return true;
-    }
-
-    private static void GiveNewIds(string segments, string snapshots)
-    {
-        using var copied = new WalDirectory(segments);
-        var files = MemberFiles.Open(snapshots, copied, writer: "");
-        string staged = segments + ".new";
-        Prepare(staged);
-        WriteLog(staged, files.Snapshot.Position, files.Content.State, files.Content.Entries);
-        Directory.Delete(segments, recursive: true);
-        Directory.Move(staged, segments);
-    }
 
     private static void WriteLog(string path, LogPosition covered, HardState state, IEnumerable<Entry> entries)
     {
@@ -157,26 +132,6 @@ public static class DataDirectoryBackup
         foreach (var batch in entries.Chunk(1000))
         {
             log.Append(null, batch);
-        }
-    }
-
-    /// <summary>The length of the complete batches in a segment. A batch that is being written now is not acknowledged yet, so the copy omits it.</summary>
-    private static int LengthOf(string name, byte[] bytes, ref uint crc)
-    {
-        int offset = 0;
-        for (; ; )
-        {
-            switch (WalBatch.Read(bytes, offset, ref crc))
-            {
-                case BatchReading.Good good:
-                    offset += good.Size;
-                    break;
-                case BatchReading.End or BatchReading.Torn:
-                    return offset;
-                default:
-                    throw new IOException(
-                        $"{name} is damaged at byte {offset}, or is no log of coreutil's etcd (use the upstream etcdctl to back up a data directory of the upstream etcd)");
-            }
         }
     }
 

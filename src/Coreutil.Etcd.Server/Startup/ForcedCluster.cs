@@ -14,22 +14,30 @@ namespace Coreutil.Etcd.Server.Startup;
 /// <summary>
 /// <c>--force-new-cluster</c>: makes a new cluster from the data, with this member alone. It has new random ids, so that no member of the old cluster can join
 /// it. All entries of the log are kept, even those that may not be committed, because no acknowledged entry may be lost.
+/// Damaged data is taken only with <c>--accept-loss-after</c>, as far as it is intact.
 /// </summary>
 internal static partial class ForcedCluster
 {
+    private const string SetAside = ".before-force-new-cluster";
+
     public static void Make(DataDirectory data, EtcdConfig config, ILogger logger)
     {
         using var oldDirectory = new WalDirectory(data.WalPath);
-        var (snapshot, log, content, isSnapshotOfFormat2) = MemberFiles.Open(data.SnapshotPath, oldDirectory, writer: "");
-        var old = MemberIdentity.Parse(log.Writer);
-        var machine = new StoreStateMachine(snapshot, StoreSnapshot.HistoryWindow, TimeProvider.System, isSnapshotOfFormat2);
-        foreach (var entry in content.Entries)
+        var stored = StoredData.Read(data.SnapshotPath, oldDirectory);
+        var (log, isDamaged) = (stored.Log, stored.Fault is not null);
+        if (isDamaged && (log.Last.Index == 0 || config.AcceptsLossAfter != log.Last.Index))
+        {
+            throw DataLoss.Refusal(stored);
+        }
+
+        var machine = new StoreStateMachine(stored.Snapshot, StoreSnapshot.HistoryWindow, TimeProvider.System, stored.IsSnapshotOfFormat2);
+        foreach (var entry in log.Entries)
         {
             AppliedEntry.Apply(machine, entry);
         }
 
         var members = machine.Members;
-        if (members.Length == 1 && members[0].Id == old.Member)
+        if (!isDamaged && members.Length == 1 && members[0].Id == MemberIdentity.Parse(log.Writer).Member)
         {
             return;
         }
@@ -43,10 +51,46 @@ internal static partial class ForcedCluster
             machine.Record(migration);
         }
 
-        var last = content.Entries.Count > 0 ? content.Entries[^1].Position : snapshot.Position;
-        SnapshotFile.Write(data.SnapshotPath, machine.TakeSnapshot(last));
-        WriteLog(data.WalPath, identity, new HardState(Math.Max(content.State.Term, last.Term), null, last.Index), last);
-        LogMade(logger, old.Cluster.ToString("x", System.Globalization.CultureInfo.InvariantCulture), identity.ToString(), members.Length, data.WalPath + DataDirectory.SetAside);
+        string kept = isDamaged ? FreePath(data.WalPath + ".damaged") : data.WalPath + SetAside;
+        if (isDamaged)
+        {
+            LogLoss(logger, stored.Fault!, log.Last.Index, DataLoss.Describe(log));
+            KeepSnapshot(data, log.After);
+        }
+
+        foreach (string remark in stored.Remarks)
+        {
+            LogRemark(logger, remark);
+        }
+
+        SnapshotFile.CleanUp(data.SnapshotPath, stored.DamagedSnapshots);
+        SnapshotFile.Write(data.SnapshotPath, machine.TakeSnapshot(log.Last));
+        WriteLog(data.WalPath, kept, identity, new HardState(Math.Max(log.State.Term, log.Last.Term), null, log.Last.Index), log.Last);
+        string old = log.Writer.Length > 0 ? new NodeId(MemberIdentity.Parse(log.Writer).Cluster).ToString() : "unknown";
+        LogMade(logger, old, identity.ToString(), members.Length, kept);
+    }
+
+    private static string FreePath(string wanted)
+    {
+        string path = wanted;
+        for (int number = 2; Path.Exists(path); number++)
+        {
+            path = $"{wanted}-{number}";
+        }
+
+        return path;
+    }
+
+    /// <summary>Copies the snapshot beside the damaged log that builds on it, because later snapshots replace it.</summary>
+    private static void KeepSnapshot(DataDirectory data, LogPosition position)
+    {
+        string name = SnapshotFile.NameOf(position);
+        if (File.Exists(Path.Combine(data.SnapshotPath, name)))
+        {
+            File.Copy(Path.Combine(data.SnapshotPath, name), Path.Combine(data.WalPath, name), overwrite: true);
+            using var directory = new WalDirectory(data.WalPath);
+            directory.Sync(name);
+        }
     }
 
     private static void ReplaceMembers(StoreStateMachine machine, ImmutableArray<Member> members, ulong id, ImmutableArray<string> peerUrls)
@@ -59,9 +103,9 @@ internal static partial class ForcedCluster
         machine.Record(new MembershipRecord(default, MembershipChangeKind.AddVoter, id, peerUrls));
     }
 
-    private static void WriteLog(string path, MemberIdentity identity, HardState state, LogPosition last)
+    private static void WriteLog(string path, string kept, MemberIdentity identity, HardState state, LogPosition last)
     {
-        string staged = path + ".new";
+        string staged = path + DataDirectory.Staged;
         if (Directory.Exists(staged))
         {
             Directory.Delete(staged, recursive: true);
@@ -74,15 +118,23 @@ internal static partial class ForcedCluster
             log.Append(state, []);
         }
 
-        if (Directory.Exists(path + DataDirectory.SetAside))
+        if (Directory.Exists(kept))
         {
-            Directory.Delete(path + DataDirectory.SetAside, recursive: true);
+            Directory.Delete(kept, recursive: true);
         }
 
-        Directory.Move(path, path + DataDirectory.SetAside);
+        Directory.Move(path, kept);
         Directory.Move(staged, path);
         WalDirectory.SyncDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
     }
+
+    [LoggerMessage(
+        EventId = 15, Level = LogLevel.Warning,
+        Message = "etcdserver: {Fault}. The new cluster has the data through entry {Last}, and has lost {Loss}")]
+    private static partial void LogLoss(ILogger logger, string fault, ulong last, string loss);
+
+    [LoggerMessage(EventId = 16, Level = LogLevel.Warning, Message = "wal: {Remark}")]
+    private static partial void LogRemark(ILogger logger, string remark);
 
     [LoggerMessage(EventId = 12, Level = LogLevel.Warning, Message = "etcdserver: forced a new cluster from the data of cluster {Old}: member and cluster {Identity}. {Count} members were removed. The old log is kept as {Kept}")]
     private static partial void LogMade(ILogger logger, string old, string identity, int count, string kept);

@@ -1,7 +1,6 @@
-using Coreutil.Etcd.Server.Consensus;
+using System.Collections.Immutable;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;
-using Coreutil.Raft;
 
 namespace Coreutil.Etcd.Server.Startup;
 
@@ -9,6 +8,9 @@ namespace Coreutil.Etcd.Server.Startup;
 /// <param name="IsSnapshotOfFormat2">The last command that the snapshot covers has format 2.</param>
 internal sealed record MemberFiles(StoreSnapshot Snapshot, WriteAheadLog Log, WalContent Content, bool IsSnapshotOfFormat2)
 {
+    /// <inheritdoc cref="StoredData.Remarks"/>
+    public ImmutableArray<string> Remarks { get; private init; } = [];
+
     /// <summary>
     /// Reads the files, and then repairs what a crash has left. No repair begins before all formats are known, because the files of a newer
     /// release must stay as they are.
@@ -17,30 +19,15 @@ internal sealed record MemberFiles(StoreSnapshot Snapshot, WriteAheadLog Log, Wa
     /// <exception cref="WalException">The files are damaged, or have a format that this release does not read.</exception>
     public static MemberFiles Open(string snapshotDirectory, WalDirectory logDirectory, string writer)
     {
-        var (newest, damaged) = SnapshotFile.ReadNewest(snapshotDirectory, SnapshotCodec.Read);
-        var snapshot = newest ?? StoreSnapshot.Empty;
-        bool isSnapshotOfFormat2 = false;
-        var (log, content) = WriteAheadLog.Open(logDirectory, writer, snapshot.Position, check: CheckEntry);
-        SnapshotFile.CleanUp(snapshotDirectory, damaged);
-        return new MemberFiles(snapshot, log, content, isSnapshotOfFormat2);
-
-        void CheckEntry(string segment, Entry entry)
+        var stored = StoredData.Read(snapshotDirectory, logDirectory);
+        if (stored.Fault is not null)
         {
-            if (entry.Kind != EntryKind.Command)
-            {
-                return;
-            }
-
-            byte format = CommandEnvelope.FormatOf(entry.Payload);
-            if (!CommandEnvelope.Formats.Contains(format))
-            {
-                throw CommandEnvelope.Formats.Refusal(segment, "command", format);
-            }
-
-            if (entry.Index <= snapshot.Position.Index)
-            {
-                isSnapshotOfFormat2 = format == CommandEnvelope.FormatWithoutShift;
-            }
+            throw DataLoss.Refusal(stored);
         }
+
+        var remarks = stored.Remarks;
+        var (log, content) = WriteAheadLog.Resume(logDirectory, writer, stored.Log);
+        SnapshotFile.CleanUp(snapshotDirectory, stored.DamagedSnapshots);
+        return new MemberFiles(stored.Snapshot, log, content, stored.IsSnapshotOfFormat2) { Remarks = remarks };
     }
 }

@@ -29,6 +29,7 @@ internal sealed record StoreResult(StoreOutcome Outcome, ulong RaftIndex, ulong 
     private static string TextOf(RequestFailure failure) => failure switch
     {
         RequestFailure.DiskIsFull => "no space left on the disk of the log, writes are refused until there is",
+        RequestFailure.NoDescriptor => LogStorage.NoDescriptor,
         RequestFailure.TooManyUncommitted => "too many requests wait to be committed",
         RequestFailure.UnreadableFormat => "not all members read the format of this write: upgrade them, see /v2/stats/formats",
         RequestFailure.TimedOut => "request timed out",

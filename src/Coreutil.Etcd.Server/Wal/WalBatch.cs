@@ -78,6 +78,32 @@ internal static class WalBatch
         return new BatchReading.Good(records, Aligned(used));
     }
 
+    /// <summary>
+    /// The offset of the next batch header after damage, or null. It is the same offset if the batch there only builds on another CRC.
+    /// </summary>
+    public static int? FindAfterDamage(ReadOnlySpan<byte> segment, int offset, uint crc)
+    {
+        long next = offset + Sector;
+        if (HasHeader(segment[offset..]))
+        {
+            if (ChainStart(segment[offset..]) != crc)
+            {
+                return offset;
+            }
+
+            // Skip the records, because a value may look like a batch.
+            long used = HeaderSize + 1L + BinaryPrimitives.ReadInt32LittleEndian(segment[(offset + 4)..]);
+            next = offset + ((used + Sector - 1) / Sector * Sector);
+        }
+
+        while (next < segment.Length && !HasHeader(segment[(int)next..]))
+        {
+            next += Sector;
+        }
+
+        return next < segment.Length ? (int)next : null;
+    }
+
     private static List<WalRecord>? Records(ReadOnlyMemory<byte> bytes, ref uint crc, uint previousCrc)
     {
         if (previousCrc != crc)

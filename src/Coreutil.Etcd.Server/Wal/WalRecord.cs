@@ -26,13 +26,16 @@ internal sealed record WalRecord(WalRecordType Type, ulong Index, ulong Term, Re
     /// <summary>Payload length, CRC, type and three bytes of zero, index, term.</summary>
     public const int HeaderSize = 28;
 
+    /// <summary>The payload of a hard state.</summary>
+    public const int HardStateSize = 17;
+
     public int Size => HeaderSize + Payload.Length;
 
     public static WalRecord Of(Entry entry) => new((WalRecordType)entry.Kind, entry.Index, entry.Term, entry.Payload);
 
     public static WalRecord Of(HardState state)
     {
-        byte[] payload = new byte[17];
+        byte[] payload = new byte[HardStateSize];
         payload[0] = state.VotedFor is null ? (byte)0 : (byte)1;
         BinaryPrimitives.WriteUInt64LittleEndian(payload.AsSpan(1), state.VotedFor?.Value ?? 0);
         BinaryPrimitives.WriteUInt64LittleEndian(payload.AsSpan(9), state.Commit);

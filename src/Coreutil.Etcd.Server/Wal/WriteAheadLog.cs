@@ -14,15 +14,17 @@ internal sealed record WalContent(HardState State, IReadOnlyList<Entry> Entries,
 /// <summary>The log of entries and hard states. It consists of segments, and each batch is one sync. README.md describes the format and the repair.</summary>
 internal sealed class WriteAheadLog
 {
-    public const byte FormatNumber = 1;
     public const int SegmentSize = 16 << 20;
-    private const string Extension = ".wal";
     private const int ZeroStep = 1 << 20;
+
+    /// <summary>The records that a batch may have beside its entries: a hard state, and an installed snapshot.</summary>
+    private const int OtherRecordBytes = (2 * WalRecord.HeaderSize) + WalRecord.HardStateSize;
+
     private static readonly byte[] _zeros = new byte[16 << 10];
     private readonly IWalDirectory _directory;
-    private string _writer;
+    private readonly string _writer;
     private readonly int _segmentSize;
-    private readonly List<(string Name, ulong FirstIndex)> _segments = [];
+    private readonly List<Segment> _segments = [];
     private HardState _state = HardState.Initial;
     private uint _crc;
     private long _offset;
@@ -35,19 +37,32 @@ internal sealed class WriteAheadLog
     /// <summary>Opens a log, or creates it. Removes an incomplete batch at its end.</summary>
     /// <param name="writer">The member and cluster id for a new log, as text. Each segment's header contains them.</param>
     /// <param name="after">The position of the newest snapshot. The log may begin after it.</param>
-    /// <param name="check">Sees each entry and the name of its segment. If it throws, the log is unchanged.</param>
     public static (WriteAheadLog Log, WalContent Content) Open(
-        IWalDirectory directory, string writer, LogPosition after, int segmentSize = SegmentSize, Action<string, Entry>? check = null)
+        IWalDirectory directory, string writer, LogPosition after, int segmentSize = SegmentSize) =>
+        Resume(directory, writer, LogReader.Read(directory, after), segmentSize);
+
+    /// <summary>Opens a log that has been read.</summary>
+    /// <exception cref="WalException">The log is incomplete. It is unchanged.</exception>
+    public static (WriteAheadLog Log, WalContent Content) Resume(
+        IWalDirectory directory, string writer, LogReader read, int segmentSize = SegmentSize)
     {
-        var log = new WriteAheadLog(directory, writer, segmentSize);
-        var content = log.Recover(after, check);
-        if (log._segments.Count == 0)
+        if (read.Fault is { } fault)
         {
-            log._lastIndex = after.Index;
-            log.StartSegment();
+            throw new WalException(fault);
         }
 
-        return (log, content);
+        var log = new WriteAheadLog(directory, read.Writer.Length > 0 ? read.Writer : writer, segmentSize)
+        {
+            _state = read.State,
+            _lastIndex = read.Last.Index,
+        };
+        if (read.End is not { } end)
+        {
+            log.StartSegment();
+            return (log, new(read.State, [], null));
+        }
+
+        return (log, new(read.State, read.Entries, log.RepairEnd(read, end)));
     }
 
     /// <summary>The member and cluster id in the log's headers. An existing log keeps its own.</summary>
@@ -56,19 +71,24 @@ internal sealed class WriteAheadLog
     /// <summary>False if the disk has no room for the log's next reserve of zeros. Any thread may read it.</summary>
     public bool CanGrow => _directory.HasRoomFor(Math.Min(ZeroStep, _segmentSize));
 
+    /// <summary>True if the last refusal of <see cref="TryReserve"/> was for lack of a file descriptor, and not of space.</summary>
+    public bool LacksDescriptor { get; private set; }
+
     /// <summary>
-    /// Reserves disk space for a batch with records of this size. False if the disk is full. The log is then unchanged, and the batch must not be written.
+    /// Reserves disk space for a batch with entries of this size. False if the disk is full, or the next segment gets no file descriptor.
+    /// The log is then unchanged, and the batch must not be written.
     /// </summary>
     public bool TryReserve(int recordBytes)
     {
         try
         {
             StartSegmentIfFull();
-            Reserve(WalBatch.Aligned(WalBatch.HeaderSize + recordBytes + 1));
+            Reserve(WalBatch.Aligned(WalBatch.HeaderSize + recordBytes + OtherRecordBytes + 1));
             return true;
         }
-        catch (IOException failure) when (IsDiskFull(failure))
+        catch (IOException failure) when (Shortage.IsAny(failure))
         {
+            LacksDescriptor = Shortage.IsOfDescriptors(failure);
             return false;
         }
     }
@@ -112,87 +132,27 @@ internal sealed class WriteAheadLog
 
     private string Current => _segments[^1].Name;
 
-    /// <summary>True for ENOSPC and EDQUOT, which .NET puts unchanged into HResult.</summary>
-    internal static bool IsDiskFull(IOException failure) => failure.HResult is 28 or 122;
-
-    private WalContent Recover(LogPosition after, Action<string, Entry>? check)
+    /// <summary>Repairs what a crash has left at the end of the log. Returns the name of the copy of a torn segment, or null.</summary>
+    private string? RepairEnd(LogReader read, LogEnd end)
     {
-        var entries = new List<Entry>();
-        string? tornFile = null;
-        string[] names = [.. _directory.List().Where(name => name.EndsWith(Extension, StringComparison.Ordinal))];
-        foreach (string name in names)
-        {
-            byte[] bytes = _directory.Read(name);
-            bool isLast = name == names[^1];
-            int offset = 0;
-            int lastBatch = 0;
-            if (name == names[0])
-            {
-                _crc = WalBatch.ChainStart(bytes);
-            }
-
-            for (bool atEnd = false; !atEnd;)
-            {
-                switch (WalBatch.Read(bytes, offset, ref _crc))
-                {
-                    case BatchReading.Good good:
-                        Accept(name, offset, good.Records, entries, check);
-                        lastBatch = offset;
-                        offset += good.Size;
-                        break;
-                    case BatchReading.End when offset == 0 && !isLast:
-                        throw Corrupt(name, offset);
-                    case BatchReading.End:
-                        atEnd = true;
-                        break;
-                    case BatchReading.Torn torn when isLast:
-                        tornFile = KeepAside(name, bytes, torn.Offset);
-                        atEnd = true;
-                        break;
-                    default:
-                        throw Corrupt(name, offset);
-                }
-            }
-
-            _segments.Add((name, FirstIndexOf(name)));
-            _offset = offset;
-            _zeroedThrough = WalBatch.Aligned(bytes.Length);
-            if (isLast)
-            {
-                WriteAgain(name, lastBatch, bytes.AsSpan(lastBatch..Math.Min(offset, bytes.Length)));
-            }
-        }
-
-        // An entry with the snapshot's index has another term. The process crashed between the installation of a snapshot and its record. The snapshot is
-        // committed, so the entries of the log are invalid.
-        bool isRecordMissing = entries.Exists(entry => entry.Index == after.Index && entry.Term != after.Term);
-        if (isRecordMissing)
-        {
-            entries.Clear();
-        }
-
-        Entry[] held = [.. entries.Where(entry => entry.Index > after.Index)];
-        if (held.Length > 0 && (held[0].Index != after.Index + 1 || held[^1].Index - held[0].Index + 1 != (ulong)held.Length))
-        {
-            throw new WalException(
-                $"the log in {names[0]} and its followers misses entry {after.Index + 1}: restore the data directory from a backup, or remove it and join the cluster again");
-        }
-
-        _lastIndex = held.Length > 0 ? held[^1].Index : after.Index;
-        if (_segments.Count > 0 && _offset == 0)
+        _segments.AddRange(read.Segments);
+        (_crc, _offset, _zeroedThrough) = (end.Crc, end.Offset, WalBatch.Aligned(end.Bytes.Length));
+        string? tornFile = end.IsTorn ? KeepAside(Current, end.Bytes, end.Offset) : null;
+        WriteAgain(Current, end.LastBatch, end.Bytes.AsSpan(end.LastBatch..Math.Min(end.Offset, end.Bytes.Length)));
+        if (_offset == 0)
         {
             // The segment was created just before a crash, and its header did not reach the disk.
             WriteHeader();
         }
 
-        if (isRecordMissing)
+        if (read.IsRecordMissing)
         {
             // Write the missing record. Without it the next start would drop the entries that are appended from now on.
             StartSegmentIfFull();
-            Write([WalRecord.Of(after)]);
+            Write([WalRecord.Of(read.After)]);
         }
 
-        return new WalContent(_state, held, tornFile);
+        return tornFile;
     }
 
     /// <summary>
@@ -207,44 +167,6 @@ internal sealed class WriteAheadLog
         }
 
         _directory.Sync(name);
-    }
-
-    private void Accept(string name, int offset, IReadOnlyList<WalRecord> records, List<Entry> entries, Action<string, Entry>? check)
-    {
-        foreach (var record in records)
-        {
-            switch (record.Type)
-            {
-                case WalRecordType.Header when record.Payload.Span[0] != FormatNumber:
-                    throw new FormatRange(FormatNumber, FormatNumber).Refusal(name, "log", record.Payload.Span[0]);
-                case WalRecordType.Header when _segments.Count == 0 && offset == 0:
-                    _writer = Encoding.ASCII.GetString(record.Payload.Span[1..]);
-                    break;
-                case WalRecordType.Header when Encoding.ASCII.GetString(record.Payload.Span[1..]) != _writer:
-                    throw new WalException(
-                        $"{name} was written by member and cluster {Encoding.ASCII.GetString(record.Payload.Span[1..])}, but the files before it by {_writer}: restore the original files of the log");
-                case WalRecordType.Header:
-                    break;
-                case WalRecordType.HardState:
-                    _state = record.ToHardState();
-                    break;
-                case WalRecordType.SnapshotInstalled:
-                    entries.Clear();
-                    break;
-                case WalRecordType.Command or WalRecordType.LeaderStart or WalRecordType.MembershipChange:
-                    // A conflicting entry is removed together with all entries after it (Raft §5.3).
-                    while (entries.Count > 0 && entries[^1].Index >= record.Index)
-                    {
-                        entries.RemoveAt(entries.Count - 1);
-                    }
-
-                    entries.Add(record.ToEntry());
-                    check?.Invoke(name, entries[^1]);
-                    break;
-                default:
-                    throw new WalException($"{name} has a record of type {(byte)record.Type} at byte {offset}, which this release does not know: use the release that wrote it");
-            }
-        }
     }
 
     /// <summary>Copies the segment to <c>X.wal.broken</c>, and overwrites the incomplete batch with zeros.</summary>
@@ -268,16 +190,16 @@ internal sealed class WriteAheadLog
 
     private void StartSegment()
     {
-        string name = string.Create(CultureInfo.InvariantCulture, $"{NextSequence():x16}-{_lastIndex + 1:x16}{Extension}");
+        string name = string.Create(CultureInfo.InvariantCulture, $"{NextSequence():x16}-{_lastIndex + 1:x16}{LogReader.Extension}");
         var (offset, zeroedThrough) = (_offset, _zeroedThrough);
-        _segments.Add((name, _lastIndex + 1));
+        _segments.Add(new(name, _lastIndex + 1));
         _offset = 0;
         _zeroedThrough = 0;
         try
         {
             WriteHeader();
         }
-        catch (IOException failure) when (IsDiskFull(failure))
+        catch (IOException failure) when (Shortage.IsAny(failure))
         {
             _segments.RemoveAt(_segments.Count - 1);
             (_offset, _zeroedThrough) = (offset, zeroedThrough);
@@ -290,7 +212,7 @@ internal sealed class WriteAheadLog
 
     private void WriteHeader()
     {
-        byte[] payload = [FormatNumber, .. Encoding.ASCII.GetBytes(_writer)];
+        byte[] payload = [LogReader.FormatNumber, .. Encoding.ASCII.GetBytes(_writer)];
         // Repeat the hard state, so that older segments can be deleted.
         Write([new WalRecord(WalRecordType.Header, _lastIndex, _state.Term, payload), WalRecord.Of(_state)]);
     }
@@ -307,11 +229,11 @@ internal sealed class WriteAheadLog
 
     /// <summary>
     /// Writes zeros ahead of the batches. Overwriting them needs no new extent, which makes the sync of a batch about 1.7 times faster. The disk also cannot
-    /// become full in the middle of a batch.
+    /// become full in the middle of a batch. At least one sector of zeros stays after the last batch, so that a cut file is recognised.
     /// </summary>
     private void Reserve(int batchBytes)
     {
-        if (_offset + batchBytes > _zeroedThrough)
+        if (_offset + batchBytes >= _zeroedThrough)
         {
             int count = Math.Min(ZeroStep, _segmentSize) + batchBytes;
             for (int written = 0; written < count; written += _zeros.Length)
@@ -322,12 +244,4 @@ internal sealed class WriteAheadLog
             _zeroedThrough += count;
         }
     }
-
-    private static ulong FirstIndexOf(string name) =>
-        name.Length == 33 + Extension.Length && ulong.TryParse(name.AsSpan(17, 16), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong index)
-            ? index
-            : throw new WalException($"{name} is no segment of this log: its name is not <sequence>-<index>{Extension}");
-
-    private static WalException Corrupt(string name, int offset) => new(
-        $"{name} is damaged at byte {offset} (CRC mismatch) and cannot be repaired without losing acknowledged writes: restore the data directory from a backup, or remove it and start again");
 }

@@ -54,6 +54,31 @@ public sealed class ShortageTests : IDisposable
         await daemon.UntilAsync(() => Daemon.SucceedsAsync($"{url}/health"), TimeSpan.FromSeconds(30), "the daemon accepts no further connection");
     }
 
+    [Fact]
+    public async Task A_daemon_that_can_open_no_file_refuses_writes_and_continues_later()
+    {
+        string url = $"http://127.0.0.1:{FreePorts.Next()}";
+        string peer = $"http://127.0.0.1:{FreePorts.Next()}";
+        await using var daemon = await Daemon.StartAsync(
+            Published.Link("etcd"),
+            [
+                "--data-dir", _directory["m"], "--listen-client-urls", url, "--advertise-client-urls", url, "--listen-peer-urls", peer,
+                "--initial-advertise-peer-urls", peer, "--snapshot-count", "5",
+            ],
+            () => Daemon.SucceedsAsync($"{url}/health"));
+        await PutAsync(url, "k", LargeValue);
+
+        await Published.ShellAsync($"prlimit --pid {daemon.ProcessId} --nofile=3:");
+        for (int written = 0; await PutAsync(url, "k", LargeValue) != HttpStatusCode.InternalServerError; written++)
+        {
+            Assert.True(written < 20, "the log began a segment without a descriptor");
+        }
+
+        await Published.ShellAsync($"prlimit --pid {daemon.ProcessId} --nofile=1024:");
+        Assert.Equal(HttpStatusCode.OK, await PutAsync(url, "k", LargeValue));
+        Assert.Contains("raise the limit of open files", daemon.Log, StringComparison.Ordinal);
+    }
+
     // 1,500 writes once used 6.1 GB of memory, because the log and the history were limited only by their number of entries.
     [Fact]
     public async Task Large_values_that_replace_each_other_use_little_memory()

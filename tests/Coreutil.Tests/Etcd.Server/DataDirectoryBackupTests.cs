@@ -78,7 +78,7 @@ public sealed class DataDirectoryBackupTests : IDisposable
         byte[] bytes = File.ReadAllBytes(second);
         bytes[20] ^= 1;
         File.WriteAllBytes(second, bytes);
-        AssertRefused($"{second} is damaged at byte 0");
+        AssertRefused($"{Segments}, {Path.GetFileName(second)} is damaged at byte 0");
     }
 
     private void AssertRefused(string cause)

@@ -75,12 +75,13 @@ public sealed class EtcdServerTests : IDisposable
     }
 
     [Fact]
-    public void A_data_directory_is_locked_and_an_interrupted_replacement_of_the_log_is_undone()
+    public void A_data_directory_is_locked_and_an_interrupted_replacement_of_the_log_is_completed()
     {
         var config = new EtcdConfig { DataDirectory = _directory };
         string log = Path.Combine(_directory, "member", "wal");
-        Directory.CreateDirectory(log + DataDirectory.SetAside);
-        File.WriteAllText(Path.Combine(log + DataDirectory.SetAside, "0.wal"), "");
+        Directory.CreateDirectory(log + DataDirectory.Staged);
+        File.WriteAllText(Path.Combine(log + DataDirectory.Staged, "0.wal"), "");
+        File.WriteAllText(Path.Combine(Directory.CreateDirectory(Path.Combine(_directory, "member", "snap")).FullName, "0.snap"), "");
         Assert.True(DataDirectory.HasMember(config));
 
         using (DataDirectory.Open(config))

@@ -62,6 +62,7 @@ internal static class EtcdFlags
         new("logging", "debug", "false", "enable debug-level logging.", Boolean),
         new("logging", "log-package-levels", "", "accepted and ignored."),
         new("unsafe", "force-new-cluster", "false", "force to create a new one-member cluster.", Boolean),
+        new("unsafe", "accept-loss-after", "0", "last intact entry for --force-new-cluster after damage (not in upstream etcd).", Number),
         new("experimental", "experimental-v3demo", "false", "accepted and ignored.", Boolean),
         new("experimental", "experimental-gRPC-addr", "", "accepted and ignored."),
         new("experimental", "experimental-auto-compaction-retention", "0", "accepted and ignored.", Number),

@@ -172,6 +172,7 @@ internal sealed record EtcdSettings(EtcdConfig Config, Joining Joining, bool IsD
             InitialClusterToken = Text(given, "initial-cluster-token"),
             JoinsExistingCluster = OneOf(given, "initial-cluster-state", "new", "existing") == "existing",
             ForcesNewCluster = Flag(given, "force-new-cluster"),
+            AcceptsLossAfter = Number(given, "accept-loss-after"),
             IsReconfigurationStrict = Flag(given, "strict-reconfig-check"),
             SnapshotCount = Math.Max(1, Number(given, "snapshot-count")),
             SnapshotsFollowStoreSize = !given.ContainsKey("snapshot-count"),

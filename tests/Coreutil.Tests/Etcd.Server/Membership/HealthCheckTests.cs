@@ -49,6 +49,25 @@ public sealed class HealthCheckTests
     }
 
     [Fact]
+    public async Task A_member_without_a_file_descriptor_for_its_log_refuses_writes_and_continues_by_itself()
+    {
+        const string Cause = "too many open files";
+        await using var port = await ClientPort.OpenAsync(_patient);
+        var large = LoopMember.Set("/k", new string('x', 100_000));
+        for (int round = 0; round < 2; round++)
+        {
+            Assert.Null((await port.Member.Propose(large).Soon()).Outcome.Refusal);
+            port.Member.Disk.HasDescriptors = false;
+            Assert.Contains(Cause, (await port.Member.Propose(large).Soon()).Outcome.Refusal?.Cause, StringComparison.Ordinal);
+            await AssertUnhealthyAsync(port, Cause);
+
+            port.Member.Disk.HasDescriptors = true;
+            await port.Member.TickAsync(11);
+            Assert.Equal(200, (await port.SendAsync("GET", "/health")).Status);
+        }
+    }
+
+    [Fact]
     public async Task A_hanging_disk_is_named_instead_of_the_leader()
     {
         using var released = new ManualResetEventSlim();

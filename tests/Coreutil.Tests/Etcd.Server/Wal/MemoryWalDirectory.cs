@@ -14,6 +14,9 @@ internal sealed class MemoryWalDirectory : IWalDirectory
     /// <summary>The free space of the disk.</summary>
     public long FreeBytes { get; set; } = long.MaxValue;
 
+    /// <summary>False: no further file can be opened.</summary>
+    public bool HasDescriptors { get; set; } = true;
+
     /// <summary>The number of writes that failed for lack of space.</summary>
     public int Refusals { get; private set; }
 
@@ -36,6 +39,12 @@ internal sealed class MemoryWalDirectory : IWalDirectory
         if (IsOff)
         {
             return;
+        }
+
+        if (!HasDescriptors && !_written.ContainsKey(name))
+        {
+            const int TooManyOpenFiles = 24;
+            throw new IOException("Too many open files", TooManyOpenFiles);
         }
 
         byte[] file = _written.GetValueOrDefault(name, []);

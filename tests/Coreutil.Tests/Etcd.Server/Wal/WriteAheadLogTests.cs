@@ -138,7 +138,7 @@ public sealed class WriteAheadLogTests
         string second = directory.List()[1];
         byte[] bytes = directory.Read(second);
         byte[] foreign = WalBatch.Encode(
-            [new WalRecord(WalRecordType.Header, 0, 1, (byte[])[WriteAheadLog.FormatNumber, .. "x/y"u8])], WalBatch.ChainStart(bytes)).Bytes;
+            [new WalRecord(WalRecordType.Header, 0, 1, (byte[])[LogReader.FormatNumber, .. "x/y"u8])], WalBatch.ChainStart(bytes)).Bytes;
         directory.Replace(second, foreign);
 
         var refusal = Assert.Throws<WalException>(() => WriteAheadLog.Open(directory, Writer, after: default, SmallSegment));
