@@ -6,6 +6,7 @@ using Coreutil.Confd.Settings;
 using Coreutil.Confd.Status;
 using Coreutil.Confd.Watching;
 using Coreutil.Core.ServiceManager;
+using Coreutil.Core.Tls;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Confd;
@@ -61,7 +62,7 @@ public sealed class ConfdProcessor : IDisposable
             await ServeAsync(batch, opened.Backend, status, cancel);
             return 0;
         }
-        catch (ConfdException fault)
+        catch (Exception fault) when (fault is ConfdException or TlsFilesException)
         {
             _log.Fatal(fault.Message);
             return 1;

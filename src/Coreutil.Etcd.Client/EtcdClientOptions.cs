@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Core.Tls;
 
 namespace Coreutil.Etcd.Client;
 
@@ -35,6 +36,11 @@ public sealed record EtcdClientOptions
 
     /// <summary>Called before a request is sent to an endpoint (etcdctl's --debug).</summary>
     public Action<EtcdRequest, Uri>? OnRequest { get; init; }
+
+    /// <summary>Why a handshake with these files may fail. Empty if no endpoint uses TLS.</summary>
+    public IEnumerable<string> CertificateWarnings(DateTimeOffset now) => Endpoints.Any(endpoint => endpoint.Scheme == Uri.UriSchemeHttps)
+        ? [.. CertificateCheck.OfClient(CertFile, now), .. CertificateCheck.OfAuthorities(CaFile, now)]
+        : [];
 }
 
 /// <summary>One request: a path below the endpoint and, for writes, a body.</summary>
@@ -62,10 +68,16 @@ public sealed record EtcdRequest(
 
     /// <summary>Asks a member of etcd 3 to end the request if it has no leader. Otherwise it would keep a watch open without sending events.</summary>
     public bool NeedsLeader { get; init; }
+
+    /// <summary>Gets the reply of a long poll without its body, as soon as the headers have arrived.</summary>
+    public Action<EtcdReply>? OnBegun { get; init; }
 }
 
 /// <summary>The reply of an endpoint, with any status.</summary>
 public sealed record EtcdReply(int Status, byte[] Body, ulong EtcdIndex, Uri Endpoint)
 {
     public bool IsSuccess => Status is >= 200 and < 300;
+
+    /// <summary>The header X-Etcd-Cluster-Id. Empty if the reply has none.</summary>
+    public string ClusterId { get; init; } = "";
 }

@@ -11,13 +11,23 @@ public sealed class EtcdException(EtcdError error, Exception? inner = null) : Ex
     public EtcdError Error => error;
 }
 
-/// <summary>No endpoint answered. The message has one text for each endpoint that was tried, in the words of upstream etcd's Go client.</summary>
-public sealed class EtcdUnavailableException(ImmutableArray<string> errors, Exception? inner = null)
-    : Exception($"{Summary}{string.Concat(errors.Select((error, number) => $"; error #{number}: {error}"))}", inner)
+/// <summary>
+/// No endpoint answered, or only with an error of its own. The message has one text for each endpoint that was tried, in the words of
+/// upstream etcd's Go client or of the server.
+/// </summary>
+public sealed class EtcdUnavailableException(ImmutableArray<string> errors, Exception? inner = null) : Exception(null, inner)
 {
     public const string Summary = "client: etcd cluster is unavailable or misconfigured";
 
     public ImmutableArray<string> Errors => errors;
+
+    /// <summary>A member was reached, and has named another reason than being unavailable.</summary>
+    public bool IsAnswered { get; init; } = inner is EtcdUnavailableException { IsAnswered: true };
+
+    /// <summary>The words before the errors of the endpoints.</summary>
+    public string Headline => IsAnswered ? "client: etcd answered with an error" : Summary;
+
+    public override string Message => Headline + string.Concat(errors.Select((error, number) => $"; error #{number}: {error}"));
 
     /// <summary>The store's index at the start of a long poll that broke later. The client has seen no event after it. 0 if no long poll had begun.</summary>
     public ulong BegunIndex { get; init; }
@@ -39,6 +49,10 @@ public sealed class WatchMovedException(ulong storeIndex, bool followsOutage, ul
     /// <summary>The watch has delivered all events up to this index. 0 if no such index is known.</summary>
     public ulong QuietThrough => quietThrough;
 }
+
+/// <summary>A watch has ended because its index belongs to a store that no longer exists.</summary>
+public sealed class StoreReplacedException(Exception inner)
+    : Exception("etcd was restored or replaced, so the watch cannot continue without a gap: read the keys, and watch again", inner);
 
 /// <summary>The answer is not from the v2 API, but for example from a proxy or another server.</summary>
 public sealed class EtcdProtocolException(string message, Exception? inner = null) : Exception(message, inner)
@@ -71,6 +85,7 @@ public sealed class EtcdApiException(string message, int status, Exception? inne
             // The body is plain text, for example after an invalid member id or an unknown path. Report the status instead.
         }
 
-        return new($"unrecognized response: {reply.Status} from {EtcdHttpClient.Show(reply.Endpoint)}", reply.Status);
+        string description = $"unrecognized response: {reply.Status} from {EtcdHttpClient.Show(reply.Endpoint)}";
+        return new(ServerReason.After(description, reply), reply.Status);
     }
 }

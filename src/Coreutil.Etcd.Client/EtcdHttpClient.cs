@@ -56,6 +56,7 @@ public sealed class EtcdHttpClient : IDisposable
     {
         var errors = ImmutableArray.CreateBuilder<string>();
         Exception? last = null;
+        bool isAnswered = false;
         int forbidden = 0;
         var candidates = _candidates;
         int count = candidates.Length;
@@ -94,9 +95,8 @@ public sealed class EtcdHttpClient : IDisposable
                     Choice.Leave(number);
                 }
 
-                errors.Add(reply.Status is 500 or 503
-                    ? $"client: etcd member {Show(endpoint)} has no leader"
-                    : $"client: etcd member {Show(endpoint)} returns server error [{TextOf(reply.Status)}]");
+                errors.Add(DescribeRefusal(reply));
+                isAnswered |= HasOwnReason(reply);
             }
             catch (Exception failure) when (failure is HttpRequestException or IOException
                 || (failure is OperationCanceledException && !cancel.IsCancellationRequested))
@@ -109,7 +109,7 @@ public sealed class EtcdHttpClient : IDisposable
             }
         }
 
-        throw new EtcdUnavailableException(errors.ToImmutable(), last);
+        throw new EtcdUnavailableException(errors.ToImmutable(), last) { IsAnswered = isAnswered };
     }
 
     public void Dispose() => _http.Dispose();
@@ -124,6 +124,9 @@ public sealed class EtcdHttpClient : IDisposable
             Choice.Move(current, 0);
         }
     }
+
+    /// <inheritdoc cref="EtcdClientOptions.CertificateWarnings"/>
+    public IEnumerable<string> CertificateWarnings(DateTimeOffset now) => _options.CertificateWarnings(now);
 
     /// <summary>Returns a client with the same settings for other endpoints.</summary>
     public EtcdHttpClient WithEndpoints(ImmutableArray<Uri> endpoints) => new(_options with { Endpoints = endpoints });
@@ -145,10 +148,15 @@ public sealed class EtcdHttpClient : IDisposable
 
         using var reply = await _http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, limit.Token);
         ulong index = reply.Headers.TryGetValues("X-Etcd-Index", out var values) && ulong.TryParse(values.First(), out ulong value) ? value : 0;
-        byte[] body = request.IsLongPoll
+        string cluster = reply.Headers.TryGetValues("X-Etcd-Cluster-Id", out var ids) ? ids.First() : "";
+        var begun = new EtcdReply((int)reply.StatusCode, [], index, endpoint) { ClusterId = cluster };
+        request.OnBegun?.Invoke(begun);
+
+        // A refusal is complete at once, and may have no body.
+        byte[] body = request.IsLongPoll && begun.IsSuccess
             ? await ReadLongPollAsync(reply, endpoint, index, cancel)
             : await ReadAsync(reply, limit, patience);
-        return new((int)reply.StatusCode, body, index, endpoint);
+        return begun with { Body = body };
     }
 
     /// <summary>Reads the body. The time limit applies to each part of it, because the listing of a large store has many megabytes.</summary>
@@ -198,6 +206,7 @@ public sealed class EtcdHttpClient : IDisposable
     {
         var errors = ImmutableArray.CreateBuilder<string>();
         Exception? last = null;
+        bool isAnswered = false;
         int first = Choice.Current.Number;
         var candidates = _candidates;
         for (int attempt = 0; attempt < candidates.Length; attempt++)
@@ -216,7 +225,8 @@ public sealed class EtcdHttpClient : IDisposable
                 using (reply)
                 {
                     var refused = new EtcdReply((int)reply.StatusCode, await reply.Content.ReadAsByteArrayAsync(cancel), 0, endpoint);
-                    errors.Add($"client: etcd member {Show(endpoint)} returns server error [{refused.Status}]: {EtcdApiException.From(refused).Message}");
+                    errors.Add(DescribeRefusal(refused));
+                    isAnswered |= HasOwnReason(refused);
                 }
             }
             catch (Exception failure) when (failure is HttpRequestException or IOException)
@@ -228,8 +238,15 @@ public sealed class EtcdHttpClient : IDisposable
             Choice.Leave(number);
         }
 
-        throw new EtcdUnavailableException(errors.ToImmutable(), last);
+        throw new EtcdUnavailableException(errors.ToImmutable(), last) { IsAnswered = isAnswered };
     }
+
+    /// <summary>Upstream etcd's client says "has no leader" for every status 500, and drops the server's reason.</summary>
+    internal static string DescribeRefusal(EtcdReply reply) =>
+        ServerReason.After($"client: etcd member {Show(reply.Endpoint)} returns server error [{TextOf(reply.Status)}]", reply);
+
+    /// <summary>With 502 to 504 a member or proxy says that the cluster is unavailable.</summary>
+    private static bool HasOwnReason(EtcdReply reply) => reply.Status is not (>= 502 and <= 504) && ServerReason.Of(reply) is not null;
 
     private static string TextOf(int status)
     {

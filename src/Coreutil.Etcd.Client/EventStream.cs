@@ -7,6 +7,7 @@ namespace Coreutil.Etcd.Client;
 /// <summary>
 /// Returns the events of a key one after the other, until the caller stops. A broken watch continues after the last event. If the server's history no longer
 /// contains the next event (401), the stream compares the present keys with the keys that it has seen.
+/// After a restore every present key counts as changed, because the indexes of the new store do not tell which ones went back.
 /// </summary>
 public sealed class EventStream(IKeysApi keys, TimeProvider time)
 {
@@ -21,10 +22,11 @@ public sealed class EventStream(IKeysApi keys, TimeProvider time)
         string key, bool isRecursive, ulong firstIndex, [EnumeratorCancellation] CancellationToken cancel)
     {
         ulong next = firstIndex;
+        var replaced = keys.Replaced;
         var seen = new HashSet<string>(StringComparer.Ordinal);
         for (var pause = _firstPause; ; pause = pause + pause < _longestPause ? pause + pause : _longestPause)
         {
-            await using var events = keys.WatchAsync(key, isRecursive, next, cancel).GetAsyncEnumerator(cancel);
+            await using var events = keys.WatchSameStoreAsync(key, isRecursive, next, replaced, cancel).GetAsyncEnumerator(cancel);
             Exception? failure;
             while ((failure = await TryMoveAsync(events)) is null)
             {
@@ -36,9 +38,10 @@ public sealed class EventStream(IKeysApi keys, TimeProvider time)
             }
 
             var changes = ImmutableArray<KeyChange>.Empty;
-            if (failure is EtcdException { Error.Code: EtcdErrorCode.EventIndexCleared })
+            if (failure is StoreReplacedException or EtcdException { Error.Code: EtcdErrorCode.EventIndexCleared })
             {
-                (changes, next) = await CatchUpAsync(key, isRecursive, next, seen, cancel);
+                (changes, next) = await CatchUpAsync(key, isRecursive, next, seen, replaced, cancel);
+                replaced = changes[0] is KeyChange.Listed { FollowsRestore: true } ? keys.Replaced : replaced;
             }
             else
             {
@@ -63,7 +66,8 @@ public sealed class EventStream(IKeysApi keys, TimeProvider time)
         {
             return await events.MoveNextAsync() ? null : throw new InvalidOperationException("a watch ended by itself");
         }
-        catch (Exception failure) when (failure is EtcdUnavailableException or EtcdProtocolException or EtcdException { Error.Code: EtcdErrorCode.EventIndexCleared } || IsOfServer(failure))
+        catch (Exception failure) when (IsOfServer(failure) || failure is EtcdUnavailableException or EtcdProtocolException
+            or StoreReplacedException or EtcdException { Error.Code: EtcdErrorCode.EventIndexCleared })
         {
             return failure;
         }
@@ -73,12 +77,13 @@ public sealed class EventStream(IKeysApi keys, TimeProvider time)
     private static bool IsOfServer(Exception failure) => failure is EtcdException { Error.Code: EtcdErrorCode.RaftInternal or EtcdErrorCode.LeaderElect or EtcdErrorCode.WatcherCleared };
 
     /// <summary>Returns the changes that replace the missing events, and the index after them.</summary>
-    private async Task<(ImmutableArray<KeyChange> Changes, ulong Next)> CatchUpAsync(string key, bool isRecursive, ulong next, HashSet<string> seen, CancellationToken cancel)
+    private async Task<(ImmutableArray<KeyChange> Changes, ulong Next)> CatchUpAsync(
+        string key, bool isRecursive, ulong next, HashSet<string> seen, CancellationToken replaced, CancellationToken cancel)
     {
         try
         {
-            var listed = await ListAsync(key, isRecursive, cancel);
-            var missed = MissedEvents.Since(next, listed.Root, seen);
+            var listed = await ListAsync(key, isRecursive, cancel) with { FollowsRestore = replaced.IsCancellationRequested };
+            var missed = MissedEvents.Since(listed.FollowsRestore ? 0 : next, listed.Root, seen);
             MissedEvents.Remember(seen, missed);
             return ([listed, .. missed.Select(happened => new KeyChange.Happened([happened]))], listed.Index + 1);
         }

@@ -12,6 +12,11 @@ public interface IKeysApi
     /// <summary>False: the events of the server do not tell whether a key was deleted or has expired. Every removal is then a <c>delete</c>.</summary>
     bool ReportsExpiry { get; }
 
+    /// <summary>
+    /// Cancelled when an answer shows that the store was restored or replaced. The property then has a new token for the new store.
+    /// </summary>
+    CancellationToken Replaced => CancellationToken.None;
+
     Task<KeyResponse> GetAsync(string key, GetOptions options, CancellationToken cancel);
 
     Task<KeyResponse> SetAsync(string key, string? value, SetOptions options, CancellationToken cancel);

@@ -7,7 +7,7 @@ namespace Coreutil.Etcd.Client;
 internal static class JsonRequests
 {
     /// <summary>Returns the JSON of the reply, or an empty object if the reply has no body.</summary>
-    /// <remarks>For some errors the upstream client shows only the status. <paramref name="isToldByStatus"/> selects them.</remarks>
+    /// <remarks>For some errors the upstream client shows the status. <paramref name="isToldByStatus"/> selects them.</remarks>
     /// <exception cref="EtcdApiException">The server refused.</exception>
     public static async Task<JsonDocument> SendJsonAsync(
         this EtcdHttpClient http, EtcdRequest request, CancellationToken cancel, Func<HttpStatusCode, bool>? isToldByStatus = null)
@@ -19,7 +19,7 @@ internal static class JsonRequests
             {
                 { IsSuccess: true, Body.Length: 0 } => JsonDocument.Parse("{}"),
                 { IsSuccess: true } => ObjectOf(reply.Body),
-                _ when isToldByStatus?.Invoke((HttpStatusCode)reply.Status) == true => throw new EtcdApiException($"unexpected status code {reply.Status}", reply.Status),
+                _ when isToldByStatus?.Invoke((HttpStatusCode)reply.Status) == true => throw ToldByStatus(reply),
                 _ => throw EtcdApiException.From(reply),
             };
         }
@@ -27,6 +27,13 @@ internal static class JsonRequests
         {
             throw new EtcdProtocolException($"{EtcdHttpClient.Show(reply.Endpoint)} answered {request.PathAndQuery} with something else than an etcd does", malformed);
         }
+    }
+
+    /// <summary>The text of a 404 only repeats its status.</summary>
+    private static EtcdApiException ToldByStatus(EtcdReply reply)
+    {
+        string status = $"unexpected status code {reply.Status}";
+        return new(reply.Status == (int)HttpStatusCode.NotFound ? status : ServerReason.After(status, reply), reply.Status);
     }
 
     private static JsonDocument ObjectOf(byte[] body)

@@ -12,7 +12,11 @@ public abstract record KeyChange
     }
 
     /// <summary>The subtree at an index. Null if the key did not exist. It comes first, and again if events may have been missed.</summary>
-    public sealed record Listed(KeyNode? Root, ulong Index) : KeyChange;
+    public sealed record Listed(KeyNode? Root, ulong Index) : KeyChange
+    {
+        /// <summary>The earlier changes were those of another store. Only <see cref="EventStream"/> tells that.</summary>
+        public bool FollowsRestore { get; init; }
+    }
 
     /// <summary>Events that happened together. A reader that applies only some of them sees a state that never existed.</summary>
     public sealed record Happened(ImmutableArray<KeyEvent> Events) : KeyChange;
@@ -23,7 +27,7 @@ public abstract record KeyChange
 
 /// <summary>
 /// A recursive watch that misses no change. It lists the keys, and then follows the events after the listing. If the server's history no longer contains them
-/// (401), or after an interruption, it lists the keys again. A change of the member is no interruption.
+/// (401), or after an interruption or a restore, it lists the keys again. A change of the member is no interruption.
 /// </summary>
 public sealed class KeyWatcher(IKeysApi keys, TimeProvider time)
 {
@@ -44,9 +48,10 @@ public sealed class KeyWatcher(IKeysApi keys, TimeProvider time)
             var change = await TryAsync(() => ListAsync(key, pause, cancel));
             if (change is KeyChange.Listed listed)
             {
+                var replaced = keys.Replaced;
                 yield return listed;
                 long begun = time.GetTimestamp();
-                await using var events = FollowAsync(key, listed, cancel).GetAsyncEnumerator(cancel);
+                await using var events = FollowAsync(key, listed, replaced, cancel).GetAsyncEnumerator(cancel);
                 while ((change = await TryAsync(() => NextAsync(events))) is KeyChange.Happened)
                 {
                     pause = _firstPause;
@@ -80,7 +85,7 @@ public sealed class KeyWatcher(IKeysApi keys, TimeProvider time)
         {
             return null;
         }
-        catch (WatchMovedException)
+        catch (Exception ended) when (ended is WatchMovedException or StoreReplacedException)
         {
             return null;
         }
@@ -111,11 +116,12 @@ public sealed class KeyWatcher(IKeysApi keys, TimeProvider time)
     /// other key is read again there, because a recursive watch of upstream etcd 2.3 does not find past events of the key itself.
     /// </summary>
     private async IAsyncEnumerable<KeyEvents> FollowAsync(
-        string key, KeyChange.Listed listed, [EnumeratorCancellation] CancellationToken cancel)
+        string key, KeyChange.Listed listed, CancellationToken replaced, [EnumeratorCancellation] CancellationToken cancel)
     {
         for (ulong seen = listed.Index; ;)
         {
-            await using var events = keys.WatchAsync(key, isRecursive: true, seen + 1, cancel).GetAsyncEnumerator(cancel);
+            var watch = keys.WatchSameStoreAsync(key, isRecursive: true, seen + 1, replaced, cancel);
+            await using var events = watch.GetAsyncEnumerator(cancel);
             while (await TryMoveAsync(events, listed.Root is { IsDirectory: true }, seen))
             {
                 seen = events.Current.Index;

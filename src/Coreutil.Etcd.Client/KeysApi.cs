@@ -17,12 +17,17 @@ public sealed class KeysApi(EtcdHttpClient http, string prefix = "/v2/keys") : I
     /// <summary>A watch asks for all events that it has missed since its last poll. Upstream etcd ignores this and sends one.</summary>
     public bool IsBatching { get; init; }
 
+    public CancellationToken Replaced => Restores.Replaced;
+
+    internal RestoreDetector Restores { get; init; } = new();
+
     public Task<KeyResponse> GetAsync(string key, GetOptions options, CancellationToken cancel) =>
         SendAsync(
             new(HttpMethod.Get, PathOf(key, [("quorum", Text(options.IsQuorum)), ("recursive", Text(options.IsRecursive)), ("sorted", Text(options.IsSorted))]))
             {
                 Patience = options.Patience,
             },
+            isLinearizable: options.IsQuorum,
             cancel);
 
     public Task<KeyResponse> SetAsync(string key, string? value, SetOptions options, CancellationToken cancel)
@@ -53,11 +58,11 @@ public sealed class KeysApi(EtcdHttpClient http, string prefix = "/v2/keys") : I
             query.Add(("refresh", "true"));
         }
 
-        return SendAsync(new(HttpMethod.Put, PathOf(key, query), FormOf(value, options.Ttl)), cancel);
+        return SendAsync(new(HttpMethod.Put, PathOf(key, query), FormOf(value, options.Ttl)), isLinearizable: true, cancel);
     }
 
     public Task<KeyResponse> CreateInOrderAsync(string directory, string value, TimeSpan? ttl, CancellationToken cancel) =>
-        SendAsync(new(HttpMethod.Post, PathOf(directory, []), FormOf(value, ttl)), cancel);
+        SendAsync(new(HttpMethod.Post, PathOf(directory, []), FormOf(value, ttl)), isLinearizable: true, cancel);
 
     public Task<KeyResponse> DeleteAsync(string key, DeleteOptions options, CancellationToken cancel)
     {
@@ -82,24 +87,36 @@ public sealed class KeysApi(EtcdHttpClient http, string prefix = "/v2/keys") : I
             query.Add(("recursive", "true"));
         }
 
-        return SendAsync(new(HttpMethod.Delete, PathOf(key, query)), cancel);
+        return SendAsync(new(HttpMethod.Delete, PathOf(key, query)), isLinearizable: true, cancel);
     }
 
     public IAsyncEnumerable<KeyEvents> WatchAsync(string key, bool isRecursive, ulong firstIndex, CancellationToken cancel) =>
         IsBatching ? WatchBatchesAsync(key, isRecursive, firstIndex, cancel) : LongPolls.ChainAsync((index, stop) => WaitAsync(key, isRecursive, index, stop), firstIndex, cancel);
 
     /// <summary>Waits in one long poll for the first event at or after <paramref name="waitIndex"/>.</summary>
-    internal Task<KeyResponse> WaitAsync(string key, bool isRecursive, ulong waitIndex, CancellationToken cancel) => SendAsync(PollOf(key, isRecursive, waitIndex), cancel);
+    internal async Task<KeyResponse> WaitAsync(string key, bool isRecursive, ulong waitIndex, CancellationToken cancel)
+    {
+        var before = Restores.Now;
+        var response = Read(await PollAsync(PollOf(key, isRecursive, waitIndex), before, cancel));
+        Restores.OnAnswer(before, "", response.Node.ModifiedIndex, isLinearizable: false);
+        return response;
+    }
 
     private async IAsyncEnumerable<KeyEvents> WatchBatchesAsync(string key, bool isRecursive, ulong next, [EnumeratorCancellation] CancellationToken cancel)
     {
         for (; ; )
         {
-            var batch = ReadBatch(await http.SendAsync(PollOf(key, isRecursive, next, ("x-batch", "true")), cancel));
+            var before = Restores.Now;
+            var batch = ReadBatch(await PollAsync(PollOf(key, isRecursive, next, ("x-batch", "true")), before, cancel));
+            Restores.OnAnswer(before, "", batch.Index, isLinearizable: false);
             next = batch.Index + 1;
             yield return batch;
         }
     }
+
+    /// <summary>Looks at the headers at once, because a restored store may send no event for a long time.</summary>
+    private Task<EtcdReply> PollAsync(EtcdRequest poll, RestoreDetector.Known before, CancellationToken cancel) => http.SendAsync(
+        poll with { OnBegun = begun => Restores.OnAnswer(before, begun.ClusterId, begun.EtcdIndex, isLinearizable: false) }, cancel);
 
     private EtcdRequest PollOf(string key, bool isRecursive, ulong waitIndex, params (string, string)[] further) => new(
         HttpMethod.Get,
@@ -118,7 +135,16 @@ public sealed class KeysApi(EtcdHttpClient http, string prefix = "/v2/keys") : I
         return new(events.DrainToImmutable(), reply.EtcdIndex);
     }
 
-    private async Task<KeyResponse> SendAsync(EtcdRequest request, CancellationToken cancel) => Read(await http.SendAsync(request, cancel));
+    private async Task<KeyResponse> SendAsync(EtcdRequest request, bool isLinearizable, CancellationToken cancel)
+    {
+        var before = Restores.Now;
+        var reply = await http.SendAsync(request, cancel);
+
+        // A member may decide other refusals alone, with its own index.
+        bool isDecidedByCluster = reply.IsSuccess || reply.Status == (int)HttpStatusCode.NotFound;
+        Restores.OnAnswer(before, reply.ClusterId, reply.EtcdIndex, isLinearizable && isDecidedByCluster);
+        return Read(reply);
+    }
 
     private static KeyResponse Read(EtcdReply reply)
     {
@@ -134,7 +160,15 @@ public sealed class KeysApi(EtcdHttpClient http, string prefix = "/v2/keys") : I
             }
         }
 
-        throw EtcdJson.ReadError(reply.Body) is { } error ? new EtcdException(error) : NotTheApi(reply, null);
+        if (EtcdJson.ReadError(reply.Body) is { } error)
+        {
+            throw new EtcdException(error);
+        }
+
+        // The port of a member refuses some requests before the API sees them, and so does a proxy.
+        throw reply.Status == (int)HttpStatusCode.NotFound
+            ? NotTheApi(reply, null)
+            : new EtcdProtocolException(EtcdHttpClient.DescribeRefusal(reply));
     }
 
     private static EtcdProtocolException NotTheApi(EtcdReply reply, Exception? inner) =>

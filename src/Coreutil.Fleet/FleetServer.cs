@@ -97,7 +97,14 @@ public sealed class FleetServer : IAsyncDisposable
         try
         {
             Directory.CreateDirectory(config.StateDirectory);
-            return new(config, manager, log, time, onRequest);
+            var server = new FleetServer(config, manager, log, time, onRequest);
+            var now = time.GetUtcNow();
+            foreach (string warning in server._http.CertificateWarnings(now).Concat(CertificateCheck.OfServer(config.TlsCertFile, [], now)))
+            {
+                log.CertificateIsFaulty(warning);
+            }
+
+            return server;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

@@ -3,6 +3,7 @@ using System.Globalization;
 using Coreutil.Confd.Logging;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.Net;
+using Coreutil.Core.Tls;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Client.Detection;
 using Coreutil.Etcd.Client.Failover;
@@ -26,6 +27,13 @@ internal static class BackendFactory
         if (_unsupported.Contains(settings.Backend))
         {
             throw new ConfdException($"backend {settings.Backend} is not supported by this confd; it has etcd, etcdv3, consul, redis, env and file");
+        }
+
+        var now = time.GetUtcNow();
+        var ofClient = CertificateCheck.OfClient(settings.ClientCertificate, now);
+        foreach (string warning in ofClient.Concat(CertificateCheck.OfAuthorities(settings.CertificateAuthorities, now)))
+        {
+            log.CertificateIsFaulty(warning);
         }
 
         var nodes = await NodesAsync(settings, log, time, cancel);

@@ -120,6 +120,9 @@ public static partial class ConfdLog
     [LoggerMessage(38, LogLevel.Error, "{Failure}; the previous files stay in use")]
     public static partial void TlsFilesUnusable(this ILogger log, string failure);
 
+    [LoggerMessage(90, LogLevel.Warning, "{Warning}")]
+    public static partial void CertificateIsFaulty(this ILogger log, string warning);
+
     [LoggerMessage(39, LogLevel.Information, "Resource {Path} failed")]
     public static partial void ResourceFailed(this ILogger log, string path);
 

@@ -17,10 +17,15 @@ public static class ApiDetection
     }
 
     /// <summary>Returns the keys of an API. For <see cref="ApiVersion.Auto"/>, it is v2 until a server does not have it.</summary>
-    public static IKeysApi KeysOf(EtcdHttpClient http, ApiVersion version, TimeProvider time) => version switch
+    public static IKeysApi KeysOf(EtcdHttpClient http, ApiVersion version, TimeProvider time) => KeysOf(http, version, time, new());
+
+    /// <param name="restores">Both APIs share it, because a watch takes its token before the API is known.</param>
+    private static IKeysApi KeysOf(EtcdHttpClient http, ApiVersion version, TimeProvider time, RestoreDetector restores) => version switch
     {
-        ApiVersion.V2 => new KeysApi(http),
-        ApiVersion.V3 => new GatewayKeys(new(http), time),
-        _ => new DeferredKeys(async cancel => KeysOf(http, await FindAsync(http, cancel), time), likely: new KeysApi(http)),
+        ApiVersion.V2 => new KeysApi(http) { Restores = restores },
+        ApiVersion.V3 => new GatewayKeys(new(http) { Restores = restores }, time),
+        _ => new DeferredKeys(
+            async cancel => KeysOf(http, await FindAsync(http, cancel), time, restores),
+            likely: KeysOf(http, ApiVersion.V2, time, restores)),
     };
 }

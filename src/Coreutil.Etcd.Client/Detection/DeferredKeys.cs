@@ -13,6 +13,8 @@ public sealed class DeferredKeys(Func<CancellationToken, Task<IKeysApi>> choose,
 
     public bool ReportsExpiry => (_chosen ?? likely)?.ReportsExpiry ?? true;
 
+    public CancellationToken Replaced => (_chosen ?? likely)?.Replaced ?? CancellationToken.None;
+
     public Task<KeyResponse> GetAsync(string key, GetOptions options, CancellationToken cancel) => AskAsync(keys => keys.GetAsync(key, options, cancel), cancel);
 
     public Task<KeyResponse> SetAsync(string key, string? value, SetOptions options, CancellationToken cancel) =>

@@ -5,6 +5,8 @@ public abstract class ForwardingKeys(IKeysApi inner) : IKeysApi
 {
     public bool ReportsExpiry => inner.ReportsExpiry;
 
+    public CancellationToken Replaced => inner.Replaced;
+
     protected IKeysApi Inner => inner;
 
     public Task<KeyResponse> GetAsync(string key, GetOptions options, CancellationToken cancel) => inner.GetAsync(key, options, cancel);

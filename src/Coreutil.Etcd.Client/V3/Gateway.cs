@@ -19,6 +19,8 @@ public sealed class Gateway(EtcdHttpClient http)
     /// <summary>Empty before the first login. etcd then asks for one if authentication is on.</summary>
     private string _token = "";
 
+    internal RestoreDetector Restores { get; init; } = new();
+
     /// <summary>True if the server has this gateway. etcd 2 and coreutil's etcd do not have it.</summary>
     /// <exception cref="EtcdUnavailableException">No server answers.</exception>
     public async Task<bool> IsServedAsync(CancellationToken cancel)
@@ -58,8 +60,11 @@ public sealed class Gateway(EtcdHttpClient http)
 
     internal async Task<TransactionResult> TransactAsync(Transaction transaction, TimeSpan patience, CancellationToken cancel)
     {
+        var before = Restores.Now;
         using var answer = await SendAsync("/v3/kv/txn", transaction.Write, cancel, patience);
-        return Understand(answer.RootElement, GatewayJson.ReadTransaction);
+        var result = Understand(answer.RootElement, GatewayJson.ReadTransaction);
+        Restores.OnAnswer(before, Understand(answer.RootElement, GatewayJson.ClusterId), result.Revision, transaction.IsLinearizable);
+        return result;
     }
 
     /// <exception cref="EtcdApiException">etcd refused the request.</exception>

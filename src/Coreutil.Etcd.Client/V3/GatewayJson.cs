@@ -39,6 +39,8 @@ internal static class GatewayJson
         Number(answer.GetProperty("header"u8), "revision"),
         [.. Elements(answer, "responses").Select(response => ReadResult(response.EnumerateObject().First().Value))]);
 
+    public static string ClusterId(JsonElement answer) => Text(answer.GetProperty("header"u8), "cluster_id");
+
     /// <summary>Reads an event of a watch.</summary>
     public static KeyEvent ReadEvent(JsonElement happened)
     {

@@ -25,6 +25,8 @@ public sealed class GatewayKeys(Gateway gateway, TimeProvider time) : IKeysApi
 
     public bool ReportsExpiry => false;
 
+    public CancellationToken Replaced => gateway.Restores.Replaced;
+
     /// <summary>Watches also report keys below hidden names, which the v2 API leaves out.</summary>
     public bool WatchesHiddenKeys { get; init; }
 
@@ -140,7 +142,9 @@ public sealed class GatewayKeys(Gateway gateway, TimeProvider time) : IKeysApi
 
         // One watch has one range. This one also contains names like "/ab-c" beside "/ab", which are left out below.
         var range = !isRecursive ? KeyRange.Only(name) : key.EndsWith('/') ? KeyRange.Below(name) : new(name, KeyRange.Below(name).End);
+        var before = gateway.Restores.Now;
         await using var watch = await gateway.OpenWatchAsync(range, firstIndex, cancel);
+        gateway.Restores.OnAnswer(before, watch.ClusterId, watch.Begun, isLinearizable: false);
         if (watch.Refusal is { } refusal)
         {
             throw new EtcdException(new(EtcdErrorCode.Unauthorized, refusal, 0));
@@ -159,6 +163,7 @@ public sealed class GatewayKeys(Gateway gateway, TimeProvider time) : IKeysApi
             foreach (var together in await ReadAsync(watch, seen, cancel))
             {
                 seen = together[0].Node.ModifiedIndex;
+                gateway.Restores.OnAnswer(before, "", seen, isLinearizable: false);
                 ImmutableArray<KeyEvent> visible =
                 [
                     .. together.Where(happened => happened.Node.Key == name

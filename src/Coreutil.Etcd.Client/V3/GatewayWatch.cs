@@ -19,6 +19,8 @@ internal sealed class GatewayWatch : IAsyncDisposable
     /// <summary>The revision of the store when the watch began.</summary>
     public ulong Begun { get; private set; }
 
+    public string ClusterId { get; private set; } = "";
+
     /// <summary>The reason why etcd did not create the watch. Null if it did.</summary>
     public string? Refusal { get; private set; }
 
@@ -38,6 +40,7 @@ internal sealed class GatewayWatch : IAsyncDisposable
         {
             using var created = await watch.ReadLineAsync(cancel);
             (watch.Begun, watch.Refusal) = Gateway.Understand(created.RootElement, ReadCreated);
+            watch.ClusterId = Gateway.Understand(ResultOf(created.RootElement), GatewayJson.ClusterId);
             return watch;
         }
         catch

@@ -11,6 +11,9 @@ namespace Coreutil.Etcd.Client.V3;
 /// </summary>
 internal sealed record Transaction(ImmutableArray<Condition> Conditions, ImmutableArray<Operation> Operations, ImmutableArray<Operation> Otherwise)
 {
+    /// <summary>A member answers alone only if all operations allow it.</summary>
+    public bool IsLinearizable => Operations.Concat(Otherwise).Any(operation => operation is not Operation.Read { IsLocal: true });
+
     public static Transaction Of(params ReadOnlySpan<Operation> operations) => new([], [.. operations], []);
 
     public void Write(Utf8JsonWriter writer)

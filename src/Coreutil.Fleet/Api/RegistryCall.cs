@@ -22,7 +22,7 @@ internal static class RegistryCall
         catch (EtcdUnavailableException away)
         {
             var errors = away.Errors.Select((error, number) => string.Create(CultureInfo.InvariantCulture, $"error #{number}: {error}"));
-            throw new FleetApiException($"{EtcdUnavailableException.Summary}; {string.Join('\n', errors)}", away);
+            throw new FleetApiException($"{away.Headline}; {string.Join('\n', errors)}", away);
         }
         catch (Exception refused) when (refused is EtcdException or EtcdProtocolException or RegistryConflictException)
         {

@@ -224,9 +224,9 @@ public sealed class ClusterTests
         await cluster.UntilAsync(() => Task.FromResult(one.Log[told..].Contains("is inactive", StringComparison.Ordinal)), TimeSpan.FromSeconds(20), "the member does not notice the loss");
         await cluster.LeaderAsync();
 
-        Assert.Equal(
-            (HttpStatusCode.InternalServerError, """{"message":"Internal Server Error"}"""),
-            await DeleteAsync(one, $"/v2/members/{await IdOfAsync(one, "m2")}"));
+        var (status, reason) = await DeleteAsync(one, $"/v2/members/{await IdOfAsync(one, "m2")}");
+        Assert.Equal(HttpStatusCode.InternalServerError, status);
+        Assert.Contains("only 1 of the 2 remaining members would answer", reason, StringComparison.Ordinal);
         Assert.Equal((HttpStatusCode.Conflict, """{"message":"etcdserver: peerURL exists"}"""), await AddAsync(one, cluster.Members[2].PeerUrl));
         Assert.Equal((HttpStatusCode.NotFound, """{"message":"No such member: 12345"}"""), await DeleteAsync(one, "/v2/members/12345"));
     }

@@ -76,7 +76,7 @@ public sealed class EtcdHttpClientTests
         Assert.Equal(
             [
                 "dial tcp 127.0.0.1:1: connect: connection refused",
-                $"client: etcd member {EtcdHttpClient.Show(leaderless.Url)} has no leader",
+                $"client: etcd member {EtcdHttpClient.Show(leaderless.Url)} returns server error [Service Unavailable]",
                 $"client: etcd member {EtcdHttpClient.Show(broken.Url)} returns server error [Bad Gateway]",
                 "dial unix /none/etcd.sock: connect: no such file or directory",
             ],

@@ -18,10 +18,10 @@ internal sealed class AuthHandler(LocalMember member, AuthStore auth, AccessChec
         {
             await DispatchAsync(context, path, path.TrimEnd('/').Split('/'));
         }
-        catch (TimeoutException)
+        catch (TimeoutException undecided)
         {
             // Either the store is full and refused the change, or no quorum answered. In the second case the change may still be made.
-            await Reply.MessageAsync(context, StatusCodes.Status500InternalServerError, member.Store.Quota.Alarm ?? "Internal Server Error");
+            await Reply.MessageAsync(context, StatusCodes.Status500InternalServerError, member.Store.Quota.Alarm ?? undecided.Message);
         }
     }
 

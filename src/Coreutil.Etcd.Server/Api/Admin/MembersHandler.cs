@@ -155,7 +155,7 @@ internal sealed partial class MembersHandler(LocalMember member, AccessCheck acc
         if (members.Any(known => known.Id == number) && ReconfigurationRules.RefuseRemoving(members, number, IsAvailable, isReconfigurationStrict) is { } refusal)
         {
             LogRefused(log, $"removing member {id}", refusal);
-            await InternalErrorAsync(context);
+            await FailAsync(context, $"cannot remove member {id}: {refusal}");
             return;
         }
 
@@ -180,7 +180,7 @@ internal sealed partial class MembersHandler(LocalMember member, AccessCheck acc
         if (result.Outcome.Refusal is { } undecided)
         {
             LogRefused(log, $"{kind} of member {id}", undecided.Cause);
-            await InternalErrorAsync(context);
+            await FailAsync(context, undecided.Cause);
             return false;
         }
 
@@ -191,7 +191,7 @@ internal sealed partial class MembersHandler(LocalMember member, AccessCheck acc
     {
         MembershipRefusal.IdRemoved => Reply.MessageAsync(context, StatusCodes.Status410Gone, $"Member permanently removed: {id}"),
         MembershipRefusal.IdNotFound => NoSuchMemberAsync(context, id),
-        MembershipRefusal.LastMember => InternalErrorAsync(context),
+        MembershipRefusal.LastMember => FailAsync(context, $"cannot remove member {id}: it is the only member that votes"),
         MembershipRefusal.IdExists => Reply.MessageAsync(context, StatusCodes.Status409Conflict, "etcdserver: ID exists"),
         _ => Reply.MessageAsync(context, StatusCodes.Status409Conflict, "etcdserver: peerURL exists"),
     };
@@ -199,8 +199,9 @@ internal sealed partial class MembersHandler(LocalMember member, AccessCheck acc
     private static Task NoContentAsync(HttpContext context) =>
         Reply.WriteAsync(context, StatusCodes.Status204NoContent, contentType: null, ReadOnlyMemory<byte>.Empty);
 
-    private static Task InternalErrorAsync(HttpContext context) =>
-        Reply.MessageAsync(context, StatusCodes.Status500InternalServerError, "Internal Server Error");
+    /// <summary>Upstream etcd answers with the same status, but tells the reason only to its log.</summary>
+    private static Task FailAsync(HttpContext context, string reason) =>
+        Reply.MessageAsync(context, StatusCodes.Status500InternalServerError, reason);
 
     /// <summary>The URLs in the body, in upstream etcd's order. <c>default</c> if they are invalid and the answer with the error has been sent.</summary>
     private static async Task<ImmutableArray<string>> PeerUrlsAsync(HttpContext context)

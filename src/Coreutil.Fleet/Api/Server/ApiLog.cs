@@ -25,6 +25,9 @@ internal static partial class ApiLog
     [LoggerMessage(27, LogLevel.Error, "{Failure}; the previous files stay in use")]
     public static partial void TlsFilesUnusable(this ILogger log, string failure);
 
+    [LoggerMessage(90, LogLevel.Warning, "{Warning}")]
+    public static partial void CertificateIsFaulty(this ILogger log, string warning);
+
     [LoggerMessage(41, LogLevel.Warning, "Refused a TLS connection from {Client}: {Reason} ({Untold} more were refused since the last line)")]
     public static partial void TlsClientRefused(this ILogger log, string client, string reason, int untold);
 

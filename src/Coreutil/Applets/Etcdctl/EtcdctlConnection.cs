@@ -79,8 +79,10 @@ internal sealed class EtcdctlConnection(EtcdctlSession session, ParseResult pars
     public void WriteEndpoints(ImmutableArray<Uri> endpoints) => Trace($"Cluster-Endpoints: {string.Join(", ", endpoints.Select(EtcdHttpClient.Show))}");
 
     /// <summary>Formats the error like upstream etcdctl: one line per endpoint, then an empty line.</summary>
-    public static string Text(EtcdUnavailableException unreachable) =>
-        $"Error:  {EtcdUnavailableException.Summary}\n{string.Concat(unreachable.Errors.Select((error, number) => $"error #{number}: {error}\n"))}\n";
+    public static string Text(EtcdUnavailableException unreachable) => $"Error:  {Lines(unreachable)}\n\n";
+
+    public static string Lines(EtcdUnavailableException unreachable) =>
+        unreachable.Headline + string.Concat(unreachable.Errors.Select((error, number) => $"\nerror #{number}: {error}"));
 
     /// <summary>Returns the endpoints that the members publish, and the API that has answered.</summary>
     private static async Task<(ImmutableArray<Uri> Endpoints, ApiVersion Api)> PublishedAsync(EtcdctlClient given, ApiVersion api, CancellationToken cancel)
@@ -162,7 +164,7 @@ internal sealed class EtcdctlConnection(EtcdctlSession session, ParseResult pars
         string? File(Option<string> option, string variable) => parsed.GetValue(option) is { Length: > 0 } path ? path : _context.Variable(variable);
         string[] user = (parsed.GetValue(_options.Username) ?? "").Split(':', 2);
         string? password = user is [{ Length: > 0 }] ? await session.PasswordAsync("ETCDCTL_PASSWORD", "Password: ", cancel) : user is [_, var given] ? given : null;
-        return new()
+        var settings = new EtcdClientOptions
         {
             Endpoints = EtcdctlEndpoints.ParseAll(await EndpointsAsync(cancel)),
             EndpointTimeout = parsed.GetValue(_options.Timeout),
@@ -173,6 +175,12 @@ internal sealed class EtcdctlConnection(EtcdctlSession session, ParseResult pars
             KeyFile = File(_options.KeyFile, "ETCDCTL_KEY_FILE"),
             OnRequest = IsDebug ? WriteCurl : null,
         };
+        foreach (string warning in settings.CertificateWarnings(_context.Time.GetUtcNow()))
+        {
+            await _context.Error.WriteLineAsync($"etcdctl: {warning}");
+        }
+
+        return settings;
     }
 
     /// <summary>Creates a client. The certificates are read now, and their errors have the texts of upstream etcdctl.</summary>

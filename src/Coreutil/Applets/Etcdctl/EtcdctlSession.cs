@@ -158,7 +158,7 @@ internal sealed class EtcdctlSession(AppletContext context)
         {
             return await FailAsync(EtcdctlConnection.Text(unreachable), EtcdctlExit.ServerError);
         }
-        catch (Exception refused) when (refused is EtcdException or EtcdProtocolException)
+        catch (Exception refused) when (refused is EtcdException or EtcdProtocolException or StoreReplacedException)
         {
             return await FailAsync($"Error:  {refused.Message}\n", EtcdctlExit.ServerError);
         }
@@ -182,9 +182,9 @@ internal sealed class EtcdctlSession(AppletContext context)
                         {
                             return await run(client, given, inner);
                         }
-                        catch (EtcdUnavailableException)
+                        catch (EtcdUnavailableException failure)
                         {
-                            throw EtcdctlFailure.BadArguments(EtcdUnavailableException.Summary);
+                            throw EtcdctlFailure.BadArguments(EtcdctlConnection.Lines(failure));
                         }
                     },
                     limit,

@@ -121,12 +121,14 @@ public sealed class EtcdV3BackendTests : IAsyncLifetime
             _ = watch.Next;
             await _gateway.EndWatchAsync(isRefusing: true);
             await watch.FailsAsync(100, 200, 400, 800, 1600, 3200, 5000);
-            Assert.Contains("has no leader", (await watch.NextAsync()).Failure, StringComparison.Ordinal);
+            Assert.Contains("[Service Unavailable]", (await watch.NextAsync()).Failure, StringComparison.Ordinal);
             _gateway.IsRefusing = false;
             _ = watch.Next;
             await _time.PassAsync(TimeSpan.FromSeconds(5));
             Assert.Equal(new BackendChange(null), await watch.NextAsync());
-            _gateway.Tell("""{"result":{"events":[{"kv":{"key":"L2E=","mod_revision":"8"}}]}}""");
+
+            // The gateway's revision is always 7. After a later event its next answer would look like a restored store.
+            _gateway.Tell("""{"result":{"events":[{"kv":{"key":"L2E=","mod_revision":"7"}}]}}""");
             Assert.Equal(new BackendChange("/a"), await watch.NextAsync());
         }
     }
@@ -191,7 +193,7 @@ public sealed class EtcdV3BackendTests : IAsyncLifetime
                 case var _ when IsRefusing:
                     break;
                 case var _ when Refusal is { } refusal:
-                    context.Response.StatusCode = 400;
+                    context.Response.StatusCode = refusal.StartsWith("404", StringComparison.Ordinal) ? 404 : 400;
                     await context.Response.WriteAsync(refusal);
                     break;
                 case "/v3/auth/authenticate":

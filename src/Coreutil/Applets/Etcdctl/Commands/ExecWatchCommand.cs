@@ -57,6 +57,10 @@ internal static class ExecWatchCommand
                     }
 
                     break;
+                case KeyChange.Listed { FollowsRestore: true } restored:
+                    await context.Error.WriteLineAsync(
+                        $"exec-watch: etcd was restored or replaced; going on from index {restored.Index} with all keys as they are now");
+                    break;
                 case KeyChange.Listed listed:
                     await context.Error.WriteLineAsync(
                         $"exec-watch: the server no longer keeps the events since the last one seen; going on from index {listed.Index} with what has changed");

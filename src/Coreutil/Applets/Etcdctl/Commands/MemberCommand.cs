@@ -150,8 +150,7 @@ internal static class MemberCommand
         }
         catch (Exception failure) when (failure is EtcdUnavailableException or EtcdApiException)
         {
-            throw EtcdctlFailure.BadArguments(
-                $"Error while verifying ID against known members: {(failure is EtcdApiException ? failure.Message : EtcdUnavailableException.Summary)}");
+            throw EtcdctlFailure.BadArguments($"Error while verifying ID against known members: {TextOf(failure)}");
         }
     }
 
@@ -173,9 +172,12 @@ internal static class MemberCommand
         catch (Exception none) when (none is EtcdApiException or EtcdUnavailableException)
         {
             // Go's Println writes a second space.
-            throw EtcdctlFailure.BadArguments($"Failed to get leader:  {(none is EtcdUnavailableException ? EtcdUnavailableException.Summary : none.Message)}");
+            throw EtcdctlFailure.BadArguments($"Failed to get leader:  {TextOf(none)}");
         }
     }
+
+    private static string TextOf(Exception failure) =>
+        failure is EtcdUnavailableException unanswered ? EtcdctlConnection.Lines(unanswered) : failure.Message;
 
     private static string Hint(Member member) =>
         $"Found a member named {member.Name}; if this is correct, please use its ID, eg:\n\tetcdctl member remove {member.IdText}\n"

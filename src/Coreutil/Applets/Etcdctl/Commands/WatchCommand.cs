@@ -34,7 +34,8 @@ internal static class WatchCommand
 
     internal static async Task<int> RunAsync(IKeysApi keys, KeyPrinter printer, Request request, CancellationToken cancel)
     {
-        await foreach (var (events, index) in keys.WatchAsync(request.Key, request.IsRecursive, request.FirstIndex, cancel))
+        var watch = keys.WatchSameStoreAsync(request.Key, request.IsRecursive, request.FirstIndex, keys.Replaced, cancel);
+        await foreach (var (events, index) in watch)
         {
             foreach (var happened in events.Where(happened => !happened.Node.IsDirectory))
             {
