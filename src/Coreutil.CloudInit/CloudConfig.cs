@@ -41,8 +41,8 @@ public sealed record ConfigFile
 
     public ImmutableArray<byte> Content { get; init; } = [];
 
-    /// <summary><c>USER</c> or <c>USER:GROUP</c>, by name or number.</summary>
-    public string Owner { get; init; } = "";
+    /// <summary>Null if the file belongs to the user that writes it.</summary>
+    public FileOwner? Owner { get; init; }
 
     public UnixFileMode Mode { get; init; } = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 }

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using System.Text;
 using Coreutil.Core.Files;
+using Coreutil.Core.Go;
 using Coreutil.Core.Linux;
 using Coreutil.Core.Terminals;
 
@@ -9,6 +9,7 @@ namespace Coreutil.CloudInit;
 
 /// <summary>
 /// Applies a cloud-config. If a step fails, the failure is reported and the other steps continue, so that an administrator can still reach the machine.
+/// It checks only what depends on the machine. All rules for the text itself belong to its reader, because --validate runs only that.
 /// </summary>
 /// <param name="files">The files of this machine, or those of an image. For an image, files are written but no programs are started.</param>
 /// <param name="run">Runs a program.</param>
@@ -61,7 +62,9 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
             await TryAsync($"file {file.Path}", () => Write(file));
         }
 
-        if (addresses.Count > 0)
+        // As in upstream coreos-cloudinit, a text that writes /etc/environment decides alone what is in it.
+        bool hasOwnEnvironment = config.Files.Any(file => GoPath.Join("/", file.Path) == "/etc/environment");
+        if (addresses.Count > 0 && !hasOwnEnvironment)
         {
             await TryAsync("file /etc/environment", () => SetVariables("/etc/environment", "/etc/environment", addresses));
         }
@@ -81,10 +84,17 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
     }
 
     /// <summary>Runs a script as a service. The boot therefore does not wait for it, and its output is in the journal.</summary>
-    public async Task<bool> RunScriptAsync(string text, string workspace, CancellationToken cancel)
+    public async Task<bool> RunScriptAsync(ReadOnlyMemory<byte> script, string workspace, CancellationToken cancel)
     {
         string path = $"{workspace.TrimEnd('/')}/scripts/user-data";
-        await TryAsync($"file {path}", () => Write(path, text, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute));
+        const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+        await TryAsync($"file {path}", () => Write(path, script.Span, Private));
+        if (_hasFailed)
+        {
+            // The unit would run the script of an earlier boot.
+            return false;
+        }
+
         await SetUnitsAsync([new()
         {
             Name = "coreos-cloudinit-user-data.service",
@@ -123,11 +133,6 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
 
     private async Task SetHostnameAsync(string name, CancellationToken cancel)
     {
-        if (name.Length > 64 || !name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '.'))
-        {
-            throw new CloudInitException("a host name has at most 64 letters, digits, dashes and dots");
-        }
-
         await Write("/etc/hostname", name + "\n");
         if (files.IsThisMachine)
         {
@@ -135,7 +140,8 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
         }
     }
 
-    private string Hostname() => File.Exists(files.Resolve("/etc/hostname")) ? File.ReadAllText(files.Resolve("/etc/hostname")).Trim() : Environment.MachineName;
+    private string Hostname() =>
+        File.Exists(files.Resolve("/etc/hostname")) ? TextFile.Read(files.Resolve("/etc/hostname")).Text.Trim() : Environment.MachineName;
 
     private async Task SetUserAsync(ConfigUser user, CancellationToken cancel)
     {
@@ -169,23 +175,12 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
 
     private UserDatabase Users() => new(files.Resolve("/etc/passwd"), files.Resolve("/etc/group"));
 
-    private Task Write(ConfigFile file)
-    {
-        if (file.Owner.Length == 0)
-        {
-            return Write(file.Path, file.Content.AsSpan(), file.Mode);
-        }
+    private Task Write(ConfigFile file) => Write(file.Path, file.Content.AsSpan(), file.Mode, file.Owner?.FindIds(Users()));
 
-        string[] names = file.Owner.Split(':');
-        var user = Users().TryFindUser(names[0]) ?? throw new CloudInitException($"unknown user {names[0]}");
-        uint group = names.Length < 2 ? user.GroupId : Users().TryFindGroup(names[1]) ?? throw new CloudInitException($"unknown group {names[1]}");
-        return Write(file.Path, file.Content.AsSpan(), file.Mode, (user.Id, group));
-    }
-
-    private Task Write(string path, string text, UnixFileMode mode = Readable) => Write(path, Encoding.UTF8.GetBytes(text), mode);
+    private Task Write(string path, string text) => Write(path, KeptBytes.Encode(text), Readable);
 
     /// <summary>Writes a file. It keeps its directory open, because users that own the directory could otherwise redirect root to another one.</summary>
-    private Task Write(string path, ReadOnlySpan<byte> content, UnixFileMode mode, (uint User, uint Group)? owner = null)
+    private Task Write(string path, ReadOnlySpan<byte> content, UnixFileMode mode, (uint? User, uint? Group)? owner = null)
     {
         using var directory = HeldPath.OpenDirectory(files.Resolve(Path.GetDirectoryName("/" + path.TrimStart('/'))!), Enterable);
         AtomicFile.Write($"{directory.Path}/{Path.GetFileName(path)}", content, mode, prepare: handle =>
@@ -205,7 +200,10 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
     private Task SetVariables(string path, string origin, ImmutableSortedDictionary<string, string> values)
     {
         string? source = new[] { path, origin }.Select(files.Resolve).FirstOrDefault(File.Exists);
-        return Write(path, VariableLines.Set(source is null ? "" : File.ReadAllText(source), values));
+        byte[] before = source is null ? [] : InputBytes.Read(source, TextFile.SettingsLimit);
+        byte[] after = KeptBytes.Encode(VariableLines.Set(KeptBytes.DecodeFile(before).Text, values));
+        bool isUnchanged = source == files.Resolve(path) && before.AsSpan().SequenceEqual(after);
+        return isUnchanged ? Task.CompletedTask : Write(path, after, Readable);
     }
 
     // ---- units ----

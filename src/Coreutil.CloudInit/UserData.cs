@@ -1,41 +1,54 @@
 using System.Collections.Immutable;
-using Coreutil.Core.Net;
+using System.Text;
+using Coreutil.Core.Files;
 
 namespace Coreutil.CloudInit;
 
 /// <summary>What the user-data asks of a machine, after the addresses of this machine were inserted.</summary>
-/// <param name="Config">The cloud-config, together with the host name and the keys of the metadata.</param>
-/// <param name="Script">Null unless the user-data is a script.</param>
-/// <param name="Addresses">The variables of the addresses that the text uses.</param>
-/// <param name="Findings">The errors and warnings. The parts with errors are left out.</param>
-public sealed record UserData(
-    CloudConfig Config, string? Script, ImmutableSortedDictionary<string, string> Addresses, ImmutableArray<Finding> Findings)
+public sealed record UserData
 {
-    private static readonly Finding _unknownKind = new(1, 1, IsError: true, "must be \"#cloud-config\" or begin with \"#!\"");
+    /// <summary>The limit of a cloud-config. It is below that of a script, because its tree takes several times as much memory.</summary>
+    private const int LongestText = 12 << 20;
+
+    /// <summary>The cloud-config, together with the host name and the keys of the metadata.</summary>
+    public CloudConfig Config { get; private init; } = new();
+
+    /// <summary>Empty unless the user-data is a script.</summary>
+    public ReadOnlyMemory<byte> Script { get; private init; }
+
+    /// <summary>The variables of all addresses that are known.</summary>
+    public ImmutableSortedDictionary<string, string> Addresses { get; private init; } = ImmutableSortedDictionary<string, string>.Empty;
+
+    /// <summary>The errors and warnings. The parts with errors are left out.</summary>
+    public ImmutableArray<Finding> Findings { get; private init; } = [];
 
     /// <summary>Ignition applies such a config at the first boot, so there is nothing to do.</summary>
-    public static bool IsIgnition(string text) =>
-        text.AsSpan().TrimStart().StartsWith("{") && text.Contains("\"ignition\"", StringComparison.Ordinal);
+    public bool IsIgnition { get; private init; }
 
-    /// <summary>Checks the text. Address variables are not replaced, because the file may be for another machine.</summary>
-    public static ImmutableArray<Finding> Validate(string text, DaemonSettingNames known) =>
-        IsIgnition(text) ? [] : ReadConfig(text, known).Findings;
-
-    /// <param name="files">The files of the machine or image.</param>
-    /// <param name="variable">Returns a variable of the environment. It has priority over /etc/environment.</param>
-    public static UserData Read(MachineData data, DaemonSettingNames known, RootedPath files, Func<string, string?> variable)
+    /// <summary>Reads and checks the user-data. A run and --validate have no other check, so they have the same findings.</summary>
+    public static UserData Read(MachineData data, Daemons daemons, MachineAddresses addresses)
     {
-        string saved = VariableLines.Read(files.Resolve("/etc/environment"));
-        var addresses = new MachineAddresses(
-            name => variable(name) ?? VariableLines.Get(saved, name), files.IsThisMachine ? LocalAddress.All() : []);
-        var (text, used, unknownAddresses) = addresses.Insert(data.Text);
-        var (config, findings) = ReadConfig(text, known);
-        var withMetadata = config with
+        var read = ReadContent(data.Content, daemons, addresses);
+        var config = read.Config with { AuthorizedKeys = [.. read.Config.AuthorizedKeys, .. data.AuthorizedKeys] };
+        var findings = read.Findings;
+        if (config.Hostname.Length == 0 && data.Hostname.Length > 0 && !read.IsIgnition)
         {
-            Hostname = config.Hostname.Length > 0 ? config.Hostname : data.Hostname,
-            AuthorizedKeys = [.. config.AuthorizedKeys, .. data.AuthorizedKeys],
+            if (CloudConfigReader.RefuseHostname(data.Hostname) is { } refusal)
+            {
+                findings = findings.Add(new(1, 1, IsError: true, $"meta_data.json: {refusal}"));
+            }
+            else
+            {
+                config = config with { Hostname = data.Hostname };
+            }
+        }
+
+        return read with
+        {
+            Config = config,
+            Addresses = addresses.FindAll(),
+            Findings = [.. findings.OrderBy(finding => finding.Line).ThenBy(finding => finding.Column)],
         };
-        return new(withMetadata, IsScript(text) ? text : null, used, [.. unknownAddresses, .. findings]);
     }
 
     /// <summary>Applies the configuration, and runs the script if that has succeeded. Returns true if every step succeeded.</summary>
@@ -47,21 +60,75 @@ public sealed record UserData(
             return false;
         }
 
-        return Script is null || await setup.RunScriptAsync(Script, workspace, cancel);
+        return Script.IsEmpty || await setup.RunScriptAsync(Script, workspace, cancel);
     }
 
-    private static (CloudConfig Config, ImmutableArray<Finding> Findings) ReadConfig(string text, DaemonSettingNames known)
+    private static UserData ReadContent(ReadOnlyMemory<byte> content, Daemons daemons, MachineAddresses addresses)
     {
-        if (IsCloudConfig(text))
+        var (encoding, markLength) = TextFile.Detect(content.Span);
+        if (encoding is UTF8Encoding && content.Span[markLength..].StartsWith("#!"u8))
         {
-            return CloudConfigReader.Read(text, known);
+            return ReadScript(content[markLength..], addresses);
         }
 
-        bool isKnownKind = text.Length == 0 || IsScript(text);
-        return (new(), isKnownKind ? [] : [_unknownKind]);
+        if (content.Length > LongestText)
+        {
+            return Refuse($"the text is larger than the limit of {InputBytes.Describe(LongestText)}: let a unit download large files");
+        }
+
+        var (text, firstForeignLine) = KeptBytes.DecodeFile(content.Span);
+        if (text.StartsWith("#!", StringComparison.Ordinal))
+        {
+            // No interpreter starts a script in UTF-16, so only this one cannot keep its bytes.
+            return ReadScript(Encoding.UTF8.GetBytes(text), addresses);
+        }
+
+        if (IsCloudConfig(text))
+        {
+            return ReadCloudConfig(text, firstForeignLine, daemons, addresses);
+        }
+
+        if (text.AsSpan().TrimStart().StartsWith("{") && text.Contains("\"ignition\"", StringComparison.Ordinal))
+        {
+            return new() { IsIgnition = true };
+        }
+
+        return text.Length == 0 ? new() : Refuse("must be \"#cloud-config\" or begin with \"#!\"");
     }
 
-    private static bool IsCloudConfig(string text) => text.Split('\n', 2)[0].TrimEnd() == "#cloud-config";
+    private static UserData ReadCloudConfig(string text, int? firstForeignLine, Daemons daemons, MachineAddresses addresses)
+    {
+        var (inserted, _, unknownAddresses) = addresses.Insert(text);
+        var (config, findings) = CloudConfigReader.Read(inserted, daemons);
+        if (firstForeignLine is { } line)
+        {
+            const string Message = "this line is not UTF-8. Files keep such bytes, and other values lose them: save the text as UTF-8";
+            findings = findings.Add(new(line, 1, IsError: false, Message));
+        }
 
-    private static bool IsScript(string text) => text.StartsWith("#!", StringComparison.Ordinal);
+        return new() { Config = config, Findings = [.. unknownAddresses, .. findings] };
+    }
+
+    private static UserData ReadScript(ReadOnlyMemory<byte> script, MachineAddresses addresses)
+    {
+        var firstLine = script.Span.IndexOf((byte)'\n') is >= 0 and var end ? script.Span[..end] : script.Span;
+        if (firstLine.Contains((byte)'\r'))
+        {
+            return Refuse("this line ends with CRLF, so the script cannot start: save it with LF, for example with dos2unix");
+        }
+
+        if (script.Span.IndexOf("_ipv"u8) < 0)
+        {
+            return new() { Script = script };
+        }
+
+        // Latin-1 has one character for each byte, so all other bytes stay, also those of an appended archive.
+        var (inserted, _, unknownAddresses) = addresses.Insert(Encoding.Latin1.GetString(script.Span));
+        return new() { Script = Encoding.Latin1.GetBytes(inserted), Findings = unknownAddresses };
+    }
+
+    private static bool IsCloudConfig(ReadOnlySpan<char> text) =>
+        (text.IndexOf('\n') is >= 0 and var end ? text[..end] : text).TrimEnd() is "#cloud-config";
+
+    private static UserData Refuse(string message) => new() { Findings = [new(1, 1, IsError: true, message)] };
 }

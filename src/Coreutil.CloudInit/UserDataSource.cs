@@ -1,16 +1,12 @@
 using System.Collections.Immutable;
-using System.IO.Compression;
-using System.Text;
 using System.Text.Json;
 using Coreutil.Core.Files;
 
 namespace Coreutil.CloudInit;
 
-/// <summary>The source of the user-data. Text that is compressed with gzip is decompressed.</summary>
+/// <summary>The source of the user-data. Data that is compressed with gzip is decompressed.</summary>
 public abstract record UserDataSource
 {
-    private const int LongestText = 64 << 20;
-
     private UserDataSource()
     {
     }
@@ -22,60 +18,82 @@ public abstract record UserDataSource
             return await FetchAsync(time, log, cancel);
         }
         catch (Exception unreadable) when (!cancel.IsCancellationRequested
-            && unreadable is IOException or UnauthorizedAccessException or HttpRequestException or TaskCanceledException or UriFormatException or JsonException or InvalidDataException)
+            && unreadable is IOException or UnauthorizedAccessException or HttpRequestException
+                or UriFormatException or InvalidDataException)
         {
             throw new CloudInitException($"cannot read the user-data: {unreadable.Reason()}", unreadable);
         }
     }
 
-    /// <summary>Decompresses at most 64 MiB, so that a small file cannot fill the memory.</summary>
-    public static byte[] Unpack(ReadOnlySpan<byte> packed)
-    {
-        using var unpacking = new GZipStream(new MemoryStream(packed.ToArray()), CompressionMode.Decompress);
-        using var text = new MemoryStream();
-        byte[] part = new byte[64 * 1024];
-        while (unpacking.Read(part) is > 0 and int length)
-        {
-            text.Write(part, 0, length);
-            if (text.Length > LongestText)
-            {
-                throw new InvalidDataException("the unpacked text is longer than 64 MiB");
-            }
-        }
-
-        return text.ToArray();
-    }
-
     protected abstract Task<MachineData> FetchAsync(TimeProvider time, TextWriter log, CancellationToken cancel);
 
-    private static string Decode(byte[] bytes) => Encoding.UTF8.GetString(bytes is [0x1f, 0x8b, ..] ? Unpack(bytes) : bytes);
+    private static byte[] Unpack(byte[] bytes, string name)
+    {
+        if (bytes is not [0x1f, 0x8b, ..])
+        {
+            return bytes;
+        }
+
+        try
+        {
+            var packed = Gzip.Check(bytes, SizeBudget.Limit) ?? throw new InputTooLargeException($"{name}, unpacked,", SizeBudget.Limit);
+            return packed.Unpack();
+        }
+        catch (InvalidDataException damaged)
+        {
+            throw new InvalidDataException($"{name}: {damaged.Message}", damaged);
+        }
+    }
+
+    private static byte[] ReadFile(string path) => Unpack(InputBytes.Read(path, SizeBudget.Limit), path);
 
     public sealed record LocalFile(string Path) : UserDataSource
     {
-        protected override async Task<MachineData> FetchAsync(TimeProvider time, TextWriter log, CancellationToken cancel) =>
-            new(Decode(await File.ReadAllBytesAsync(Path, cancel)));
+        // A pipe can block for ever, so the read has its own thread, and Ctrl-C ends only the wait for it.
+        protected override Task<MachineData> FetchAsync(TimeProvider time, TextWriter log, CancellationToken cancel) =>
+            Task.Run(() => new MachineData(ReadFile(Path)), cancel).WaitAsync(cancel);
     }
 
     /// <summary>Downloads the user-data. It waits for the network, because the network may not be ready at boot.</summary>
     public sealed record Download(string Url) : UserDataSource
     {
         private static readonly TimeSpan _longestWait = TimeSpan.FromMinutes(5);
+        private static readonly TimeSpan _longestAttempt = TimeSpan.FromSeconds(30);
         private static readonly TimeSpan _pause = TimeSpan.FromSeconds(2);
 
         /// <summary>True if a later attempt may succeed. A server that is still starting may refuse, report an internal error, or not answer.</summary>
-        private static bool MayPass(Exception failure) =>
-            failure is TaskCanceledException || (failure is HttpRequestException refused && (refused.StatusCode is null || (int)refused.StatusCode >= 500));
+        private static bool MayPass(Exception failure) => failure switch
+        {
+            HttpRequestException refused => refused.StatusCode is null || (int)refused.StatusCode >= 500,
+            InputTooLargeException => false,
+            _ => failure is IOException,
+        };
+
+        private async Task<byte[]> GetAsync(HttpClient client, TimeProvider time, CancellationToken cancel)
+        {
+            using var timeout = new CancellationTokenSource(_longestAttempt, time);
+            using var attempt = CancellationTokenSource.CreateLinkedTokenSource(cancel, timeout.Token);
+            try
+            {
+                await using var body = await client.GetStreamAsync(new Uri(Url), attempt.Token);
+                return await InputBytes.ReadAsync(body, Url, SizeBudget.Limit, attempt.Token);
+            }
+            catch (OperationCanceledException late) when (!cancel.IsCancellationRequested)
+            {
+                throw new IOException($"the answer was not complete within {_longestAttempt.TotalSeconds} seconds", late);
+            }
+        }
 
         protected override async Task<MachineData> FetchAsync(TimeProvider time, TextWriter log, CancellationToken cancel)
         {
-            using var client = new HttpClient { Timeout = TimeSpan.FromSeconds(30), MaxResponseContentBufferSize = LongestText };
+            using var client = new HttpClient();
             long start = time.GetTimestamp();
             string told = "";
             while (true)
             {
                 try
                 {
-                    return new(Decode(await client.GetByteArrayAsync(new Uri(Url), cancel)));
+                    return new(Unpack(await GetAsync(client, time, cancel), Url));
                 }
                 catch (Exception failure) when (MayPass(failure) && !cancel.IsCancellationRequested && time.GetElapsedTime(start) < _longestWait)
                 {
@@ -94,7 +112,7 @@ public abstract record UserDataSource
     /// <summary>Reads a disk in OpenStack's format. Its metadata contains the hostname and SSH keys.</summary>
     public sealed record ConfigDrive(string Directory) : UserDataSource
     {
-        protected override async Task<MachineData> FetchAsync(TimeProvider time, TextWriter log, CancellationToken cancel)
+        protected override Task<MachineData> FetchAsync(TimeProvider time, TextWriter log, CancellationToken cancel)
         {
             string latest = Path.Combine(Directory, "openstack", "latest");
             if (!System.IO.Directory.Exists(latest))
@@ -102,16 +120,47 @@ public abstract record UserDataSource
                 throw new DirectoryNotFoundException($"{latest}: {Permission.WhyNotFound(latest)}; mount the config drive at {Directory}");
             }
 
-            string text = Path.Combine(latest, "user_data");
-            var data = new MachineData(File.Exists(text) ? Decode(await File.ReadAllBytesAsync(text, cancel)) : "");
+            var data = new MachineData(ReadIfPresent(Path.Combine(latest, "user_data"), ReadFile) ?? []);
             string description = Path.Combine(latest, "meta_data.json");
-            return File.Exists(description) ? Describe(data, await File.ReadAllBytesAsync(description, cancel)) : data;
+            var json = ReadIfPresent(description, path => TextFile.Read(path));
+            return Task.FromResult(json is null ? data : Describe(data, json.Text, description));
         }
 
-        private static MachineData Describe(MachineData data, byte[] json)
+        /// <summary>File.Exists would also take a file in a directory that may not be entered for a missing one.</summary>
+        private static T? ReadIfPresent<T>(string path, Func<string, T> read)
+            where T : class
         {
-            using var description = JsonDocument.Parse(json);
+            try
+            {
+                return read(path);
+            }
+            catch (FileNotFoundException)
+            {
+                return null;
+            }
+        }
+
+        private static JsonDocument Parse(string json, string path)
+        {
+            try
+            {
+                return JsonDocument.Parse(json);
+            }
+            catch (JsonException malformed)
+            {
+                throw new InvalidDataException($"{path}:{malformed.LineNumber + 1}: this is no JSON, or it is cut off", malformed);
+            }
+        }
+
+        private static MachineData Describe(MachineData data, string json, string path)
+        {
+            using var description = Parse(json, path);
             var root = description.RootElement;
+            if (root.ValueKind != JsonValueKind.Object)
+            {
+                throw new InvalidDataException($"{path}: this must be a JSON object, with names such as \"hostname\"");
+            }
+
             return data with
             {
                 Hostname = root.TryGetProperty("hostname"u8, out var name) && name.ValueKind == JsonValueKind.String ? name.GetString()! : "",
@@ -124,7 +173,7 @@ public abstract record UserDataSource
 }
 
 /// <summary>The user-data and additional metadata. The user-data has priority.</summary>
-public sealed record MachineData(string Text)
+public sealed record MachineData(ReadOnlyMemory<byte> Content)
 {
     public string Hostname { get; init; } = "";
 

@@ -1,17 +1,21 @@
 using System.Collections.Immutable;
+using System.Text.RegularExpressions;
+using Coreutil.Core.Files;
+using Coreutil.Units.Files;
 
 namespace Coreutil.CloudInit;
 
 /// <summary>Edits files with <c>NAME=value</c> lines, such as /etc/environment.</summary>
-public static class VariableLines
+public static partial class VariableLines
 {
     /// <summary>Returns the text of such a file. A missing file has no variables.</summary>
-    public static string Read(string path) => File.Exists(path) ? File.ReadAllText(path) : "";
+    public static string Read(string path) =>
+        File.Exists(path) ? KeptBytes.DecodeFile(InputBytes.Read(path, TextFile.SettingsLimit)).Text : "";
 
     /// <summary>Replaces the lines of the given names, adds missing ones, and keeps all others.</summary>
     public static string Set(string text, ImmutableSortedDictionary<string, string> values)
     {
-        var lines = text.Split('\n').Select(line => NameOf(line) is { } name && values.TryGetValue(name, out string? value) ? $"{name}={value}" : line).ToList();
+        var lines = text.Split('\n').SelectMany(line => Update(line, values)).ToList();
         if (lines[^1].Length == 0)
         {
             lines.RemoveAt(lines.Count - 1);
@@ -24,6 +28,34 @@ public static class VariableLines
 
     public static string? Get(string text, string name) =>
         text.Split('\n').LastOrDefault(line => NameOf(line) == name)?[(name.Length + 1)..].Trim().Trim('"', '\'') is { Length: > 0 } value ? value : null;
+
+    /// <summary>Reads a variable as a shell does, which allows <c>export</c>, indentation and a comment after the value.</summary>
+    public static string? GetAsShell(string text, string name)
+    {
+        var last = text.Split('\n').Select(line => Assignment().Match(line)).LastOrDefault(match => match.Groups["name"].Value == name);
+        string? value = last?.Groups["value"].Value.Replace("\"", "", StringComparison.Ordinal).Replace("'", "", StringComparison.Ordinal);
+        return string.IsNullOrWhiteSpace(value) ? null : value.Trim().TrimEnd(';');
+    }
+
+    /// <summary>A line stays if it gives a unit the new value. A comment moves above it, because systemd adds it to the value.</summary>
+    private static string[] Update(string line, ImmutableSortedDictionary<string, string> values)
+    {
+        if (NameOf(line) is not { } name || !values.TryGetValue(name, out string? value))
+        {
+            return [line];
+        }
+
+        if (EnvironmentText.ParseFile(line).Any(assignment => assignment.Value == value))
+        {
+            return [line];
+        }
+
+        var comment = Assignment().Match(line).Groups["comment"];
+        return comment.Success ? [comment.Value, $"{name}={value}"] : [$"{name}={value}"];
+    }
+
+    [GeneratedRegex("""^\s*(?:export\s+)?(?<name>\w+)=(?<value>(?>"[^"]*"|'[^']*'|(?!\s#).)*)\s?(?<comment>#.*)?""")]
+    private static partial Regex Assignment();
 
     private static string? NameOf(string line) => line.IndexOf('=', StringComparison.Ordinal) is > 0 and var end ? line[..end] : null;
 }

@@ -119,7 +119,7 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
 
         string? Find(string name)
         {
-            string? text = VariableLines.Get(known, name);
+            string? text = VariableLines.GetAsShell(known, name);
             bool isStale = text is not null && text == previous?.ToString();
             return isStale ? address.ToString() : text;
         }

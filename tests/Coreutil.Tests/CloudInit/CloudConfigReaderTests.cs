@@ -110,7 +110,7 @@ public sealed class CloudConfigReaderTests
         var file = Assert.Single(ReadSoundly($"write_files: [{{path: /x, permissions: 0750, owner: 'a:b', {fields}}}]").Files);
 
         Assert.Equal("hello", Encoding.UTF8.GetString(file.Content.AsSpan()));
-        Assert.Equal(("/x", "a:b", "750"), (file.Path, file.Owner, Convert.ToString((int)file.Mode, 8)));
+        Assert.Equal(("/x", FileOwner.Parse("a:b"), "750"), (file.Path, file.Owner, Convert.ToString((int)file.Mode, 8)));
     }
 
     [Fact]

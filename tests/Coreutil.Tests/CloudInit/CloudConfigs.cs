@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.IO.Compression;
 using Coreutil.Applets.CloudInit;
 using Coreutil.CloudInit;
 
@@ -8,5 +9,16 @@ internal static class CloudConfigs
 {
     /// <summary>Reads a cloud-config with the settings that the daemons really have.</summary>
     public static (CloudConfig Config, ImmutableArray<Finding> Findings) Read(string text) =>
-        CloudConfigReader.Read(text, CloudInitCommand.SettingNames);
+        CloudConfigReader.Read(text, DaemonChecks.All);
+
+    public static byte[] Pack(ReadOnlySpan<byte> content)
+    {
+        using var packed = new MemoryStream();
+        using (var packing = new GZipStream(packed, CompressionLevel.Optimal))
+        {
+            packing.Write(content);
+        }
+
+        return packed.ToArray();
+    }
 }

@@ -53,6 +53,24 @@ public sealed class MachineAddressesTests
         Assert.Equal("line 2: error: the address $public_ipv6 is not known; set COREOS_PUBLIC_IPV6 in /etc/environment (column 4)", Assert.Single(findings).ToString());
     }
 
+    [Theory]
+    [InlineData("# use $private_ipv6 or $public_ipv6", 0)]
+    [InlineData("a: b # use $private_ipv6", 0)]
+    [InlineData("a: \"b # $private_ipv6\"", 1)]
+    [InlineData("  Server #1 has $private_ipv6", 1)]
+    [InlineData("# $private_ipv6\na: $private_ipv6\nb: $private_ipv6", 1)]
+    public void An_unknown_address_in_a_comment_is_no_error(string text, int errors) =>
+        Assert.Equal(errors, With("10.0.0.5").Insert(text).Findings.Length);
+
+    [Fact]
+    public void A_command_of_the_shell_is_not_taken_for_an_address()
+    {
+        var (text, _, findings) = With("10.0.0.5", "COREOS_PUBLIC_IPV4=$(hostname -i)").Insert("$public_ipv4");
+
+        Assert.Equal("$public_ipv4", text);
+        Assert.Contains("COREOS_PUBLIC_IPV4 is \"$(hostname -i)\"", Assert.Single(findings).Message, StringComparison.Ordinal);
+    }
+
     private static MachineAddresses With(string addresses, string variables = "") =>
         new(name => VariableLines.Get(variables, name), [.. addresses.Split(' ').Select(IPAddress.Parse)]);
 }

@@ -144,7 +144,7 @@ public sealed class MachineSetupTests : IDisposable
         await File.WriteAllTextAsync(_root + "/etc/passwd", "ann:x:65534:65533::/home/ann:/bin/sh\n", TestContext.Current.CancellationToken);
         await File.WriteAllTextAsync(_root + "/etc/group", "staff:x:50:\n", TestContext.Current.CancellationToken);
 
-        Assert.Equal(isKnown, await ApplyAsync(new() { Files = [new() { Path = "/a", Owner = owner }] }));
+        Assert.Equal(isKnown, await ApplyAsync(new() { Files = [new() { Path = "/a", Owner = FileOwner.Parse(owner) }] }));
 
         Assert.Equal(isKnown, File.Exists(_root + "/a"));
         if (isKnown)

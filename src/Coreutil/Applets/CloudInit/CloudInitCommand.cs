@@ -1,26 +1,22 @@
 using System.Collections.Immutable;
-using Coreutil.Applets.Etcd;
 using Coreutil.Applets.Unitctl;
 using Coreutil.CloudInit;
 using Coreutil.Core.CommandLine;
-using Coreutil.Fleet.Settings;
+using Coreutil.Core.Files;
+using Coreutil.Core.Net;
 
 namespace Coreutil.Applets.CloudInit;
 
 /// <summary>Reads the user-data, reports its errors, and applies it.</summary>
 internal static class CloudInitCommand
 {
-    public static DaemonSettingNames SettingNames { get; } = new(
-        Etcd: [.. EtcdFlags.All.Select(flag => flag.Variable["ETCD_".Length..].ToLowerInvariant())],
-        Fleet: [.. FleetConfigReader.Options]);
-
     public static async Task<int> RunAsync(AppletContext context, CloudInitRequest request, CancellationToken cancel)
     {
         try
         {
             var data = await request.Source.ReadAsync(context.Time, context.Error, cancel);
             var files = new RootedPath(request.Root);
-            return request.IsValidation ? Validate(context, data.Text) : await ApplyAsync(context, request, data, files, cancel);
+            return request.IsValidation ? Validate(context, data) : await ApplyAsync(context, request, data, files, cancel);
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested)
         {
@@ -34,10 +30,10 @@ internal static class CloudInitCommand
         }
     }
 
-    /// <summary>As in upstream coreos-cloudinit, a warning is also a failure.</summary>
-    private static int Validate(AppletContext context, string text)
+    /// <summary>Reads the text as a run does, for an imagined machine. As upstream, it takes a warning for a failure.</summary>
+    private static int Validate(AppletContext context, MachineData data)
     {
-        var findings = UserData.Validate(text, SettingNames);
+        var findings = UserData.Read(data, DaemonChecks.All, MachineAddresses.Examples).Findings;
         Tell(context, findings);
         return findings.IsEmpty ? ExitCode.Success : ExitCode.Failure;
     }
@@ -45,13 +41,15 @@ internal static class CloudInitCommand
     private static async Task<int> ApplyAsync(
         AppletContext context, CloudInitRequest request, MachineData data, RootedPath files, CancellationToken cancel)
     {
-        if (UserData.IsIgnition(data.Text))
+        string? saved = TryReadEnvironment(files, Report);
+        var addresses = new MachineAddresses(FindVariable, files.IsThisMachine ? LocalAddress.All() : []);
+        var userData = UserData.Read(data, DaemonChecks.All, addresses);
+        if (userData.IsIgnition)
         {
             await context.Out.WriteLineAsync("This is a config for Ignition, which applies it at the first boot. Nothing was done.");
             return ExitCode.Success;
         }
 
-        var userData = UserData.Read(data, SettingNames, files, context.Variable);
         Tell(context, userData.Findings);
 
         bool hasSystemd = Directory.Exists("/run/systemd/system");
@@ -59,9 +57,26 @@ internal static class CloudInitCommand
         var setup = new MachineSetup(files, HostPrograms.RunAsync, manager, Report, context.Progress);
         bool isDone = await userData.ApplyAsync(setup, request.Workspace, cancel);
         bool isSound = request.IgnoresFaults || !userData.Findings.Any(finding => finding.IsError);
-        return isDone && isSound ? ExitCode.Success : ExitCode.Failure;
+        return isDone && isSound && saved is not null ? ExitCode.Success : ExitCode.Failure;
 
         void Report(string step) => context.Error.WriteLine($"coreos-cloudinit: {step}");
+
+        string? FindVariable(string name) =>
+            context.Variable(name) is { Length: > 0 } set ? set : VariableLines.GetAsShell(saved ?? "", name);
+    }
+
+    /// <summary>Returns null if the file cannot be read. The run goes on without it, so that the ssh keys still arrive.</summary>
+    private static string? TryReadEnvironment(RootedPath files, Action<string> report)
+    {
+        try
+        {
+            return VariableLines.Read(files.Resolve("/etc/environment"));
+        }
+        catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException or CloudInitException)
+        {
+            report($"cannot read the addresses in /etc/environment: {unreadable.Reason()}");
+            return null;
+        }
     }
 
     private static void Tell(AppletContext context, ImmutableArray<Finding> findings)

@@ -1,0 +1,68 @@
+using System.Buffers;
+using System.Text;
+using System.Text.Unicode;
+using Coreutil.Core.Files;
+
+namespace Coreutil.CloudInit;
+
+/// <summary>
+/// Carries bytes that are no UTF-8, such as Latin-1 letters, through a string and back into a file. Each becomes a lone surrogate, which no
+/// valid text has.
+/// </summary>
+internal static class KeptBytes
+{
+    private const int FirstSurrogate = 0xDC00;
+
+    /// <summary>Returns the text of <see cref="TextFile"/> with such bytes kept, and the line of the first one.</summary>
+    public static (string Text, int? FirstLine) DecodeFile(ReadOnlySpan<byte> bytes)
+    {
+        var (encoding, markLength) = TextFile.Detect(bytes);
+        if (encoding is not UTF8Encoding || Utf8.IsValid(bytes))
+        {
+            return (TextFile.Decode(bytes, name: "").Text, null);
+        }
+
+        var (text, first) = Decode(bytes[markLength..]);
+        return (text.Replace("\r\n", "\n", StringComparison.Ordinal), text.AsSpan(0, first ?? 0).Count('\n') + 1);
+    }
+
+    /// <summary>Returns the text, and the index of the first kept byte in it.</summary>
+    public static (string Text, int? First) Decode(ReadOnlySpan<byte> bytes)
+    {
+        char[] text = new char[bytes.Length];
+        int length = 0;
+        int? first = null;
+        while (true)
+        {
+            var status = Utf8.ToUtf16(bytes, text.AsSpan(length), out int read, out int written, replaceInvalidSequences: false);
+            length += written;
+            if (status == OperationStatus.Done)
+            {
+                return (new string(text, 0, length), first);
+            }
+
+            first ??= length;
+            text[length++] = (char)(FirstSurrogate + bytes[read]);
+            bytes = bytes[(read + 1)..];
+        }
+    }
+
+    public static byte[] Encode(ReadOnlySpan<char> text)
+    {
+        // The count has three bytes for each lone surrogate, so it is enough.
+        byte[] bytes = new byte[Encoding.UTF8.GetByteCount(text)];
+        int length = 0;
+        while (true)
+        {
+            var status = Utf8.FromUtf16(text, bytes.AsSpan(length), out int read, out int written, replaceInvalidSequences: false);
+            length += written;
+            if (status == OperationStatus.Done)
+            {
+                return length == bytes.Length ? bytes : bytes[..length];
+            }
+
+            bytes[length++] = (byte)(text[read] - FirstSurrogate);
+            text = text[(read + 1)..];
+        }
+    }
+}
