@@ -88,10 +88,17 @@ internal sealed partial class DaemonSettingsReader(Section section, string unit,
         bool areValuesRight = true;
         foreach (var (variable, value) in received)
         {
+            var place = section.Find(KeyOf(variable)) ?? section.Place;
             if (rules.RefuseValue(variable, value) is { } reason)
             {
-                section.Fail(section.Find(KeyOf(variable)) ?? section.Place, $"{rules.Program} will not start: {reason}");
+                section.Fail(place, $"{rules.Program} will not start: {reason}");
                 areValuesRight = false;
+                continue;
+            }
+
+            foreach (string warning in rules.FindWarnings(variable, value))
+            {
+                section.Warn(place, warning);
             }
         }
 

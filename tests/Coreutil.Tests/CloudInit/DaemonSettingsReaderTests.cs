@@ -19,9 +19,10 @@ public sealed class DaemonSettingsReaderTests
     [Theory]
     [InlineData("fleet", "fence: yes", "line 3: error: fleetd will not start: FLEET_FENCE: \"yes\" is not true or false")]
     [InlineData("fleet", "agent_ttl: 30", "line 3: error: fleetd will not start: FLEET_AGENT_TTL: \"30\" is not a duration")]
+    [InlineData("fleet", "metadata: region:eu", "line 3: warning: FLEET_METADATA: ")]
     [InlineData("etcd", "addr: 10.0.0.1", "line 3: error: etcd will not start: invalid value \"10.0.0.1\" for ETCD_ADDR")]
     [InlineData("etcd2", "name: a\n    discovery: <token>", "line 4: warning: etcd will not start with these settings alone: invalid")]
-    public void A_value_that_the_daemon_refuses_is_reported_and_still_written(string section, string settings, string start)
+    public void A_value_that_cannot_work_is_reported_and_still_written(string section, string settings, string start)
     {
         var (config, findings) = CloudConfigs.Read($"coreos:\n  {section}:\n    {settings}");
 

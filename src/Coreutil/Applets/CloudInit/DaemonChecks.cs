@@ -11,8 +11,9 @@ internal static class DaemonChecks
     private static readonly Dictionary<string, string> _noFlags = [];
 
     public static Daemons All { get; } = new(
-        Etcd: new("etcd", "ETCD_", [.. EtcdFlags.All.Select(flag => flag.Variable)], RefuseEtcdValue, RefuseEtcd),
-        Fleet: new("fleetd", "FLEET_", [.. FleetConfigReader.Options.Select(FleetVariable)], RefuseFleetValue, RefuseFleet));
+        Etcd: new("etcd", "ETCD_", [.. EtcdFlags.All.Select(flag => flag.Variable)], RefuseEtcdValue, RefuseEtcd, (_, _) => []),
+        Fleet: new(
+            "fleetd", "FLEET_", [.. FleetConfigReader.Options.Select(FleetVariable)], RefuseFleetValue, RefuseFleet, FindFleetWarnings));
 
     private static string FleetVariable(string option) => $"FLEET_{option.ToUpperInvariant()}";
 
@@ -27,6 +28,9 @@ internal static class DaemonChecks
 
     private static string? RefuseFleetValue(string variable, string value) =>
         RefuseFleet(new Dictionary<string, string> { [variable] = value });
+
+    private static IEnumerable<string> FindFleetWarnings(string variable, string value) =>
+        FleetConfigWarnings.Find(fileText: "", FleetConfig.DefaultFile, new Dictionary<string, string> { [variable] = value }, _noFlags);
 
     private static string? RefuseFleet(IReadOnlyDictionary<string, string> variables)
     {
