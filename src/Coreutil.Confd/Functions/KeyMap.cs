@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Coreutil.Confd.Templates;
 using Coreutil.Core.Go;
 
@@ -9,9 +8,16 @@ namespace Coreutil.Confd.Functions;
 /// </summary>
 internal sealed class KeyMap
 {
-    private readonly ImmutableSortedDictionary<string, string> _values;
+    private readonly Dictionary<string, string> _values;
+    private readonly SortedKeys _keys;
+    private readonly PatternIndex _index;
 
-    private KeyMap(ImmutableSortedDictionary<string, string> values) => _values = values;
+    private KeyMap(Dictionary<string, string> values)
+    {
+        _values = values;
+        _keys = new SortedKeys(values.Keys);
+        _index = new PatternIndex(_keys);
+    }
 
     /// <summary>
     /// Creates the map from pairs of byte strings, and removes <paramref name="prefix"/> from each key. As in upstream confd, the prefix is compared as text. A
@@ -20,14 +26,14 @@ internal sealed class KeyMap
     public static KeyMap Create(IEnumerable<KeyValuePair<string, string>> pairs, string prefix)
     {
         string start = GoText.FromUtf16(prefix);
-        var values = ImmutableSortedDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);
+        var values = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var (key, value) in pairs)
         {
             string rest = key.StartsWith(start, StringComparison.Ordinal) ? key[start.Length..] : key;
             values[GoPath.Join("/", rest)] = value;
         }
 
-        return new KeyMap(values.ToImmutable());
+        return new KeyMap(values);
     }
 
     public bool Contains(string key) => _values.ContainsKey(key);
@@ -39,12 +45,10 @@ internal sealed class KeyMap
     public string GetOr(string key, IReadOnlyList<string> defaults) =>
         _values.TryGetValue(key, out string? value) ? value : defaults.Count > 0 ? defaults[0] : Get(key);
 
-    public IEnumerable<KeyPair> Match(string pattern) =>
-        _values.Where(pair => IsMatch(pattern, pair.Key)).Select(pair => new KeyPair(pair.Key, pair.Value)).ToArray();
+    public IEnumerable<KeyPair> Match(string pattern) => Matching(pattern).Select(key => new KeyPair(key, _values[key]));
 
     /// <summary>Returns the matching values, sorted by value and not by key.</summary>
-    public IEnumerable<string> MatchValues(string pattern) =>
-        _values.Where(pair => IsMatch(pattern, pair.Key)).Select(pair => pair.Value).Order(StringComparer.Ordinal).ToArray();
+    public IEnumerable<string> MatchValues(string pattern) => Matching(pattern).Select(key => _values[key]).Order(StringComparer.Ordinal);
 
     /// <summary>
     /// Returns the names of the children of <paramref name="directory"/>. If the path is itself a key, its own name is included. The path is split like in
@@ -53,7 +57,8 @@ internal sealed class KeyMap
     public IEnumerable<string> List(string directory)
     {
         string[] wanted = Terms(directory);
-        return Names(key => key == directory ? GoPath.Base(key) : IsBelow(wanted, ParentTerms(key)) ? Below(key, directory) : null);
+        return Names(directory, key =>
+            key == directory ? GoPath.Base(key) : IsBelow(wanted, ParentTerms(key)) ? Below(key, directory) : null);
     }
 
     /// <summary>
@@ -62,14 +67,26 @@ internal sealed class KeyMap
     public IEnumerable<string> ListDirectories(string directory)
     {
         string[] wanted = Terms(directory);
-        return Names(key => key.StartsWith(directory, StringComparison.Ordinal) && ParentTerms(key) is var parent && parent.Length > wanted.Length && IsBelow(wanted, parent)
-            ? parent[wanted.Length]
-            : null);
+        return Names(directory, key =>
+        {
+            string[] parent = ParentTerms(key);
+            bool isInSubdirectory = parent.Length > wanted.Length && IsBelow(wanted, parent);
+            return isInSubdirectory && key.StartsWith(directory, StringComparison.Ordinal) ? parent[wanted.Length] : null;
+        });
     }
 
-    private static bool IsMatch(string pattern, string key) => GoPath.Match(pattern, key) ?? throw new FunctionException(GoPath.BadPattern);
+    /// <summary>Upstream confd tries the pattern on every key, so a bad pattern is an error unless there are no keys at all.</summary>
+    private IEnumerable<string> Matching(string pattern) => _values.Count > 0 && GoPath.Match(pattern, "") is null
+        ? throw new FunctionException(GoPath.BadPattern)
+        : _index.Candidates(pattern).Where(key => GoPath.Match(pattern, key) == true);
 
-    private SortedSet<string> Names(Func<string, string?> nameOf) => new(_values.Keys.Select(nameOf).OfType<string>(), StringComparer.Ordinal);
+    /// <summary>Only the directory itself and the keys below it can give a name, and all keys of a subdirectory give the same.</summary>
+    private SortedSet<string> Names(string directory, Func<string, string?> nameOf)
+    {
+        string clean = GoPath.Clean(directory);
+        var keys = _keys.OneForEachChild(clean.TrimEnd('/') + "/");
+        return new((Contains(clean) ? keys.Append(clean) : keys).Select(nameOf).OfType<string>(), StringComparer.Ordinal);
+    }
 
     private static bool IsBelow(string[] directory, string[] path) => path.AsSpan().StartsWith(directory);
 
