@@ -7,7 +7,7 @@ namespace Coreutil.Confd.Functions;
 internal static class FunctionSet
 {
     public static IEnumerable<TemplateFunction> Create(KeyMap keys, HostView host) =>
-        [.. StoreFunctions.Create(keys), .. TextFunctions.All, .. NumberFunctions.All, .. CollectionFunctions.All, .. HelperFunctions.All, .. HostFunctions.Create(host)];
+        [.. StoreFunctions.Create(keys), .. TextFunctions.All, .. NumberFunctions.All, .. CollectionFunctions.All, .. HelperFunctions.All, .. new RegexpFunctions().All, .. HostFunctions.Create(host)];
 
     internal static TemplateFunction Define(string name, ImmutableArray<string> parameters, Func<Value[], object> body) =>
         new(name, parameters, values => Value.Of(body(values)));

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Numerics;
-using System.Text.RegularExpressions;
 using Coreutil.Confd.Templates;
 using Coreutil.Core.Go;
 using static Coreutil.Confd.Functions.FunctionSet;
@@ -23,10 +22,6 @@ internal static class HelperFunctions
         Define("hasSuffix", [GoTypes.String, GoTypes.String], values => Text(values[0]).EndsWith(Text(values[1]), StringComparison.Ordinal)),
         Define("indent", [GoTypes.Int, GoTypes.String], values => Indent((long)values[0].Data!, Text(values[1]))),
         Define("quote", [GoTypes.String], values => GoText.Quote(Text(values[0]))),
-        Define("regexMatch", [GoTypes.String, GoTypes.String], values => Expression(values[0]).IsMatch(Wide(values[1]))),
-        Define("regexFind", [GoTypes.String, GoTypes.String], values => GoText.FromUtf16(Expression(values[0]).Match(Wide(values[1])).Value)),
-        Define("regexReplaceAll", [GoTypes.String, GoTypes.String, GoTypes.String], values =>
-            GoText.FromUtf16(Expression(values[0]).Replace(Wide(values[1]), Wide(values[2])))),
         new("include", [GoTypes.String, GoTypes.AnyValue], values => values[0]) { IsInclude = true, IsVariadic = true },
         Encrypted("cget"),
         Encrypted("cgets"),
@@ -40,21 +35,6 @@ internal static class HelperFunctions
     /// </summary>
     private static TemplateFunction Encrypted(string name) => Define(
         name, [GoTypes.String], _ => throw new FunctionException("encrypted values cannot be read: this confd has no -secret-keyring; decrypt them before they are stored"));
-
-    private static string Wide(Value value) => GoText.ToUtf16(Text(value));
-
-    /// <summary>Creates a regular expression without backtracking, as in Go. Its run time is therefore always limited.</summary>
-    private static Regex Expression(Value pattern)
-    {
-        try
-        {
-            return new Regex(Wide(pattern), RegexOptions.CultureInvariant | RegexOptions.NonBacktracking);
-        }
-        catch (Exception bad) when (bad is ArgumentException or NotSupportedException)
-        {
-            throw new FunctionException($"error parsing regexp: {GoText.FromUtf16(bad.Message)}", bad);
-        }
-    }
 
     /// <summary>Converts to an integer. Numbers from JSON are floating-point, but add and seq accept only integers.</summary>
     private static long ToInt(object? data) => data switch
