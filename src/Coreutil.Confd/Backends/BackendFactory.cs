@@ -62,7 +62,7 @@ internal static class BackendFactory
             case "env":
                 return new EnvironmentBackend(settings.Environment);
             case "file":
-                return new FileBackend(settings.Files, settings.Filter, time);
+                return new FileBackend(settings, time, log.KeyFileWarning);
             default:
                 throw new ConfdException("Invalid backend");
         }

@@ -1,50 +1,45 @@
-using System.Collections.Immutable;
-using System.IO.Enumeration;
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Coreutil.Confd.Settings;
-using Coreutil.Core.Files;
-using Coreutil.Core.Go;
 
 namespace Coreutil.Confd.Backends;
 
 /// <summary>Reads YAML and JSON files and merges them in order. For a directory, it reads all files below it that match the filter.</summary>
-internal sealed class FileBackend(ImmutableArray<string> sources, string filter, TimeProvider time) : IBackend
+internal sealed class FileBackend(ConfdSettings settings, TimeProvider time, Action<string> warn) : IBackend
 {
     /// <summary>The interval of regular checks. They find changes whose notification was lost, and read files again that were incomplete before.</summary>
     private static readonly TimeSpan _look = TimeSpan.FromSeconds(5);
 
+    private static readonly TimeSpan _longestSharing = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _lock = new();
+    private readonly KeyFiles _files = new(settings, warn);
+    private readonly FileNotices _notices = new(settings.Files);
+    private Reading? _last;
+
     public Task<IReadOnlyList<KeyValuePair<string, string>>> GetValuesAsync(KeyRequest request, CancellationToken cancel)
     {
-        var values = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (string file in sources.SelectMany(Expand))
+        lock (_lock)
         {
-            foreach (var (key, value) in Read(file))
+            if (_last is null || !CanShare(_last, request))
             {
-                values[key] = value;
+                // A change during the reading must cause another one, so the notices are counted before it.
+                long notices = _notices.Count;
+                _files.Read();
+                _last = new Reading(request.Pass, notices, time.GetTimestamp());
             }
-        }
 
-        // The requested keys are plain text prefixes here: /app also matches /apple.
-        IReadOnlyList<KeyValuePair<string, string>> kept =
-        [
-            .. values.Where(pair => request.Keys.Any(key => pair.Key.StartsWith(key, StringComparison.Ordinal)))
-                .Select(pair => new KeyValuePair<string, string>(GoText.FromUtf16(pair.Key), GoText.FromUtf16(pair.Value))),
-        ];
-        return Task.FromResult(kept);
+            return Task.FromResult<IReadOnlyList<KeyValuePair<string, string>>>(_files.Keys.StartingWith(request.Keys.Select(PrefixOf)));
+        }
     }
 
     public async IAsyncEnumerable<BackendChange> WatchAsync(string prefix, [EnumeratorCancellation] CancellationToken cancel)
     {
         var notices = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
-        var watchers = new List<FileSystemWatcher>();
+        Action listener = () => notices.Writer.TryWrite(true);
         try
         {
-            foreach (string directory in sources.Select(DirectoryOf).Where(Directory.Exists).Distinct(StringComparer.Ordinal))
-            {
-                watchers.Add(Watch(directory, () => notices.Writer.TryWrite(true)));
-            }
-
+            _notices.Add(listener);
             yield return new BackendChange(Key: null);
             while (true)
             {
@@ -62,50 +57,28 @@ internal sealed class FileBackend(ImmutableArray<string> sources, string filter,
         }
         finally
         {
-            watchers.ForEach(watcher => watcher.Dispose());
+            _notices.Remove(listener);
         }
     }
 
     public void Dispose()
     {
-        // Each watch disposes its own watchers.
+        // The last watch disposes the watchers.
     }
 
-    private static FileSystemWatcher Watch(string directory, Action notify)
+    /// <summary>
+    /// Reading large files for each resource would take quadratic time, so the resources share a reading while nothing suggests a change:
+    /// within one pass, or in a watch until the next notification.
+    /// </summary>
+    private bool CanShare(Reading last, KeyRequest request)
     {
-        var watcher = new FileSystemWatcher(directory) { IncludeSubdirectories = true };
-        watcher.Changed += (_, _) => notify();
-        watcher.Created += (_, _) => notify();
-        watcher.Deleted += (_, _) => notify();
-        watcher.Renamed += (_, _) => notify();
-        watcher.EnableRaisingEvents = true;
-        return watcher;
+        bool isSamePass = request.Pass is not null && request.Pass == last.Pass;
+        bool isRecent = last.Notices == _notices.Count && time.GetElapsedTime(last.End) < _longestSharing;
+        return !_files.AreCheap && isRecent && (isSamePass || _notices.HasListeners);
     }
 
-    private static string DirectoryOf(string source) => Directory.Exists(source) ? source : Path.GetDirectoryName(Path.GetFullPath(source)) ?? "/";
+    /// <summary>The fork reads a key that ends with <c>/*</c> as the key without it.</summary>
+    private string PrefixOf(string key) => settings.IsForkForm && key.EndsWith("/*", StringComparison.Ordinal) ? key[..^2] : key;
 
-    private IEnumerable<string> Expand(string source)
-    {
-        if (!Directory.Exists(source))
-        {
-            return File.Exists(source) ? [source] : throw new ConfdException($"stat {source}: {Permission.WhyNotFound(source)}");
-        }
-
-        return Directory.EnumerateFiles(source, "*", SearchOption.AllDirectories)
-            .Where(path => FileSystemName.MatchesSimpleExpression(filter, Path.GetFileName(path), ignoreCase: false))
-            .Order(StringComparer.Ordinal)
-            .ToArray();
-    }
-
-    private static IEnumerable<KeyValuePair<string, string>> Read(string file)
-    {
-        try
-        {
-            return YamlKeys.Read(File.ReadAllText(file));
-        }
-        catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
-        {
-            throw new ConfdException($"open {file}: {unreadable.Reason()}", unreadable);
-        }
-    }
+    private sealed record Reading(object? Pass, long Notices, long End);
 }

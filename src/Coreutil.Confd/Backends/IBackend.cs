@@ -18,7 +18,11 @@ internal interface IBackend : IDisposable
 }
 
 /// <summary>The keys that a resource reads. With <see cref="MayBeMissing"/>, missing keys are no error.</summary>
-internal sealed record KeyRequest(ImmutableArray<string> Keys, bool MayBeMissing = false);
+internal sealed record KeyRequest(ImmutableArray<string> Keys, bool MayBeMissing = false)
+{
+    /// <summary>The same object for the requests of one pass, which a backend may answer from one reading.</summary>
+    public object? Pass { get; init; }
+}
 
 /// <summary>
 /// A change of <see cref="Key"/>. A null key means that anything may have changed. <see cref="Failure"/> says why changes cannot be seen at present.

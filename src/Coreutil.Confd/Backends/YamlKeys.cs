@@ -1,185 +1,142 @@
+using System.Collections.Immutable;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.Go;
-using YamlDotNet.Core;
-using YamlDotNet.Core.Events;
+using Coreutil.Yaml;
 
 namespace Coreutil.Confd.Backends;
 
+/// <summary>The keys of a file, and warnings about the parts that give none. Of two pairs for a key the later one counts.</summary>
+internal sealed record FlatYaml(IReadOnlyList<KeyValuePair<string, string>> Pairs, ImmutableArray<string> Warnings);
+
 /// <summary>
-/// Flattens a YAML or JSON document to keys. Names are joined by slashes, and list items have their number as name. It reads the parser's events and needs no
-/// reflection. Plain scalars follow YAML 1.1, as in upstream confd's library (<see cref="YamlScalar"/>).
+/// Flattens the first document of a YAML or JSON file to keys. Names are joined by slashes, and list items have their number as name. Plain
+/// scalars follow YAML 1.1, as in upstream confd's library (<see cref="YamlScalar"/>).
 /// </summary>
 internal sealed class YamlKeys
 {
-    private const int DeepestNesting = 200;
-    private const int MostRepeatedNodes = 1_000_000;
+    private const int MostValues = 1_000_000;
     private const int MostCharactersOfKeys = 64 << 20;
+    private const int MostRepeatsNamed = 10;
 
-    private readonly Dictionary<string, Tree> _anchors = new(StringComparer.Ordinal);
-    private readonly IParser _parser;
-    private int _depth;
-    private long _repeatedNodes;
+    private readonly string _file;
+    private readonly bool _isForkForm;
+    private readonly List<KeyValuePair<string, string>> _pairs = [];
+    private readonly List<string> _warnings = [];
     private long _charactersOfKeys;
 
-    private YamlKeys(IParser parser) => _parser = parser;
+    private YamlKeys(string file, bool isForkForm) => (_file, _isForkForm) = (file, isForkForm);
 
-    public static IEnumerable<KeyValuePair<string, string>> Read(string text)
+    /// <param name="text">The whole file.</param>
+    /// <param name="file">Its path, for messages.</param>
+    /// <param name="isForkForm">See <see cref="ConfdSettings.IsForkForm"/>.</param>
+    public static FlatYaml Read(string text, string file, bool isForkForm)
     {
-        var parser = new Parser(new StringReader(text));
-        try
-        {
-            parser.Consume<StreamStart>();
-            if (!parser.TryConsume<DocumentStart>(out _))
-            {
-                return [];
-            }
+        var reader = new YamlKeys(file, isForkForm);
+        reader.Read(YamlDocuments.Parse(text, MostValues));
+        return new FlatYaml(reader._pairs, [.. reader._warnings]);
+    }
 
-            var reader = new YamlKeys(parser);
-            var root = reader.ReadNode();
-            var pairs = new List<KeyValuePair<string, string>>();
-            switch (root)
-            {
-                case Tree.Map or Tree.Leaf { Value: null }:
-                    reader.Flatten(root, "/", pairs);
-                    return pairs;
-                default:
-                    throw new ConfdException("yaml: unmarshal errors: the top level is no map of keys");
-            }
-        }
-        catch (YamlException malformed)
+    private void Read(YamlDocuments documents)
+    {
+        if (documents is { Roots: [], Fault: { } fault })
         {
-            throw new ConfdException($"yaml: line {malformed.Start.Line}: {malformed.Message}", malformed);
+            throw Error(fault.Place, fault.Message);
         }
-        catch (InvalidOperationException unclosed)
+
+        if (documents.Roots is [var root, ..] && !IsNull(root))
         {
-            throw new ConfdException($"yaml: line {parser.Current?.End.Line}: the text after this place is no YAML: check its brackets", unclosed);
+            Flatten(root as YamlNode.Mapping ?? throw Error(root.Place, "the top level is no map of keys"), "/");
+        }
+
+        // Upstream confd stops after the first document, so the others must not change its keys or fail the file.
+        if ((documents.Roots.Skip(1).FirstOrDefault(later => !IsNull(later))?.Place ?? documents.Fault?.Place) is { } unread)
+        {
+            Warn(unread, "this is behind the first document, so its keys are not read: remove the --- or ... before it");
         }
     }
 
-    /// <summary>Both numbers include the nodes behind aliases.</summary>
-    private abstract record Tree(long Nodes, int Levels)
-    {
-        private Tree(IReadOnlyList<Tree> children)
-            : this(1 + children.Sum(child => child.Nodes), 1 + children.Select(child => child.Levels).DefaultIfEmpty().Max())
-        {
-        }
-
-        public sealed record Leaf(string? Value) : Tree(1, 1);
-
-        public sealed record Sequence(List<Tree> Items) : Tree(Items);
-
-        public sealed record Map(List<KeyValuePair<string, Tree>> Entries) : Tree(Entries.ConvertAll(entry => entry.Value));
-    }
-
-    private Tree ReadNode()
-    {
-        if (++_depth > DeepestNesting || ReadInner() is not { Levels: <= DeepestNesting } node)
-        {
-            throw new ConfdException($"yaml: nested deeper than {DeepestNesting} levels");
-        }
-
-        _depth--;
-        return node;
-    }
-
-    private Tree ReadInner()
-    {
-        if (_parser.TryConsume<AnchorAlias>(out var alias))
-        {
-            var known = _anchors.GetValueOrDefault(alias.Value.Value) ?? throw new ConfdException($"yaml: unknown anchor '{alias.Value}' referenced");
-            _repeatedNodes += known.Nodes;
-            return _repeatedNodes <= MostRepeatedNodes ? known : throw new ConfdException($"yaml: line {alias.Start.Line}: aliases repeat more than {MostRepeatedNodes} values");
-        }
-
-        if (_parser.TryConsume<Scalar>(out var scalar))
-        {
-            bool isText = scalar.Style != ScalarStyle.Plain || scalar.Tag == "tag:yaml.org,2002:str";
-            return Remember(scalar.Anchor, new Tree.Leaf(isText ? scalar.Value : YamlScalar.Resolve(scalar.Value)));
-        }
-
-        if (_parser.TryConsume<SequenceStart>(out var sequence))
-        {
-            var items = new List<Tree>();
-            while (!_parser.TryConsume<SequenceEnd>(out _))
-            {
-                items.Add(ReadNode());
-            }
-
-            return Remember(sequence.Anchor, new Tree.Sequence(items));
-        }
-
-        var start = _parser.Consume<MappingStart>();
-        return Remember(start.Anchor, new Tree.Map(ReadEntries()));
-    }
-
-    private List<KeyValuePair<string, Tree>> ReadEntries()
-    {
-        var merged = new List<KeyValuePair<string, Tree>>();
-        var own = new List<KeyValuePair<string, Tree>>();
-        while (!_parser.TryConsume<MappingEnd>(out _))
-        {
-            var key = ReadNode();
-            var value = ReadNode();
-            string name = key is Tree.Leaf { Value: { } text } ? text : throw new ConfdException("yaml: a key is no plain text");
-            if (name == "<<")
-            {
-                merged.AddRange(MergedEntries(value));
-            }
-            else
-            {
-                own.Add(new(name, value));
-            }
-        }
-
-        // The map's own entries have priority over merged ones.
-        var names = own.Select(entry => entry.Key).ToHashSet(StringComparer.Ordinal);
-        return [.. merged.Where(entry => !names.Contains(entry.Key)), .. own];
-    }
-
-    private static IEnumerable<KeyValuePair<string, Tree>> MergedEntries(Tree value) => value switch
-    {
-        Tree.Map map => map.Entries,
-        Tree.Sequence several => several.Items.AsEnumerable().Reverse().SelectMany(MergedEntries),
-        _ => throw new ConfdException("yaml: map merge requires map or sequence of maps as the value"),
-    };
-
-    private Tree Remember(AnchorName anchor, Tree node)
-    {
-        if (!anchor.IsEmpty)
-        {
-            _anchors[anchor.Value] = node;
-        }
-
-        return node;
-    }
-
-    private void Flatten(Tree node, string path, List<KeyValuePair<string, string>> pairs)
+    private void Flatten(YamlNode node, string path)
     {
         _charactersOfKeys += path.Length;
         if (_charactersOfKeys > MostCharactersOfKeys)
         {
-            throw new ConfdException($"yaml: all keys together have more than {MostCharactersOfKeys} characters");
+            throw Error(node.Place, $"all keys together have more than {MostCharactersOfKeys} characters");
         }
 
         switch (node)
         {
-            case Tree.Leaf { Value: { } value }:
-                pairs.Add(new(path, value));
+            case YamlNode.Scalar scalar when TextOf(scalar) is { } value:
+                _pairs.Add(new(path, value));
                 break;
-            case Tree.Sequence sequence:
+            case YamlNode.Sequence sequence:
                 for (int i = 0; i < sequence.Items.Count; i++)
                 {
-                    Flatten(sequence.Items[i], FormattableString.Invariant($"{path.TrimEnd('/')}/{i}"), pairs);
+                    Flatten(sequence.Items[i], FormattableString.Invariant($"{path.TrimEnd('/')}/{i}"));
                 }
 
                 break;
-            case Tree.Map map:
-                foreach (var (name, child) in map.Entries)
+            case YamlNode.Mapping map:
+                foreach (var (name, child) in EntriesOf(map))
                 {
-                    Flatten(child, GoPath.Join("/", path, name), pairs);
+                    Flatten(child, GoPath.Join("/", path, name));
                 }
 
                 break;
         }
     }
+
+    private List<(string Name, YamlNode Value)> EntriesOf(YamlNode.Mapping map)
+    {
+        var merged = new List<(string Name, YamlNode Value)>();
+        var own = new List<(string Name, YamlNode Value)>();
+        var lines = new Dictionary<string, int>(StringComparer.Ordinal);
+        foreach (var (key, value) in map.Entries)
+        {
+            string name = TextOf(key) ?? throw Error(key.Place, "a key is no plain text: put it in quotes");
+            if (name == "<<")
+            {
+                merged.AddRange(MergedEntries(value));
+                continue;
+            }
+
+            own.Add((name, value));
+            if (!lines.TryAdd(name, key.Place.Line) && _warnings.Count < MostRepeatsNamed)
+            {
+                Warn(key.Place, $"{GoQuote.Quote(name)} is also in line {lines[name]}, and of two values for a key only the last counts");
+            }
+        }
+
+        // The map's own entries have priority over merged ones.
+        return [.. merged.Where(entry => !lines.ContainsKey(entry.Name)), .. own];
+    }
+
+    private IEnumerable<(string Name, YamlNode Value)> MergedEntries(YamlNode value) => value switch
+    {
+        YamlNode.Mapping map => EntriesOf(map),
+        YamlNode.Sequence several => several.Items.Reverse().SelectMany(MergedEntries),
+        _ => throw Error(value.Place, "map merge requires map or sequence of maps as the value"),
+    };
+
+    private bool IsNull(YamlNode node) => node is YamlNode.Scalar && TextOf(node) is null;
+
+    private string? TextOf(YamlNode node) => node switch
+    {
+        YamlNode.Scalar { IsPlain: true, Tag: not "tag:yaml.org,2002:str" } plain => YamlScalar.Resolve(plain.Value, _isForkForm),
+        YamlNode.Scalar text => text.Value,
+        _ => null,
+    };
+
+    /// <summary>An alias leads to the same place again, which is named once.</summary>
+    private void Warn(YamlPlace place, string message)
+    {
+        string warning = Describe(place, message);
+        if (!_warnings.Contains(warning))
+        {
+            _warnings.Add(warning);
+        }
+    }
+
+    private ConfdException Error(YamlPlace place, string message) => new(Describe(place, message));
+
+    private string Describe(YamlPlace place, string message) => $"{_file}: yaml: line {place.Line}: {message}";
 }

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Numerics;
 using System.Text.RegularExpressions;
 using Coreutil.Confd.Templates;
 
@@ -8,12 +7,16 @@ namespace Coreutil.Confd.Backends;
 /// <summary>Converts a plain scalar of YAML 1.1 to the text that upstream confd produces: <c>yes</c> is true, <c>017</c> is 15, <c>1e3</c> is 1000.</summary>
 internal static partial class YamlScalar
 {
-    /// <summary>Returns null if upstream confd drops the key. It does so for null values and integers beyond 64 bits.</summary>
-    public static string? Resolve(string text) => text switch
+    /// <summary>Returns null for a null value, which gives no key. A number that is too large for Go stays as it is written.</summary>
+    /// <param name="text">The scalar.</param>
+    /// <param name="isForkForm">The fork's library follows YAML 1.2, in which yes, no, on and off are texts.</param>
+    public static string? Resolve(string text, bool isForkForm) => text switch
     {
         "" or "~" or "null" or "Null" or "NULL" => null,
-        "y" or "Y" or "yes" or "Yes" or "YES" or "on" or "On" or "ON" or "true" or "True" or "TRUE" => "true",
-        "n" or "N" or "no" or "No" or "NO" or "off" or "Off" or "OFF" or "false" or "False" or "FALSE" => "false",
+        "true" or "True" or "TRUE" => "true",
+        "false" or "False" or "FALSE" => "false",
+        "y" or "Y" or "yes" or "Yes" or "YES" or "on" or "On" or "ON" when !isForkForm => "true",
+        "n" or "N" or "no" or "No" or "NO" or "off" or "Off" or "OFF" when !isForkForm => "false",
         ".inf" or ".Inf" or ".INF" or "+.inf" or "+.Inf" or "+.INF" => "+Inf",
         "-.inf" or "-.Inf" or "-.INF" => "-Inf",
         ".nan" or ".NaN" or ".NAN" => "NaN",
@@ -21,7 +24,7 @@ internal static partial class YamlScalar
         _ => ResolveNumber(text),
     };
 
-    private static string? ResolveNumber(string text)
+    private static string ResolveNumber(string text)
     {
         if (!StartsNumber().IsMatch(text))
         {
@@ -31,15 +34,22 @@ internal static partial class YamlScalar
         string plain = text.Replace("_", "", StringComparison.Ordinal);
         if (Integer(plain) is { } integer)
         {
-            return integer >= long.MinValue && integer <= long.MaxValue ? integer.ToString(CultureInfo.InvariantCulture) : null;
+            return integer >= long.MinValue && integer <= long.MaxValue ? integer.ToString(CultureInfo.InvariantCulture) : text;
         }
 
-        return FloatShape().IsMatch(plain) && double.TryParse(plain, NumberStyles.Float, CultureInfo.InvariantCulture, out double number)
-            ? FloatFormat.Format(number, 'f', -1)
-            : text;
+        if (!FloatShape().IsMatch(plain))
+        {
+            return text;
+        }
+
+        // Digits with a leading zero that are not octal, such as 018, are also read here.
+        double number = double.Parse(plain, NumberStyles.Float, CultureInfo.InvariantCulture);
+        double largest = plain.AsSpan().ContainsAny(".eE") ? double.MaxValue : long.MaxValue;
+        return Math.Abs(number) <= largest ? FloatFormat.Format(number, 'f', -1) : text;
     }
 
-    private static BigInteger? Integer(string text)
+    /// <summary>Stops growing beyond 64 bits, so a long row of digits takes linear time.</summary>
+    private static Int128? Integer(string text)
     {
         bool isNegative = text[0] == '-';
         string body = text[0] is '+' or '-' ? text[1..] : text;
@@ -50,7 +60,7 @@ internal static partial class YamlScalar
             return null;
         }
 
-        BigInteger value = 0;
+        Int128 value = 0;
         foreach (char c in digits)
         {
             int digit = char.IsAsciiHexDigit(c) ? Convert.ToInt32(c.ToString(), 16) : radix;
@@ -59,7 +69,7 @@ internal static partial class YamlScalar
                 return null;
             }
 
-            value = (value * radix) + digit;
+            value = Int128.Min((value * radix) + digit, ulong.MaxValue);
         }
 
         return isNegative ? -value : value;

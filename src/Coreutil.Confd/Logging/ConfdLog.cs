@@ -101,6 +101,9 @@ public static partial class ConfdLog
     [LoggerMessage(32, LogLevel.Information, "Reloading template resources from {Directory}")]
     public static partial void ReloadingResources(this ILogger log, string directory);
 
+    [LoggerMessage(70, LogLevel.Warning, "{Warning}")]
+    public static partial void KeyFileWarning(this ILogger log, string warning);
+
     [LoggerMessage(33, LogLevel.Information, "Templates below {Directory} were edited")]
     public static partial void TemplatesEdited(this ILogger log, string directory);
 

@@ -23,6 +23,7 @@ internal sealed class Batch(ResourceRun run, ConfdSettings settings, ILogger log
 
     public async Task<BatchResult> RunAsync(IReadOnlyList<ResourceFile> resources, CancellationToken cancel)
     {
+        run.BeginPass();
         var failures = ImmutableArray.CreateBuilder<ResourceFailure>();
         var replaced = new List<ResourceFile>();
         bool hasPending = false;

@@ -32,6 +32,11 @@ internal enum RunOutcome
 /// <param name="diff">Receives the changes that a dry run would make. Null: do not show them.</param>
 internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILogger log, TimeProvider time, TextWriter? diff = null)
 {
+    private object _pass = new();
+
+    /// <summary>The resources that follow get no keys that were read before this call.</summary>
+    public void BeginPass() => _pass = new object();
+
     /// <summary>
     /// Processes the resource. It may throw <see cref="ConfdException"/> or <see cref="TemplateException"/>. The destination is never left incomplete.
     /// </summary>
@@ -145,7 +150,7 @@ internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILog
     {
         log.RetrievingKeys();
         log.PrefixSet(resource.Prefix);
-        var pairs = await backend.GetValuesAsync(new KeyRequest(resource.Keys, resource.IsOptional), cancel);
+        var pairs = await backend.GetValuesAsync(new KeyRequest(resource.Keys, resource.IsOptional) { Pass = _pass }, cancel);
         var keys = KeyMap.Create(pairs, resource.Prefix);
         log.UsingTemplate(resource.TemplatePath);
         if (Directory.Exists(resource.TemplatePath))

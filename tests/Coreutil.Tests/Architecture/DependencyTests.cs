@@ -17,7 +17,7 @@ public sealed class DependencyTests
     [InlineData("Coreutil.Supervisor", "Coreutil.Core Coreutil.Units")]
     [InlineData("Coreutil.UnitExecutor", "Coreutil.Supervisor")]
     [InlineData("Coreutil.Fleet", "Coreutil.Core Coreutil.Etcd.Api Coreutil.Etcd.Client Coreutil.Units")]
-    [InlineData("Coreutil.Confd", "Coreutil.Core Coreutil.Etcd.Api Coreutil.Etcd.Client")]
+    [InlineData("Coreutil.Confd", "Coreutil.Core Coreutil.Etcd.Api Coreutil.Etcd.Client Coreutil.Yaml")]
     [InlineData("Coreutil.CloudInit", "Coreutil.Core Coreutil.Units Coreutil.Yaml")]
     [InlineData(
         "Coreutil.Cluster", "Coreutil.CloudInit Coreutil.Core Coreutil.Etcd.Api Coreutil.Etcd.Client Coreutil.Etcd.Server Coreutil.Fleet")]

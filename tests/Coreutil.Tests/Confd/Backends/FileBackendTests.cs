@@ -1,5 +1,6 @@
 using Coreutil.Confd.Backends;
 using Coreutil.Confd.Settings;
+using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Confd.Backends;
 
@@ -7,6 +8,7 @@ public sealed class FileBackendTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("keys").FullName;
     private readonly SteppedTime _time = new();
+    private readonly List<string> _warnings = [];
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
@@ -31,7 +33,9 @@ public sealed class FileBackendTests : IDisposable
         using var malformed = Open("*", "list.yml");
 
         Assert.Equal($"stat {_directory}/none.yml: no such file or directory", (await Assert.ThrowsAsync<ConfdException>(() => ReadAsync(missing, "/"))).Message);
-        Assert.Equal("yaml: unmarshal errors: the top level is no map of keys", (await Assert.ThrowsAsync<ConfdException>(() => ReadAsync(malformed, "/"))).Message);
+        Assert.Equal(
+            $"{_directory}/list.yml: yaml: line 1: the top level is no map of keys",
+            (await Assert.ThrowsAsync<ConfdException>(() => ReadAsync(malformed, "/"))).Message);
     }
 
     [Fact]
@@ -82,6 +86,123 @@ public sealed class FileBackendTests : IDisposable
         Assert.Equal([TimeSpan.FromSeconds(5)], _time.Awaited);
     }
 
+    [Fact]
+    public async Task A_file_gives_the_same_keys_however_it_is_saved()
+    {
+        using var backend = Open("*", "a.yml");
+        foreach (var (name, bytes) in SavedText.VariantsOf("pem: |\n  one\n  two\nlist:\n- \"x\n  z\"\nport: 80 # web\n"))
+        {
+            File.WriteAllBytes(Path.Combine(_directory, "a.yml"), bytes);
+
+            Assert.Equal((name, "/list/0=x z /pem=one\ntwo\n /port=80"), (name, await ReadAsync(backend, "/")));
+        }
+
+        Assert.Empty(_warnings);
+    }
+
+    [Fact]
+    public async Task A_file_is_parsed_once_for_each_of_its_versions()
+    {
+        using var backend = Open("*", "a.yml");
+        foreach (string version in (string[])["1", "1", "2", "2"])
+        {
+            Write("a.yml", $"x: {version}\n---\nw: 1");
+            Assert.Equal($"/x={version}", await ReadAsync(backend, "/"));
+        }
+
+        Assert.Equal(2, _warnings.Count);
+    }
+
+    [Fact]
+    public async Task A_line_that_is_no_UTF8_is_named()
+    {
+        File.WriteAllBytes(Path.Combine(_directory, "a.yml"), [.. "x: 1\nw: caf"u8, 0xE9]);
+        using var backend = Open("*", "a.yml");
+        await ReadAsync(backend, "/");
+
+        Assert.StartsWith($"{_directory}/a.yml:2: this line is not UTF-8", Assert.Single(_warnings), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(0, "/x=2")]
+    [InlineData(300_000, "/x=1")]
+    public async Task The_resources_of_a_pass_share_the_reading_of_large_files_for_a_second(int padding, string secondResult)
+    {
+        using var backend = Open("*", "a.yml");
+        Task<string> EditAndReadAsync(int value, object pass)
+        {
+            Write("a.yml", $"x: {value} #{new string('-', padding)}");
+            return ReadAsync(backend, "/", pass);
+        }
+
+        var (first, second) = (new object(), new object());
+        Assert.Equal("/x=1", await EditAndReadAsync(1, first));
+        Assert.Equal(secondResult, await EditAndReadAsync(2, first));
+        Assert.Equal("/x=3", await EditAndReadAsync(3, second));
+        _time.Advance(TimeSpan.FromSeconds(1));
+        Assert.Equal("/x=4", await EditAndReadAsync(4, second));
+    }
+
+    [Fact]
+    public async Task A_notification_ends_the_sharing_of_a_reading()
+    {
+        Write("d/large.yml", $"#{new string('-', 300_000)}");
+        Write("new.yml", "x: 1");
+        using var backend = Open("*", "d");
+        await using var watch = new WatchReader(backend, "/", _time);
+        await watch.NextAsync();
+        Assert.Equal("", await ReadAsync(backend, "/"));
+
+        File.Move(Path.Combine(_directory, "new.yml"), Path.Combine(_directory, "d/new.yml"));
+        await watch.NextAsync();
+
+        Assert.Equal("/x=1", await ReadAsync(backend, "/"));
+    }
+
+    [Fact]
+    public async Task More_watches_than_Linux_has_watchers_all_report_an_edit()
+    {
+        using var backend = Open("*", "");
+        WatchReader[] watches = [.. Enumerable.Range(0, 200).Select(number => new WatchReader(backend, $"/{number}", _time))];
+        await Task.WhenAll(watches.Select(watch => watch.NextAsync()));
+        await watches[0].DisposeAsync();
+
+        Write("a.yml", "x: 1");
+
+        foreach (var watch in watches[1..])
+        {
+            Assert.Equal(new BackendChange(null), await watch.NextAsync());
+            await watch.DisposeAsync();
+        }
+    }
+
+    [Fact]
+    public async Task Files_past_the_limit_in_all_are_refused()
+    {
+        foreach (string name in (string[])["a.yml", "b.yml"])
+        {
+            using var file = File.Create(Path.Combine(_directory, name));
+            file.SetLength(9 << 20);
+        }
+
+        using var backend = Open("*", "");
+
+        Assert.Equal(
+            $"{_directory}/b.yml: the files of -file are larger than the limit of 16 MiB in all",
+            (await Assert.ThrowsAsync<ConfdException>(() => ReadAsync(backend, "/"))).Message);
+    }
+
+    [Theory]
+    [InlineData(false, "")]
+    [InlineData(true, "/app/ssl=on")]
+    public async Task A_key_may_end_with_a_star_in_the_forks_form(bool isForkForm, string expected)
+    {
+        Write("a.yml", "app: {ssl: on}\nother: 1");
+        using var backend = new FileBackend(Settings("a.yml") with { IsForkForm = isForkForm }, _time, _warnings.Add);
+
+        Assert.Equal(expected, await ReadAsync(backend, "/app/*"));
+    }
+
     private void Write(string name, string text)
     {
         string path = Path.Combine(_directory, name);
@@ -89,8 +210,14 @@ public sealed class FileBackendTests : IDisposable
         File.WriteAllText(path, text);
     }
 
-    private FileBackend Open(string filter, params string[] files) => new([.. files.Select(file => Path.Combine(_directory, file))], filter, _time);
+    private ConfdSettings Settings(params string[] files) =>
+        new() { Files = [.. files.Select(file => Path.Combine(_directory, file))], Environment = [] };
 
-    private static async Task<string> ReadAsync(FileBackend backend, string key) =>
-        string.Join(' ', (await backend.GetValuesAsync(new KeyRequest([key]), CancellationToken.None)).Select(pair => $"{pair.Key}={pair.Value}").Order(StringComparer.Ordinal));
+    private FileBackend Open(string filter, params string[] files) => new(Settings(files) with { Filter = filter }, _time, _warnings.Add);
+
+    private static async Task<string> ReadAsync(FileBackend backend, string key, object? pass = null)
+    {
+        var pairs = await backend.GetValuesAsync(new KeyRequest([key]) { Pass = pass }, CancellationToken.None);
+        return string.Join(' ', pairs.Select(pair => $"{pair.Key}={pair.Value}").Order(StringComparer.Ordinal));
+    }
 }

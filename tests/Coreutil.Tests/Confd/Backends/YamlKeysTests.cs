@@ -15,25 +15,29 @@ public sealed class YamlKeysTests
     [InlineData("a: &x {b: 1, c: 2}\nd:\n  <<: *x\n  c: 3", "/a/b=1 /a/c=2 /d/b=1 /d/c=3")]
     [InlineData("a: &x {k: 1}\nb: &y {k: 2, l: 2}\nc:\n  <<: [*x, *y]", "/a/k=1 /b/k=2 /b/l=2 /c/k=2 /c/l=2 /c/k=1")]
     [InlineData("a: \"017\"\nb: !!str 017\nc: ~", "/a=017 /b=017")]
+    [InlineData("{\"id\": 123456789012345678901}", "/id=123456789012345678901")]
+    [InlineData("a:\n  b: \"x\n  z\"\n  c: [1,\n  2]", "/a/b=x z /a/c/0=1 /a/c/1=2")]
     [InlineData("", "")]
     [InlineData("~", "")]
     public void A_tree_is_flattened_to_keys(string yaml, string keys) =>
-        Assert.Equal(keys, string.Join(' ', YamlKeys.Read(yaml).Select(pair => $"{pair.Key}={pair.Value}")));
+        Assert.Equal(keys, string.Join(' ', Read(yaml).Select(pair => $"{pair.Key}={pair.Value}")));
 
     [Theory]
-    [InlineData("x", "yaml: unmarshal errors: the top level is no map of keys")]
-    [InlineData("a: *x", "yaml: unknown anchor 'x' referenced")]
-    [InlineData("a: {<<: 1}", "yaml: map merge requires map or sequence of maps as the value")]
-    [InlineData("[1]: 2", "yaml: a key is no plain text")]
+    [InlineData("x", "line 1: the top level is no map of keys")]
+    [InlineData("a: *x", "line 1: unknown anchor 'x' referenced: put a text with * in quotes")]
+    [InlineData("a: {<<: 1}", "line 1: map merge requires map or sequence of maps as the value")]
+    [InlineData("[1]: 2", "line 1: a key is no plain text: put it in quotes")]
+    [InlineData("a: 1\nb: 2\nc:\n\td: 3", "line 4: this line is indented with a tab, which YAML forbids: use spaces")]
     public void An_invalid_tree_is_refused(string yaml, string complaint) =>
-        Assert.Equal(complaint, Assert.Throws<ConfdException>(() => YamlKeys.Read(yaml)).Message);
+        Assert.Equal($"k.yml: yaml: {complaint}", Assert.Throws<ConfdException>(() => Read(yaml)).Message);
 
     [Fact]
     public void Nesting_is_limited_to_two_hundred_levels()
     {
-        Assert.Single(YamlKeys.Read($"a: {new string('[', 198)}1{new string(']', 198)}"));
+        Assert.Single(Read($"a: {new string('[', 198)}1{new string(']', 198)}"));
         Assert.Equal(
-            "yaml: nested deeper than 200 levels", Assert.Throws<ConfdException>(() => YamlKeys.Read($"a: {new string('[', 199)}1{new string(']', 199)}")).Message);
+            "k.yml: yaml: line 1: the values are nested deeper than 200 levels",
+            Assert.Throws<ConfdException>(() => Read($"a: {new string('[', 199)}1{new string(']', 199)}")).Message);
     }
 
     [Theory]
@@ -46,14 +50,14 @@ public sealed class YamlKeysTests
         shape = shape.Replace("LONG", new string('k', 1000), StringComparison.Ordinal);
         string yaml = "a0: &a0 {k: v}\n" + string.Concat(Enumerable.Range(1, count).Select(n => $"a{n}: &a{n} {shape.Replace("P", $"a{n - 1}", StringComparison.Ordinal)}\n"));
 
-        Assert.Contains(complaint, Assert.Throws<ConfdException>(() => YamlKeys.Read(yaml)).Message, StringComparison.Ordinal);
+        Assert.Contains(complaint, Assert.Throws<ConfdException>(() => Read(yaml)).Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void An_open_bracket_is_an_error_of_the_file() => Assert.Throws<ConfdException>(() => YamlKeys.Read("a: [b\nc: d\n"));
+    public void An_open_bracket_is_an_error_of_the_file() => Assert.Throws<ConfdException>(() => Read("a: [b\nc: d\n"));
 
     [Fact]
-    public void A_long_list_is_not_nested() => Assert.Equal(1000, YamlKeys.Read($"a: [{string.Join(',', Enumerable.Range(0, 1000))}]").Count());
+    public void A_long_list_is_not_nested() => Assert.Equal(1000, Read($"a: [{string.Join(',', Enumerable.Range(0, 1000))}]").Count);
 
     // YAML 1.1. Upstream confd converts each value to text in this way.
     [Theory]
@@ -70,7 +74,10 @@ public sealed class YamlKeysTests
     [InlineData("1_000", "1000")]
     [InlineData("018", "18")]
     [InlineData("9223372036854775807", "9223372036854775807")]
-    [InlineData("9223372036854775808", null)]
+    [InlineData("9223372036854775808", "9223372036854775808")]
+    [InlineData("0xDEADBEEFDEADBEEFDEADBEEFDEADBEEFDEADBEEF", "0xDEADBEEFDEADBEEFDEADBEEFDEADBEEFDEADBEEF")]
+    [InlineData("0123456789012345678901", "0123456789012345678901")]
+    [InlineData("1234e567", "1234e567")]
     [InlineData("-9223372036854775808", "-9223372036854775808")]
     [InlineData("1e3", "1000")]
     [InlineData("1.50", "1.5")]
@@ -78,5 +85,32 @@ public sealed class YamlKeysTests
     [InlineData("12:30", "12:30")]
     [InlineData("0x", "0x")]
     [InlineData("text", "text")]
-    public void A_plain_scalar_is_written_as_its_value(string text, string? value) => Assert.Equal(value, YamlScalar.Resolve(text));
+    public void A_plain_scalar_is_written_as_its_value(string text, string? value) =>
+        Assert.Equal(value, YamlScalar.Resolve(text, isForkForm: false));
+
+    [Theory]
+    [InlineData("on", "on")]
+    [InlineData("NO", "NO")]
+    [InlineData("True", "true")]
+    public void In_the_forks_form_only_true_and_false_are_truth_values(string text, string value) =>
+        Assert.Equal(value, YamlScalar.Resolve(text, isForkForm: true));
+
+    [Theory]
+    [InlineData("a: 1\n---\na: 2\nb: 2", "line 3: this is behind the first document, so its keys are not read")]
+    [InlineData("a: 1\n---\n---\nb: 2", "line 4: this is behind the first document")]
+    [InlineData("a: 1\n---\nb: *none", "line 3: this is behind the first document")]
+    [InlineData("a: 2\na: 1", "line 2: \"a\" is also in line 1")]
+    public void A_value_that_gives_no_key_is_named(string yaml, string warning)
+    {
+        var read = YamlKeys.Read(yaml, "k.yml", isForkForm: false);
+
+        Assert.Equal(new("/a", "1"), read.Pairs[^1]);
+        Assert.StartsWith($"k.yml: yaml: {warning}", Assert.Single(read.Warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_marks_around_one_document_cause_no_warning() =>
+        Assert.Empty(YamlKeys.Read("---\na: 1\n...\n---\n# end\n", "k.yml", isForkForm: false).Warnings);
+
+    private static IReadOnlyList<KeyValuePair<string, string>> Read(string yaml) => YamlKeys.Read(yaml, "k.yml", isForkForm: false).Pairs;
 }
