@@ -60,7 +60,8 @@ public sealed class Validation(ConfdSettings settings, ConfdToml toml, ILogger l
             FileOwner.Resolve(resource.Owner, resource.Group);
             if (File.Exists(resource.TemplatePath) || Permission.Hides(resource.TemplatePath))
             {
-                TemplateFile.Parse(resource.TemplatePath, Functions(), resource.Delimiters, []);
+                var template = TemplateFile.Parse(resource.TemplatePath, Functions(), resource.Delimiters, settings);
+                faults.AddRange(template.CheckIncludes().Select(fault => $"{path}: {fault}"));
             }
             else
             {

@@ -12,10 +12,11 @@ internal static class CollectionFunctions
         DefineVariadic("map", [GoTypes.Interface], Map),
         new("reverse", [GoTypes.Interface], values => Reverse(values[0])),
         Define("sortByLength", [GoTypes.StringSlice], values => Sort(values[0], element => ((string)element!).Length)),
-        Define("sortKVByLength", [KeyPair.SliceType], values => Sort(values[0], element => ((KeyPair)element!).Key.Length)),
+        Define("sortKVByLength", [KeyPair.SliceType], values =>
+            Sort(values[0], element => ((KeyPair)element!).Key.Length).As(KeyPair.SliceType)),
     ];
 
-    private static GoMap Map(Value[] values)
+    public static GoMap Map(Value[] values)
     {
         if (values.Length % 2 != 0)
         {
@@ -31,10 +32,10 @@ internal static class CollectionFunctions
         return map;
     }
 
-    /// <summary>Reverses a []string. Any other value is returned unchanged, even the result of gets.</summary>
-    private static Value Reverse(Value value)
+    /// <summary>Reverses a []string or the result of sortKVByLength. Any other value stays unchanged, even the result of gets.</summary>
+    public static Value Reverse(Value value)
     {
-        if (value.Data is GoSlice { TypeName: GoTypes.StringSlice } slice)
+        if (value.Data is GoSlice { TypeName: GoTypes.StringSlice or KeyPair.SliceType } slice)
         {
             slice.Elements.Reverse();
         }

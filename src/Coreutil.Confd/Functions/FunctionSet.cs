@@ -3,11 +3,26 @@ using Coreutil.Confd.Templates;
 
 namespace Coreutil.Confd.Functions;
 
-/// <summary>All template functions: those of confd 0.16 and master, two of 0.6.3 that old templates still use, and additions of coreutil.</summary>
+/// <summary>
+/// All template functions: those of confd 0.16 and master, two of 0.6.3 that old templates still use, those of the fork abtreece/confd, and
+/// additions of coreutil.
+/// </summary>
 internal static class FunctionSet
 {
-    public static IEnumerable<TemplateFunction> Create(KeyMap keys, HostView host) =>
-        [.. StoreFunctions.Create(keys), .. TextFunctions.All, .. NumberFunctions.All, .. CollectionFunctions.All, .. HelperFunctions.All, .. new RegexpFunctions().All, .. HostFunctions.Create(host)];
+    /// <summary>Creates the functions for one rendering. Of two with the same name, the later one counts.</summary>
+    public static IEnumerable<TemplateFunction> Create(KeyMap keys, HostView host, bool isForkForm = false) =>
+    [
+        .. StoreFunctions.Create(keys),
+        .. TextFunctions.All,
+        .. WordFunctions.All,
+        .. NumberFunctions.All,
+        .. CollectionFunctions.All,
+        .. HelperFunctions.All,
+        .. new RegexpFunctions().All,
+        .. HostFunctions.Create(host),
+        .. ForkFunctions.Added,
+        .. isForkForm ? ForkFunctions.Changed : [],
+    ];
 
     internal static TemplateFunction Define(string name, ImmutableArray<string> parameters, Func<Value[], object> body) =>
         new(name, parameters, values => Value.Of(body(values)));

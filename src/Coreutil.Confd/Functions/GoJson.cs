@@ -42,7 +42,7 @@ internal sealed class GoJson
         return new FunctionException($"json: cannot unmarshal {kind} into Go value of type {type}");
     }
 
-    private static object? Parse(string text) =>
+    public static object? Parse(string text) =>
         GoJsonSyntax.Refuse(GoText.ToBytes(text)) is { } failure ? throw new FunctionException(failure) : new GoJson(text).ReadValue();
 
     private object? ReadValue()

@@ -19,10 +19,14 @@ internal sealed class GoTime : GoObject
     /// <summary>The machine's time zone, or null for UTC.</summary>
     private readonly TimeZoneInfo? _zone;
 
-    private GoTime(Int128 nanoseconds, TimeZoneInfo? zone)
+    /// <summary>The machine's time zone with Go's name for it, also if this time is in UTC.</summary>
+    private readonly (TimeZoneInfo Zone, string Name) _local;
+
+    private GoTime(Int128 nanoseconds, TimeZoneInfo? zone, (TimeZoneInfo Zone, string Name) local)
     {
         _nanoseconds = nanoseconds;
         _zone = zone;
+        _local = local;
     }
 
     public override string TypeName => Type;
@@ -48,7 +52,8 @@ internal sealed class GoTime : GoObject
 
     private long UnixSeconds => (long)(_nanoseconds / NanosecondsPerSecond) - _unixEpochSeconds;
 
-    public static GoTime At(DateTimeOffset now, TimeZoneInfo zone) => new((Int128)now.UtcTicks * NanosecondsPerTick, zone);
+    public static GoTime At(DateTimeOffset now, TimeZoneInfo zone, string zoneName) =>
+        new((Int128)now.UtcTicks * NanosecondsPerTick, zone, (zone, zoneName));
 
     public override bool TryGetMethod(string name, [NotNullWhen(true)] out TemplateFunction? method)
     {
@@ -68,9 +73,9 @@ internal sealed class GoTime : GoObject
             "Minute" => Method(name, [], _ => (long)Wall.Minute),
             "Second" => Method(name, [], _ => (long)Wall.Second),
             "Nanosecond" => Method(name, [], _ => Nanosecond),
-            "UTC" => Method(name, [], _ => new GoTime(_nanoseconds, null)),
-            "Local" => Method(name, [], _ => this),
-            "Location" => Method(name, [], _ => Location),
+            "UTC" => Method(name, [], _ => new GoTime(_nanoseconds, null, _local)),
+            "Local" => Method(name, [], _ => new GoTime(_nanoseconds, _local.Zone, _local)),
+            "Location" => Method(name, [], _ => _zone is null ? "UTC" : _local.Name),
             "Add" => Method(name, [GoTypes.Duration], values => With(_nanoseconds + Number(values[0]))),
             "AddDate" => Method(name, [GoTypes.Int, GoTypes.Int, GoTypes.Int], values => AddDate(Number(values[0]), Number(values[1]), Number(values[2]))),
             "Truncate" => Method(name, [GoTypes.Duration], values => Truncate(Number(values[0]))),
@@ -105,7 +110,7 @@ internal sealed class GoTime : GoObject
 
     private TimeSpan OffsetAt(DateTime instant) => _zone?.GetUtcOffset(instant) ?? TimeSpan.Zero;
 
-    private GoTime With(Int128 nanoseconds) => new(nanoseconds, _zone);
+    private GoTime With(Int128 nanoseconds) => new(nanoseconds, _zone, _local);
 
     /// <summary>Rounds down to a multiple of the duration since the zero time, not since 1970.</summary>
     private GoTime Truncate(long duration) => duration <= 0 ? this : With(_nanoseconds - (_nanoseconds % duration));
@@ -144,5 +149,5 @@ internal sealed class GoTime : GoObject
         }
     }
 
-    private string Format(string layout) => GoTimeLayout.Format(layout, Wall, (int)Nanosecond, Offset, ZoneName());
+    public string Format(string layout) => GoTimeLayout.Format(layout, Wall, (int)Nanosecond, Offset, ZoneName());
 }

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using Coreutil.Confd.Templates;
 using Coreutil.Core.Go;
@@ -17,8 +18,36 @@ internal static class HostFunctions
         Define("lookupIPV4", [GoTypes.String], values => Lookup(values, address => address.Contains('.', StringComparison.Ordinal))),
         Define("lookupIPV6", [GoTypes.String], values => Lookup(values, address => address.Contains(':', StringComparison.Ordinal))),
         Define("lookupSRV", [GoTypes.String, GoTypes.String, GoTypes.String], values => LookupServices(host, values)),
-        Define("datetime", [], _ => GoTime.At(host.Time.GetLocalNow(), host.Time.LocalTimeZone)),
+        Define("lookupIfaceIPV4", [GoTypes.String], values => FirstAddressOf(Text(values[0]), AddressFamily.InterNetwork)),
+        Define("lookupIfaceIPV6", [GoTypes.String], values => FirstAddressOf(Text(values[0]), AddressFamily.InterNetworkV6)),
+        Define("hostname", [], _ => GoText.FromUtf16(Dns.GetHostName())),
+        Define("datetime", [], _ => GoTime.At(host.Time.GetLocalNow(), host.Time.LocalTimeZone, NameOfLocalZone(host.Variable("TZ")))),
     ];
+
+    /// <summary>Go names the local zone as TZ does, "Local" if it comes from /etc/localtime, and "UTC" if its file is missing.</summary>
+    private static string NameOfLocalZone(string? variable)
+    {
+        const string SystemZone = "/etc/localtime";
+        string name = variable is [':', .. var rest] ? rest : variable ?? SystemZone;
+        if (!File.Exists(Path.Combine("/usr/share/zoneinfo", name)))
+        {
+            return "UTC";
+        }
+
+        return name == SystemZone ? "Local" : GoText.FromUtf16(name);
+    }
+
+    /// <summary>As in the fork, the text is empty if there is no such interface or address.</summary>
+    private static string FirstAddressOf(string name, AddressFamily family)
+    {
+        // .NET reads /etc/resolv.conf with the interfaces, and throws if the directory is missing.
+        var interfaces = Directory.Exists("/etc") ? NetworkInterface.GetAllNetworkInterfaces() : [];
+        return interfaces.Where(network => network.Name == GoText.ToUtf16(name))
+            .SelectMany(network => network.GetIPProperties().UnicastAddresses)
+            .Where(unicast => unicast.Address.AddressFamily == family)
+            .Select(unicast => AsGoWrites(unicast.Address))
+            .FirstOrDefault("");
+    }
 
     /// <summary>Reads an environment variable. The default is also used if the variable is empty.</summary>
     private static string Variable(HostView host, Value[] values)
@@ -57,7 +86,8 @@ internal static class HostFunctions
         return new GoSlice(ServiceRecord.SliceType, records.OrderBy(ServiceRecord.SortKey, StringComparer.Ordinal).Select(record => (object?)new ServiceRecord(record)));
     }
 
-    private static GoSlice Lookup(Value[] values, Func<string, bool> isWanted) => GoSlice.OfStrings([.. Addresses(GoText.ToUtf16(Text(values[0]))).Where(isWanted)]);
+    private static GoSlice Lookup(Value[] values, Func<string, bool> isWanted) =>
+        GoSlice.OfStrings([.. Addresses(GoText.ToUtf16(Text(values[0]))).Where(isWanted)]).NilIfEmpty();
 
     /// <summary>Looks up addresses. As in upstream confd, a failure gives an empty list.</summary>
     private static string[] Addresses(string host)

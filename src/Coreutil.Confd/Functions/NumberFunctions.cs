@@ -34,7 +34,7 @@ internal static class NumberFunctions
 
     private static long NotZero(long divisor) => divisor != 0 ? divisor : throw new FunctionException("runtime error: integer divide by zero");
 
-    private static GoSlice Sequence(long first, long last)
+    public static GoSlice Sequence(long first, long last)
     {
         Limits.CheckList((Int128)last - first + 1, "seq");
         return new GoSlice(GoTypes.IntSlice, first > last ? [] : Enumerable.Range(0, (int)(last - first + 1)).Select(i => (object?)(first + i)));

@@ -11,7 +11,7 @@ internal static class StoreFunctions
     [
         Define("exists", [GoTypes.String], values => keys.Contains(Text(values[0]))),
         Define("get", [GoTypes.String], values => Pair(keys, Text(values[0]))),
-        Define("gets", [GoTypes.String], values => new GoSlice(KeyPair.ListType, keys.Match(Text(values[0])))),
+        Define("gets", [GoTypes.String], values => new GoSlice(KeyPair.ListType, keys.Match(Text(values[0]))).NilIfEmpty()),
         DefineVariadic("getv", [GoTypes.String, GoTypes.String], values => keys.GetOr(Text(values[0]), [.. values.Skip(1).Select(Text)])),
         Define("getvs", [GoTypes.String], values => GoSlice.OfStrings(keys.MatchValues(Text(values[0])))),
         Define("ls", [GoTypes.String], values => GoSlice.OfStrings(keys.List(Text(values[0])))),

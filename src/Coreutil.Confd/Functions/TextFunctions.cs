@@ -47,7 +47,7 @@ internal static class TextFunctions
     private static string MapRunes(string text, Func<Rune, Rune> map) => string.Concat(GoText.Runes(text).Select(part => GoText.FromRune(map(part.Rune))));
 
     /// <summary>Converts to lower case by Unicode's simple mapping. The invariant culture does not convert the dotted capital I.</summary>
-    private static Rune ToLower(Rune rune) => rune.Value == 'İ' ? new Rune('i') : Rune.ToLowerInvariant(rune);
+    public static Rune ToLower(Rune rune) => rune.Value == 'İ' ? new Rune('i') : Rune.ToLowerInvariant(rune);
 
     /// <summary>Replaces like Go. A negative count replaces all. An empty text matches before each character and at the end.</summary>
     private static string Replace(string text, string old, string replacement, long count)

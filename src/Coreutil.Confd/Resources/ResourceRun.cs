@@ -165,9 +165,8 @@ internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILog
 
         log.CompilingTemplate(resource.TemplatePath);
         var host = new HostView(name => settings.Environment.GetValueOrDefault(name), time, LookUpServices);
-        var template = TemplateFile.Parse(
-            resource.TemplatePath, FunctionSet.Create(keys, host), resource.Delimiters, TemplateFile.Partials(settings.ConfigDirectory));
-        return template.Execute(Value.Missing);
+        var functions = FunctionSet.Create(keys, host, settings.IsForkForm);
+        return TemplateFile.Parse(resource.TemplatePath, functions, resource.Delimiters, settings).Execute(Value.Missing);
     }
 
     /// <summary>Looks up SRV records. Templates are synchronous, so the rendering thread waits for the lookup.</summary>

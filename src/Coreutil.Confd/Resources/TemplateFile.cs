@@ -1,26 +1,27 @@
+using System.Text;
 using Coreutil.Confd.Settings;
 using Coreutil.Confd.Templates;
 using Coreutil.Core.Files;
+using Coreutil.Core.Go;
 
 namespace Coreutil.Confd.Resources;
 
-/// <summary>Loads a resource's template, and the partials that every template can call by their file name.</summary>
+/// <summary>Loads a resource's template, the partials that every template can call by their file name, and included files.</summary>
 internal static class TemplateFile
 {
-    public static Template Parse(
-        string path, IEnumerable<TemplateFunction> functions, Delimiters delimiters, IEnumerable<TemplateSource> partials)
+    private const int Limit = 16 << 20;
+
+    public static Template Parse(string path, IEnumerable<TemplateFunction> functions, Delimiters delimiters, ConfdSettings settings)
     {
+        string directory = Path.GetFullPath(Path.Combine(settings.ConfigDirectory, "templates"));
+        var files = new IncludedFiles(name => FindIncluded(directory, name), ComeFirst: settings.IsForkForm);
         try
         {
-            return Template.Parse(Path.GetFileName(path), File.ReadAllBytes(path), functions, delimiters, partials);
+            return Template.Parse(Path.GetFileName(path), Read(path), functions, delimiters, Partials(settings.ConfigDirectory), files);
         }
         catch (TemplateException bad)
         {
             throw new ConfdException($"Unable to process template {path}, {bad.Message}", bad);
-        }
-        catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
-        {
-            throw new ConfdException($"open {path}: {unreadable.Reason()}", unreadable);
         }
     }
 
@@ -33,6 +34,66 @@ internal static class TemplateFile
             : Directory.EnumerateFiles(directory, "*", SearchOption.AllDirectories)
                 .Where(path => !Path.GetFileName(path).StartsWith('.'))
                 .Order(StringComparer.Ordinal)
-                .Select(path => new TemplateSource(Path.GetRelativePath(directory, path), File.ReadAllBytes(path)));
+                .Select(path => new TemplateSource(Path.GetRelativePath(directory, path), Read(path)));
+    }
+
+    private static TemplateSource? FindIncluded(string directory, string name)
+    {
+        string path = GoPath.Join(directory, name);
+        if (!path.StartsWith(directory + "/", StringComparison.Ordinal))
+        {
+            throw new FunctionException(GoText.FromUtf16($"{GoQuote.Quote(name)} is not below {directory}, so it cannot be included"));
+        }
+
+        try
+        {
+            return File.Exists(path) || Permission.Hides(path) ? new TemplateSource(path[(directory.Length + 1)..], Read(path)) : null;
+        }
+        catch (ConfdException unreadable)
+        {
+            throw new FunctionException(GoText.FromUtf16(unreadable.Message), unreadable);
+        }
+    }
+
+    private static byte[] Read(string path)
+    {
+        try
+        {
+            return AsUtf8(InputBytes.Read(path, Limit), path);
+        }
+        catch (InputTooLargeException large)
+        {
+            throw new ConfdException(large.Message, large);
+        }
+        catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
+        {
+            throw new ConfdException($"open {path}: {unreadable.Reason()}", unreadable);
+        }
+    }
+
+    /// <summary>Converts UTF-16, in which no action would be found. Other templates keep their bytes, which are the output.</summary>
+    private static byte[] AsUtf8(byte[] bytes, string path)
+    {
+        var (encoding, markLength) = TextFile.Detect(bytes);
+        if (encoding is UTF8Encoding)
+        {
+            return bytes;
+        }
+
+        string text = TextFile.Decode(bytes, path).WithOwnLineEnds;
+        int damage = text.AsSpan().IndexOfAny('\0', '\uFFFD');
+        if (damage < 0)
+        {
+            return Encoding.UTF8.GetBytes(text);
+        }
+
+        // Without a mark it is a binary file, whose first bytes only looked like UTF-16.
+        if (markLength == 0)
+        {
+            return bytes;
+        }
+
+        int line = text.AsSpan(0, damage).Count('\n') + 1;
+        throw new ConfdException($"{path}:{line}: this line is damaged UTF-16: save the template as UTF-8");
     }
 }

@@ -8,13 +8,15 @@ namespace Coreutil.Confd.Templates;
 /// <summary>
 /// Executes the nodes of a template and writes the result. It remembers the last visited node, because errors name its position (confd.md §7.6).
 /// </summary>
-internal sealed class Evaluator(Template template, long mostSteps)
+internal sealed class Evaluator(Template main, long mostSteps)
 {
     private const int DeepestCall = 100000;
 
     private readonly StringBuilder _output = new();
+    private readonly HashSet<string> _including = new(StringComparer.Ordinal);
     private List<(string Name, Value Value)> _variables = [];
-    private string _executing = template.Name;
+    private Template _template = main;
+    private string _executing = main.Name;
     private Definition? _definition;
     private Node? _at;
     private int _depth;
@@ -30,8 +32,8 @@ internal sealed class Evaluator(Template template, long mostSteps)
     public string Run(Value data)
     {
         _variables = [("$", data)];
-        _definition = template.Find(template.Name)
-            ?? throw new TemplateException($"template: {template.Name}: {GoText.Quote(template.Name)} is an incomplete or empty template");
+        _definition = _template.Find(_executing)
+            ?? throw new TemplateException($"template: {_executing}: {GoText.Quote(_executing)} is an incomplete or empty template");
         WalkAll(data, _definition.Body);
         return _output.ToString();
     }
@@ -124,7 +126,7 @@ internal sealed class Evaluator(Template template, long mostSteps)
     {
         int scope = _variables.Count;
         var value = EvaluatePipeline(dot, range.Pipe);
-        var items = Items(value);
+        var items = Items(value, range.Pipe.Variables.Length);
         int loopScope = _variables.Count;
         bool isEmpty = true;
         var flow = Flow.Normal;
@@ -147,13 +149,26 @@ internal sealed class Evaluator(Template template, long mostSteps)
         return flow == Flow.Break ? Flow.Normal : flow;
     }
 
-    private IEnumerable<(Value Index, Value Element)> Items(Value value) => value.Data switch
+    private IEnumerable<(Value Index, Value Element)> Items(Value value, int variables) => value.Data switch
     {
         null => [],
+        long or byte or GoNamedInteger when variables > 1 =>
+            throw Fail($"can't use {GoFormat.Sprint(value.Data)} to iterate over more than one variable"),
+        long count => CountTo(count, number => number),
+        byte count => CountTo(count, number => (byte)number),
+        GoNamedInteger count => CountTo(count.Number, number => new GoNamedInteger(count.TypeName, number)),
         GoSlice slice => Enumerable.Range(0, slice.Length).Select(i => (Value.Of((long)i), slice[i])),
         GoMap map => map.Entries.Select(entry => (Value.Of(entry.Key), Value.Interface(entry.Value))).ToArray(),
         _ => throw Fail($"range can't iterate over {GoFormat.Sprint(value.Data)}"),
     };
+
+    private static IEnumerable<(Value Index, Value Element)> CountTo(long count, Func<long, object> typed)
+    {
+        for (long number = 0; number < count; number++)
+        {
+            yield return (Value.Missing, Value.Of(typed(number)));
+        }
+    }
 
     /// <summary>
     /// Sets the variables of a range. A single variable gets the element. With two variables, the first gets the index. The pipeline has already declared or
@@ -182,9 +197,9 @@ internal sealed class Evaluator(Template template, long mostSteps)
 
     private void WalkDefinition(string name, Func<Value> evaluateArgument)
     {
-        if (template.Find(name) is not { } called)
+        if (_template.Find(name) is not { } called)
         {
-            throw Fail(template.FaultOf(name) ?? $"template {GoText.Quote(name)} not defined");
+            throw Fail(_template.FaultOf(name) ?? $"template {GoText.Quote(name)} not defined");
         }
 
         if (_depth == DeepestCall || !RuntimeHelpers.TryEnsureSufficientExecutionStack())
@@ -208,10 +223,34 @@ internal sealed class Evaluator(Template template, long mostSteps)
     private Value Include(Value[] arguments)
     {
         int start = _output.Length;
-        WalkDefinition((string)arguments[0].Data!, () => arguments.Length > 1 ? arguments[1].Unwrap() : Value.Missing);
+        string name = (string)arguments[0].Data!;
+        var argument = arguments.Length > 1 ? arguments[1].Unwrap() : Value.Missing;
+        if (_template.FindIncluded(name) is { } file)
+        {
+            WalkFile(file, argument);
+        }
+        else
+        {
+            WalkDefinition(name, () => argument);
+        }
+
         string text = _output.ToString(start, _output.Length - start);
         _output.Length = start;
         return Value.Of(text);
+    }
+
+    private void WalkFile(Template file, Value argument)
+    {
+        if (!_including.Add(file.Name))
+        {
+            throw new FunctionException($"{file.Name} includes itself");
+        }
+
+        var outer = _template;
+        _template = file;
+        WalkDefinition(file.Name, () => argument);
+        _template = outer;
+        _including.Remove(file.Name);
     }
 
     private Value EvaluatePipeline(Value dot, Node.Pipeline pipe)
@@ -350,7 +389,7 @@ internal sealed class Evaluator(Template template, long mostSteps)
     private Value EvaluateFunction(Value dot, Node.Identifier identifier, Node node, ImmutableArray<Node> arguments, Value? final)
     {
         _at = identifier;
-        return EvaluateCall(dot, template.Function(identifier.Name), node, arguments, final);
+        return EvaluateCall(dot, _template.Function(identifier.Name), node, arguments, final);
     }
 
     /// <summary>Calls a function. The first word is the function's name. The value from the pipeline is the last argument.</summary>
@@ -374,17 +413,18 @@ internal sealed class Evaluator(Template template, long mostSteps)
             values[^1] = Validate(piped, function.ParameterType(arguments.Length));
         }
 
-        if (function.IsInclude)
-        {
-            _at = node;
-            return Include(values);
-        }
-
         try
         {
+            if (function.IsInclude)
+            {
+                _at = node;
+                return Include(values);
+            }
+
+            long? cost = function.Cost?.Invoke(values);
             var made = function.Body(values);
             Limits.CheckText(made.Data is string text ? text.Length : 0);
-            Step(Limits.CostOf(made));
+            Step(cost ?? Limits.CostOf(made));
             return made;
         }
         catch (FunctionException refused)

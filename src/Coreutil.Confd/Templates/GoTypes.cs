@@ -76,6 +76,12 @@ internal sealed class GoSlice(string typeName, object?[] elements, int start, in
 
     public int Length => length;
 
+    /// <summary>A nil slice is like an empty one, except in JSON.</summary>
+    public bool IsNil { get; private init; }
+
+    /// <summary>The place behind the last element is free. Of all views on the same elements, only the longest has it.</summary>
+    public bool HasRoom { get; private set; }
+
     public int Capacity => elements.Length - start;
 
     public Span<object?> Elements => elements.AsSpan(start, length);
@@ -87,6 +93,26 @@ internal sealed class GoSlice(string typeName, object?[] elements, int start, in
     public GoSlice Slice(int from, int to) => new(typeName, elements, start + from, to - from);
 
     public GoSlice Slice(int from, int to, int capacityEnd) => new(typeName, elements[..(start + capacityEnd)], start + from, to - from);
+
+    public GoSlice As(string otherType) => new(otherType, elements, start, length) { IsNil = IsNil };
+
+    public GoSlice NilIfEmpty() => new(typeName, elements, start, length) { IsNil = length == 0 };
+
+    /// <summary>Returns a longer slice. A copy reserves as much room again, so a loop of appends takes linear time.</summary>
+    public GoSlice Append(object? element)
+    {
+        Limits.CheckList(length + 1, "append");
+        var (target, first) = (elements, start);
+        if (!HasRoom)
+        {
+            (target, first) = (new object?[Math.Max(1, 2 * length)], 0);
+            Elements.CopyTo(target);
+        }
+
+        HasRoom = false;
+        target[first + length] = element;
+        return new GoSlice(typeName, target, first, length + 1) { HasRoom = first + length + 1 < target.Length };
+    }
 
     public static GoSlice OfStrings(IEnumerable<string> strings) => new(GoTypes.StringSlice, strings);
 }

@@ -185,9 +185,10 @@ internal sealed class Parser
         return _rangeDepth > 0 ? node : throw Fail($"{context} outside {{{{range}}}}");
     }
 
-    /// <summary>Parses an else. After "else if", the token "if" is left for <see cref="ParseBranch"/>.</summary>
-    private Node.Else ParseElse() =>
-        new(PeekNonSpace() is { Kind: TokenKind.If } following ? following.Position : Expect(TokenKind.RightDelimiter, "else").Position);
+    /// <summary>Parses an else. After "else if" and "else with", the second word is left for <see cref="ParseBranch"/>.</summary>
+    private Node.Else ParseElse() => PeekNonSpace() is { Kind: TokenKind.If or TokenKind.With } following
+        ? new(following.Position)
+        : new(Expect(TokenKind.RightDelimiter, "else").Position);
 
     private Node.Branch ParseBranch(string context)
     {
@@ -195,12 +196,12 @@ internal sealed class Parser
         var pipe = ParsePipeline(context, TokenKind.RightDelimiter);
         var (body, end) = ParseList();
         ImmutableArray<Node> otherwise = [];
-        if (end is Node.Else && context == "if" && Peek().Kind == TokenKind.If)
+        if (end is Node.Else && Peek().Kind == (context == "if" ? TokenKind.If : TokenKind.With))
         {
             Next();
             Enter();
-            // A single end closes the whole chain of "else if".
-            otherwise = [ParseBranch("if")];
+            // A single end closes the whole chain of "else if" or "else with".
+            otherwise = [ParseBranch(context)];
             _nesting--;
         }
         else if (end is Node.Else)
@@ -405,7 +406,7 @@ internal sealed class Parser
             case TokenKind.Nil:
                 return new Node.Nil(token.Position);
             case TokenKind.Variable:
-                return _variables.Contains(token.Text)
+                return _variables.LastIndexOf(token.Text) >= 0
                     ? new Node.Variable(token.Position, token.Text, [])
                     : throw Fail($"undefined variable {GoText.Quote(token.Text)}");
             case TokenKind.Field:

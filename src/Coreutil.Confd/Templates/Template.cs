@@ -9,11 +9,25 @@ internal sealed class Template
     private readonly Dictionary<string, TemplateFunction> _functions;
     private readonly Dictionary<string, Definition> _definitions = new(StringComparer.Ordinal);
     private readonly Dictionary<string, string> _faults = new(StringComparer.Ordinal);
+    private readonly Delimiters _delimiters;
+    private readonly IncludedFiles? _files;
 
-    private Template(string name, Dictionary<string, TemplateFunction> functions)
+    /// <summary>The template of the resource. An included file can call its definitions and partials.</summary>
+    private readonly Template _main;
+
+    /// <summary>The included files by the names that asked for them. Null: there is no such file.</summary>
+    private readonly Dictionary<string, Template?> _included;
+
+    private Template(
+        TemplateSource source, Dictionary<string, TemplateFunction> functions, Delimiters delimiters, IncludedFiles? files, Template? main)
     {
-        Name = name;
+        Name = GoText.FromUtf16(source.Name);
         _functions = functions;
+        _delimiters = delimiters;
+        _files = files;
+        _main = main ?? this;
+        _included = main?._included ?? new(StringComparer.Ordinal);
+        Add(source);
     }
 
     /// <summary>The file's base name, which error messages contain.</summary>
@@ -25,9 +39,10 @@ internal sealed class Template
     /// <param name="functions">The functions that the template can call.</param>
     /// <param name="delimiters">The delimiters of actions. Null: the default ones.</param>
     /// <param name="partials">Files whose templates can be called. An invalid partial is an error only if it is called.</param>
+    /// <param name="files">Further files for <c>include</c>, which are read when it names them.</param>
     public static Template Parse(
         string name, ReadOnlySpan<byte> bytes, IEnumerable<TemplateFunction> functions,
-        Delimiters? delimiters = null, IEnumerable<TemplateSource>? partials = null)
+        Delimiters? delimiters = null, IEnumerable<TemplateSource>? partials = null, IncludedFiles? files = null)
     {
         var byName = new Dictionary<string, TemplateFunction>(StringComparer.Ordinal);
         foreach (var function in Builtins.All.Concat(functions))
@@ -35,11 +50,10 @@ internal sealed class Template
             byName[function.Name] = function;
         }
 
-        var template = new Template(GoText.FromUtf16(name), byName);
-        template.Add(new TemplateSource(name, bytes.ToArray()), delimiters ?? Delimiters.Default);
+        var template = new Template(new TemplateSource(name, bytes.ToArray()), byName, delimiters ?? Delimiters.Default, files, main: null);
         foreach (var partial in partials ?? [])
         {
-            template.AddPartial(partial, delimiters ?? Delimiters.Default);
+            template.AddPartial(partial);
         }
 
         return template;
@@ -48,29 +62,96 @@ internal sealed class Template
     /// <summary>Executes the template. If it throws <see cref="TemplateException"/>, there is no output.</summary>
     public byte[] Execute(Value data, long mostSteps = Limits.MostSteps) => GoText.ToBytes(new Evaluator(this, mostSteps).Run(data));
 
-    public Definition? Find(string name) => _definitions.GetValueOrDefault(name);
+    public Definition? Find(string name) => _definitions.GetValueOrDefault(name) ?? _main._definitions.GetValueOrDefault(name);
+
+    /// <summary>Returns the file that <c>include</c> means by this name, or null if it means a definition or partial.</summary>
+    /// <exception cref="FunctionException">The name means nothing, or the file is unreadable or invalid.</exception>
+    public Template? FindIncluded(string name)
+    {
+        bool isDefined = Find(name) is not null || FaultOf(name) is not null;
+        if (isDefined && _files is not { ComeFirst: true })
+        {
+            return null;
+        }
+
+        if (!_included.TryGetValue(name, out var file))
+        {
+            file = _included[name] = _files?.Find(GoText.ToUtf16(name)) is { } source ? ParseIncluded(source) : null;
+        }
+
+        return file is not null || isDefined
+            ? file
+            : throw new FunctionException($"template {GoText.Quote(name)} not defined, and neither templates nor partials has such a file");
+    }
+
+    /// <summary>Returns what is wrong with the files that this one includes by a constant name, and with those that they include.</summary>
+    public List<string> CheckIncludes()
+    {
+        var faults = new List<string>();
+        var seen = new HashSet<string>(StringComparer.Ordinal);
+        var waiting = new Queue<Template>([this]);
+        while (waiting.TryDequeue(out var template))
+        {
+            foreach (var (name, line) in template.ConstantIncludes())
+            {
+                try
+                {
+                    if (template.FindIncluded(name) is { } file && seen.Add(file.Name))
+                    {
+                        waiting.Enqueue(file);
+                    }
+                }
+                catch (FunctionException fault)
+                {
+                    faults.Add(GoText.ToUtf16($"template: {template.Name}:{line}: include: {fault.Message}"));
+                }
+            }
+        }
+
+        return faults;
+    }
 
     /// <summary>Returns why the partial with this name is invalid, or null.</summary>
-    public string? FaultOf(string name) => _faults.GetValueOrDefault(name);
+    public string? FaultOf(string name) => _main._faults.GetValueOrDefault(name);
 
     public TemplateFunction Function(string name) => _functions[name];
 
+    private IEnumerable<(string Name, int Line)> ConstantIncludes()
+    {
+        Token[] words = [.. Lexer.Tokenize(_definitions[Name].Text, _delimiters).Where(token => token.Kind != TokenKind.Space)];
+        return words.Zip(words.Skip(1))
+            .Where(pair => pair is ({ Kind: TokenKind.Identifier, Text: "include" }, { Kind: TokenKind.String or TokenKind.RawString }))
+            .Select(pair => (GoUnquote.Text(pair.Second.Text)!, pair.Second.Line));
+    }
+
+    private Template ParseIncluded(TemplateSource source)
+    {
+        try
+        {
+            return new Template(source, _functions, _delimiters, _files, _main);
+        }
+        catch (TemplateException bad)
+        {
+            throw new FunctionException(GoText.FromUtf16(bad.Message), bad);
+        }
+    }
+
     /// <summary>Adds the templates of a file. The file's own definitions have priority over partials, and earlier partials over later ones.</summary>
-    private void Add(TemplateSource source, Delimiters delimiters)
+    private void Add(TemplateSource source)
     {
         string file = GoText.FromUtf16(source.Name);
         string text = GoText.FromBytes(source.Bytes);
-        foreach (var (name, body) in Parser.Parse(file, text, delimiters, _functions.Keys))
+        foreach (var (name, body) in Parser.Parse(file, text, _delimiters, _functions.Keys))
         {
             _definitions.TryAdd(name, new Definition(file, text, body));
         }
     }
 
-    private void AddPartial(TemplateSource partial, Delimiters delimiters)
+    private void AddPartial(TemplateSource partial)
     {
         try
         {
-            Add(partial, delimiters);
+            Add(partial);
         }
         catch (TemplateException bad)
         {

@@ -19,6 +19,9 @@ internal sealed record TemplateFunction(string Name, ImmutableArray<string> Para
     /// <summary>The function calls the template that its first argument names. The evaluator does this itself.</summary>
     public bool IsInclude { get; init; }
 
+    /// <summary>Returns the steps that a call with these arguments counts as. Null: the size of the result counts.</summary>
+    public Func<Value[], long>? Cost { get; init; }
+
     public int FixedCount => Parameters.Length - (IsVariadic ? 1 : 0);
 
     public string ParameterType(int index) => Parameters[Math.Min(index, Parameters.Length - 1)];

@@ -150,14 +150,32 @@ public sealed class FunctionsTests
         var zone = TimeZoneInfo.FindSystemTimeZoneById(id);
         var time = TimeZoneInfo.ConvertTime(new DateTimeOffset(2026, month, 2, 3, 4, 5, TimeSpan.Zero), zone);
 
-        Assert.EndsWith(" " + name, GoTime.At(time, zone).Text, StringComparison.Ordinal);
+        Assert.EndsWith(" " + name, GoTime.At(time, zone, id).Text, StringComparison.Ordinal);
+    }
+
+    // Go's time.Local has the name that TZ gives it.
+    [Theory]
+    [InlineData("UTC", "UTC")]
+    [InlineData("", "UTC")]
+    [InlineData("Europe/Berlin", "Europe/Berlin")]
+    [InlineData(":Europe/Berlin", "Europe/Berlin")]
+    [InlineData("/usr/share/zoneinfo/Asia/Tokyo", "/usr/share/zoneinfo/Asia/Tokyo")]
+    [InlineData("No/Where", "UTC")]
+    [InlineData(null, "Local")]
+    public void The_location_of_a_time_follows_TZ(string? variable, string location)
+    {
+        Assert.SkipWhen(variable is null && !File.Exists("/etc/localtime"), "this host has no /etc/localtime");
+        var functions = FunctionSet.Create(KeyMap.Create([], "/"), new HostView(_ => variable, new EagerTime()));
+        var template = Template.Parse("t", "{{datetime.Location}} {{datetime.UTC.Location}} {{datetime.UTC.Local.Location}}"u8, functions);
+
+        Assert.Equal($"{location} UTC {location}", Encoding.UTF8.GetString(template.Execute(Value.Missing)));
     }
 
     [Fact]
     public void A_time_moved_across_the_end_of_summer_time_has_the_new_offset_and_the_same_hour()
     {
         var zone = TimeZoneInfo.FindSystemTimeZoneById("Europe/Berlin");
-        var summer = GoTime.At(new DateTimeOffset(2026, 7, 2, 3, 4, 5, TimeSpan.Zero), zone);
+        var summer = GoTime.At(new DateTimeOffset(2026, 7, 2, 3, 4, 5, TimeSpan.Zero), zone, zone.Id);
         Assert.True(summer.TryGetMethod("AddDate", out var addDate));
 
         Assert.Equal("2026-07-02 05:04:05 +0200 CEST", summer.Text);

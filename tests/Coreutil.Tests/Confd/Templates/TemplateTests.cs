@@ -23,7 +23,7 @@ public sealed class TemplateTests
     [InlineData("{{$x : 1}}", "template: t:1: undefined variable \"$x\"")]
     [InlineData("\n{{nope}}", "template: t:2: function \"nope\" not defined")]
     [InlineData("{{if true}}a", "template: t:1: unexpected EOF")]
-    [InlineData("{{with \"\"}}a{{else with \"x\"}}b{{end}}", "template: t:1: unexpected <with> in else")]
+    [InlineData("{{if \"\"}}a{{else with \"x\"}}b{{end}}", "template: t:1: unexpected <with> in input")]
     [InlineData("{{1 | 2}}", "template: t:1: non executable command in pipeline stage 2")]
     [InlineData("{{break}}", "template: t:1: {{break}} outside {{range}}")]
     [InlineData("{{define \"T\"}}a{{end}}{{define \"T\"}}b{{end}}", "template: t:1: template: multiple definition of template \"T\"")]
@@ -70,7 +70,9 @@ public sealed class TemplateTests
     [InlineData("{{$d := json \"{\\\"a\\\":1}\"}}{{add $d.a 1}}", "template: t:1:34: executing \"t\" at <$d.a>: wrong type for value; expected int; got float64")]
     [InlineData("{{template \"T\"}}{{toUpper 5}}{{define \"T\"}}{{end}}", "template: t:1:26: executing \"t\" at <5>: expected string; found 5")]
     [InlineData("{{template \"T\"}}{{define \"T\"}}{{template \"U\"}}{{toUpper 5}}{{end}}{{define \"U\"}}{{end}}", "template: t:1:56: executing \"T\" at <5>: expected string; found 5")]
-    [InlineData("{{range 3}}{{end}}", "template: t:1:8: executing \"t\" at <3>: range can't iterate over 3")]
+    [InlineData("{{range 2.5}}{{end}}", "template: t:1:8: executing \"t\" at <2.5>: range can't iterate over 2.5")]
+    [InlineData(
+        "{{range $i, $e := 3}}{{end}}", "template: t:1:18: executing \"t\" at <3>: can't use 3 to iterate over more than one variable")]
     [InlineData("{{template \"T\"}}{{define \"T\"}}{{template \"T\"}}{{end}}", "template: t:1:41: executing \"T\" at <{{template \"T\"}}>: exceeded maximum template depth (100000)")]
     public void An_error_points_at_the_node_visited_last(string template, string expected) =>
         Assert.Equal(expected, Assert.Throws<TemplateException>(() => Render(template)).Message);
@@ -105,6 +107,14 @@ public sealed class TemplateTests
     [InlineData("{{0x1p4}} {{0b101}} {{`a\\`}}", "16 5 a\\")]
     [InlineData("{{block \"T\" 5}}<{{.}}>{{end}}{{template \"T\" 6}}", "<5><6>")]
     public void Values_are_printed_in_every_format_of_Go(string template, string expected) => Assert.Equal(expected, Render(template));
+
+    // Go 1.22 and 1.23 added these.
+    [Theory]
+    [InlineData("{{range 3}}{{.}}{{end}} {{range $i := 9}}{{$i}}{{if eq $i 1}}{{break}}{{end}}{{end}}", "012 01")]
+    [InlineData("{{range 0}}a{{else}}b{{end}}{{range -1}}a{{else}}b{{end}}", "bb")]
+    [InlineData("{{with 0}}a{{else with ``}}b{{else with `x`}}{{.}}{{else}}c{{end}}", "x")]
+    [InlineData("{{with 0}}a{{else with 0}}b{{else}}c{{end}}", "c")]
+    public void Range_counts_and_with_has_a_chain(string template, string expected) => Assert.Equal(expected, Render(template));
 
     private static string Render(string template)
     {
