@@ -22,6 +22,11 @@ internal sealed class Confd(Bench bench, Contender confd, Member store, int temp
                 new Confd(bench, confd, cluster.Leader, templates).MeasureChanges();
             }
         }
+
+        foreach (var confd in bench.Turns([Contender.Ours("confd")]))
+        {
+            ConfdGrowth.Measure(bench, confd);
+        }
     }
 
     private static string Key(int template) => $"/templates/{template}/value";

@@ -18,6 +18,8 @@ internal sealed record Scale
         Watchers = [10, 50],
         Keys = [500, 2_000],
         Templates = [1, 5],
+        Services = [2, 20],
+        Resources = [2, 20],
         Machines = [2, 4],
         Units = [2, 10],
         DeployedUnits = [2, 20],
@@ -44,6 +46,12 @@ internal sealed record Scale
     public int[] Keys { get; init; } = [3_000, 30_000, 300_000];
 
     public int[] Templates { get; init; } = [1, 1_000];
+
+    /// <summary>The directories that a template of confd searches in a loop.</summary>
+    public int[] Services { get; init; } = [200, 2_000];
+
+    /// <summary>The resources of confd that read one file.</summary>
+    public int[] Resources { get; init; } = [20, 200];
 
     public int[] Machines { get; init; } = [10, 100, 1_000];
 
