@@ -87,8 +87,8 @@ internal static class TemplateFile
             return Encoding.UTF8.GetBytes(text);
         }
 
-        // Without a mark it is a binary file, whose first bytes only looked like UTF-16.
-        if (markLength == 0)
+        // The first bytes of a binary file can look like UTF-16, but hardly like both a mark and an ASCII character.
+        if (markLength == 0 || !char.IsAscii(text[0]))
         {
             return bytes;
         }

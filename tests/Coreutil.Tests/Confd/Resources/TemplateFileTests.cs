@@ -35,6 +35,7 @@ public sealed class TemplateFileTests : IDisposable
     [Theory]
     [InlineData("e40d0a")]
     [InlineData("010002000000ff")]
+    [InlineData("fffe007880")]
     public void A_template_that_is_no_Unicode_keeps_its_bytes(string hexadecimal)
     {
         File.WriteAllBytes(_workshop["templates/main"], Convert.FromHexString(hexadecimal));
