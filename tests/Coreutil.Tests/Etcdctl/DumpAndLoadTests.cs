@@ -1,10 +1,14 @@
+using System.Buffers;
 using System.Collections.Concurrent;
+using System.IO.Pipelines;
+using System.Text;
 using Coreutil.Applets.Etcdctl;
 using Coreutil.Applets.Etcdctl.Commands;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Tests.Etcd.Client;
 using Coreutil.Tests.Fleet.Registry;
+using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Etcdctl;
 
@@ -93,6 +97,55 @@ public sealed class DumpAndLoadTests
         Assert.Equal(4, await LoadAsync(new FakeKeys(), $"\uFEFF{Checked}\n{Checked}\n".ReplaceLineEndings("\r\n")));
     }
 
+    [Fact]
+    public async Task Each_way_to_save_a_dump_loads_the_same_keys_from_a_file_and_from_a_pipe()
+    {
+        foreach (var (name, bytes) in SavedText.VariantsOf(Checked.Replace("\"1\"", "\"größe 🙂\"", StringComparison.Ordinal) + "\n"))
+        {
+            foreach (var dump in (Stream[])[new MemoryStream(bytes), PipeOf(bytes)])
+            {
+                var keys = new FakeKeys();
+
+                await LoadAsync(new TreeWriter(keys, new SteppedTime()), dump);
+
+                Assert.Equal((name, "größe 🙂", "2"), (name, keys["/a"], keys["/b"]));
+            }
+        }
+    }
+
+    [Fact]
+    public async Task A_line_that_is_endless_or_not_UTF_8_is_refused_with_its_number()
+    {
+        var writer = new TreeWriter(new FakeKeys(), new SteppedTime());
+        var latin = PipeOf(Encoding.Latin1.GetBytes("\n{\"key\":\"/a\",\"value\":\"größe\"}"));
+
+        var endless = await Assert.ThrowsAsync<EtcdctlFailure>(() => LoadAsync(writer, File.OpenRead("/dev/zero")));
+        var foreign = await Assert.ThrowsAsync<EtcdctlFailure>(() => LoadAsync(writer, latin));
+
+        Assert.Equal("etcdctl: line 1 is longer than the limit of 64 MiB; nothing was loaded\n", endless.Message);
+        Assert.Equal("etcdctl: line 2 is not UTF-8: save the dump as UTF-8; nothing was loaded\n", foreign.Message);
+    }
+
+    // The first write is the slowest, so it would win if the writes ran at the same time.
+    [Fact]
+    public async Task The_last_line_for_a_key_wins_however_the_key_is_spelt()
+    {
+        List<string> written = [];
+        var keys = new FakeKeys
+        {
+            Writing = async (key, cancel) =>
+            {
+                await Task.Delay(key == "/d/k" ? 30 : 0, cancel);
+                written.Add(key);
+            },
+        };
+        string[] spellings = ["/d/k", "d/k", "/d//k", "/d/k/"];
+
+        await LoadAsync(keys, string.Join('\n', spellings.Select(key => new TreeRecord(key, "v", null).ToJson())));
+
+        Assert.Equal(spellings, written);
+    }
+
     // The clock shows 03:04:05.
     [Fact]
     public async Task The_time_since_a_checked_dump_counts_and_expired_keys_are_left_out()
@@ -157,9 +210,14 @@ public sealed class DumpAndLoadTests
 
     private static Task<long> LoadAsync(IKeysApi keys, string text) => LoadAsync(new TreeWriter(keys, new SteppedTime()), text);
 
-    private static async Task<long> LoadAsync(TreeWriter writer, string text)
+    private static Task<long> LoadAsync(TreeWriter writer, string text) => LoadAsync(writer, PipeOf(Encoding.UTF8.GetBytes(text)));
+
+    private static Stream PipeOf(byte[] bytes) => PipeReader.Create(new ReadOnlySequence<byte>(bytes)).AsStream();
+
+    /// <summary>The copy of a pipe moves to a file after some lines.</summary>
+    private static async Task<long> LoadAsync(TreeWriter writer, Stream dump)
     {
-        using var input = DumpReader.Of(new StringReader(text));
+        using var input = new DumpReader(dump, memoryLimit: 500);
         await LoadCommand.LoadAsync(writer, input, progress: null, CancellationToken.None).WaitAsync(TimeSpan.FromMinutes(1));
         return writer.Written;
     }

@@ -304,6 +304,18 @@ public sealed class EtcdctlRequestTests
     }
 
     [Fact]
+    public async Task A_second_dump_and_an_endless_value_are_refused()
+    {
+        await using var endless = File.OpenRead("/dev/zero");
+
+        var load = await RunAsync("load a.json b.json", "", _ => Leaf);
+        var set = await RunAsync("set /a", "", _ => Leaf, bytes: endless);
+
+        Assert.Equal((1, "", "etcdctl: load takes one dump: join several with 'cat FILE... | etcdctl load'\n"), load);
+        Assert.Equal((1, "", "etcdctl: the value is larger than the limit of 64 MiB\n"), set);
+    }
+
+    [Fact]
     public async Task A_dump_is_loaded_from_a_file()
     {
         string file = Path.GetTempFileName();

@@ -71,12 +71,12 @@ public sealed class TreeRecordTests
             .Fail(new EtcdException(new(EtcdErrorCode.NodeExist, "/t", 2)))
             .Answer("update", "/t", 3, isDirectory: true)
             .Answer("set", "/t/y", 4);
-        using var input = DumpReader.Of(new StringReader("""
+        using var input = new DumpReader(new MemoryStream("""
             {"key":"/a","value":"1"}
 
             {"key":"/t","dir":true,"ttl":90}
             {"key":"/t/y","value":"","ttl":5}
-            """));
+            """u8.ToArray()));
         var writer = new TreeWriter(_keys, TimeProvider.System);
 
         await LoadCommand.LoadAsync(writer, input, progress: null, CancellationToken.None);

@@ -1,43 +1,40 @@
+using System.Text;
+
 namespace Coreutil.Applets.Etcdctl;
 
 /// <summary>
-/// Reads the lines of a dump twice: for the check, and for the load. A pipe can be read only once, so its lines stay in memory in between.
-/// Empty lines are skipped.
+/// Reads the lines of a dump twice: for the check, and for the load. A pipe can be read only once, so the first reading keeps a copy: in
+/// memory while it is small, and then in a temporary file without a name. Empty lines are skipped.
 /// </summary>
-internal sealed class DumpReader : IDisposable
+/// <param name="source">The dump. The reader closes it.</param>
+/// <param name="memoryLimit">The size from which the copy is in a file.</param>
+internal sealed class DumpReader(Stream source, int memoryLimit = 16 << 20) : IDisposable
 {
-    private readonly TextReader _text;
-    private readonly FileStream? _file;
-    private readonly Queue<string> _kept = new();
-    private Func<CancellationToken, ValueTask<string?>> _readLine;
+    private readonly long _start = source.CanSeek ? source.Position : 0;
+    private DumpText _text = new(source);
+    private Stream _copy = new MemoryStream();
+    private bool _isCopying = !source.CanSeek;
 
-    private DumpReader(TextReader text, FileStream? file)
-    {
-        (_text, _file) = (text, file);
-        _readLine = file is { CanSeek: true } ? text.ReadLineAsync : ReadAndKeepAsync;
-    }
-
-    public long LineNumber { get; private set; }
-
-    public static DumpReader Of(TextReader text) => new(text, null);
-
-    public static DumpReader OfFile(string path)
-    {
-        var file = File.OpenRead(path);
-        return new(new StreamReader(file), file);
-    }
+    public long LineNumber => _text.LineNumber;
 
     /// <exception cref="FormatException">The line is invalid. The message contains the line number and the reason.</exception>
+    /// <exception cref="IOException">The dump cannot be read, or its copy cannot be written.</exception>
     public async Task<DumpLine?> ReadAsync(CancellationToken cancel)
     {
-        while (await _readLine(cancel) is { } line)
+        while (await _text.ReadLineAsync(cancel) is { } line)
         {
-            LineNumber++;
-            // Editors of Windows put a byte order mark before the first line.
-            if (line.TrimStart('\uFEFF') is var text && !string.IsNullOrWhiteSpace(text))
+            if (string.IsNullOrWhiteSpace(line))
             {
-                return TreeRecord.ParseLine(text, LineNumber);
+                continue;
             }
+
+            var parsed = TreeRecord.ParseLine(line, LineNumber);
+            if (_isCopying)
+            {
+                Keep(line);
+            }
+
+            return parsed;
         }
 
         return null;
@@ -46,34 +43,37 @@ internal sealed class DumpReader : IDisposable
     /// <summary>Begins the second reading.</summary>
     public void Rewind()
     {
-        LineNumber = 0;
-        if (_file is { CanSeek: true })
-        {
-            _file.Position = 0;
-            _readLine = new StreamReader(_file).ReadLineAsync;
-        }
-        else
-        {
-            _readLine = _ => new(_kept.TryDequeue(out string? line) ? line : null);
-        }
+        var again = source.CanSeek ? source : _copy;
+        again.Position = _start;
+        _text = new(again);
+        _isCopying = false;
     }
 
     public void Dispose()
     {
-        if (_file is not null)
-        {
-            _text.Dispose();
-        }
+        source.Dispose();
+        _copy.Dispose();
     }
 
-    private async ValueTask<string?> ReadAndKeepAsync(CancellationToken cancel)
+    private void Keep(string line)
     {
-        string? line = await _text.ReadLineAsync(cancel);
-        if (line is not null)
+        try
         {
-            _kept.Enqueue(line);
-        }
+            if (_copy is MemoryStream memory && memory.Length + line.Length > memoryLimit)
+            {
+                string path = Path.GetTempFileName();
+                _copy = File.Open(path, FileMode.Open, FileAccess.ReadWrite);
+                File.Delete(path);
+                memory.WriteTo(_copy);
+            }
 
-        return line;
+            _copy.Write(Encoding.UTF8.GetBytes(line));
+            _copy.WriteByte((byte)'\n');
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            string advice = "name the dump as a file, or set TMPDIR";
+            throw new IOException($"cannot keep a copy of the dump in {Path.GetTempPath()} ({failure.Message}): {advice}", failure);
+        }
     }
 }

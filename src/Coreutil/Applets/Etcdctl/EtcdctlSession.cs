@@ -34,13 +34,16 @@ internal sealed class EtcdctlSession(AppletContext context)
             return words[1];
         }
 
-        using var value = new MemoryStream();
-        await WithoutLimitAsync(async () =>
+        try
         {
-            await context.OpenBytes().Input.CopyToAsync(value, cancel);
-            return 0;
-        });
-        return value.Length > 0 ? RawText.Decode(value.ToArray()) : throw EtcdctlFailure.Error("value required", EtcdctlExit.BadArguments);
+            var input = context.OpenBytes().Input;
+            byte[] value = await WithoutLimitAsync(() => InputBytes.ReadAsync(input, "the value", DumpText.LineLimit, cancel));
+            return value.Length > 0 ? RawText.Decode(value) : throw EtcdctlFailure.Error("value required", EtcdctlExit.BadArguments);
+        }
+        catch (InputTooLargeException tooLarge)
+        {
+            throw EtcdctlFailure.BadArguments($"etcdctl: {tooLarge.Message}");
+        }
     }
 
     /// <summary>
@@ -61,7 +64,7 @@ internal sealed class EtcdctlSession(AppletContext context)
 
         try
         {
-            return (await File.ReadAllTextAsync(file, cancel)).TrimEnd('\r', '\n');
+            return TextFile.Read(file).WithOwnLineEnds.TrimEnd('\r', '\n');
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {

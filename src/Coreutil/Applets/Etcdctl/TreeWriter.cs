@@ -1,12 +1,13 @@
 using System.Collections.Concurrent;
+using Coreutil.Core.Go;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 
 namespace Coreutil.Applets.Etcdctl;
 
 /// <summary>
-/// Writes the records of a dump, many at a time. A directory is written before its keys. The entries of a queue are written one after the
-/// other, so that their indexes have the order of their names.
+/// Writes the records of a dump, many at a time. A directory is written before its keys. The records of one key are written one after the
+/// other, so that the last one wins. So are the entries of a queue, so that their indexes have the order of their names.
 /// </summary>
 internal sealed class TreeWriter(IKeysApi keys, TimeProvider time)
 {
@@ -67,7 +68,12 @@ internal sealed class TreeWriter(IKeysApi keys, TimeProvider time)
         _characters = 0;
     }
 
-    private static string QueueOrKeyOf(string key) => QueueEntry.NumberOf(key) is null ? key : key[..(key.LastIndexOf('/') + 1)];
+    /// <summary>The v2 API takes "a//b" for "/a/b", so both belong to one row.</summary>
+    private static string QueueOrKeyOf(string key)
+    {
+        string clean = GoPath.Clean($"/{key}");
+        return QueueEntry.NumberOf(clean) is null ? clean : clean[..(clean.LastIndexOf('/') + 1)];
+    }
 
     private async Task WriteAsync(TreeRecord record, CancellationToken cancel)
     {

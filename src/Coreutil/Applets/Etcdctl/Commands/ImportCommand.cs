@@ -10,6 +10,9 @@ namespace Coreutil.Applets.Etcdctl.Commands;
 /// <summary>Imports all keys from a snapshot file of etcd 0.4.</summary>
 internal static class ImportCommand
 {
+    private const int FileLimit = 1 << 30;
+    private const int PipeLimit = 64 << 20;
+
     public static Command Create(EtcdctlSession session)
     {
         var words = EtcdctlSession.Words(" ");
@@ -62,7 +65,13 @@ internal static class ImportCommand
 
         try
         {
-            return OldSnapshot.Parse(File.ReadAllBytes(path));
+            // A pipe has no length that could be refused at once, so its limit must fit into little memory.
+            bool hasLength = new FileInfo(path) is { Exists: true, Length: > 0 };
+            return OldSnapshot.Parse(InputBytes.Read(path, hasLength ? FileLimit : PipeLimit));
+        }
+        catch (InputTooLargeException tooLarge)
+        {
+            throw EtcdctlFailure.BadArguments($"etcdctl: {tooLarge.Message}");
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {

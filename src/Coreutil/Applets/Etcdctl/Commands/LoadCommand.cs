@@ -37,7 +37,7 @@ internal static class LoadCommand
             await writer.FlushAsync(cancel);
             return dump;
         }
-        catch (FormatException malformed)
+        catch (Exception malformed) when (malformed is FormatException or IOException)
         {
             // The second reading fails only if the file changes meanwhile.
             string loaded = writer.Written == 0 ? "nothing was loaded" : $"{writer.Written} records are loaded";
@@ -98,9 +98,14 @@ internal static class LoadCommand
 
     private static DumpReader Open(AppletContext context, string[] words)
     {
+        if (words.Length > 1)
+        {
+            throw EtcdctlFailure.BadArguments("etcdctl: load takes one dump: join several with 'cat FILE... | etcdctl load'");
+        }
+
         try
         {
-            return words is [var path, ..] and not ["-", ..] ? DumpReader.OfFile(path) : DumpReader.Of(context.In);
+            return new(words is [not "-" and var path] ? File.OpenRead(path) : context.OpenBytes().Input);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

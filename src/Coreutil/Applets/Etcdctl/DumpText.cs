@@ -1,0 +1,73 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using System.Text;
+using Coreutil.Core.Files;
+
+namespace Coreutil.Applets.Etcdctl;
+
+/// <summary>Reads a dump line by line, in the encodings of <see cref="TextFile"/>. A dump has no limit, so it is never read whole.</summary>
+internal sealed class DumpText(Stream source)
+{
+    /// <summary>The limit of a line or a value. It fits the largest value of etcd's default, even if JSON escapes each byte.</summary>
+    public const int LineLimit = 64 << 20;
+
+    private const int LongestMark = 4;
+    private static readonly StreamPipeReaderOptions _options = new(bufferSize: 64 << 10, leaveOpen: true);
+    private static readonly UTF8Encoding _strictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+    private PipeReader? _utf8;
+
+    public long LineNumber { get; private set; }
+
+    /// <summary>Returns null at the end.</summary>
+    /// <exception cref="FormatException">The line is too long, or is no text.</exception>
+    public async Task<string?> ReadLineAsync(CancellationToken cancel)
+    {
+        _utf8 ??= await OpenAsync(cancel);
+        for (long searched = 0; ;)
+        {
+            var result = await _utf8.ReadAsync(cancel);
+            var buffer = result.Buffer;
+            var newline = buffer.Slice(searched).PositionOf((byte)'\n');
+            var line = buffer.Slice(0, newline ?? buffer.End);
+            if (line.Length > LineLimit)
+            {
+                throw new FormatException($"line {LineNumber + 1} is longer than the limit of {InputBytes.Describe(LineLimit)}");
+            }
+
+            if (newline is not null || result.IsCompleted)
+            {
+                string? text = buffer.IsEmpty ? null : Decode(line);
+                _utf8.AdvanceTo(newline is { } end ? buffer.GetPosition(1, end) : buffer.End);
+                return text;
+            }
+
+            searched = buffer.Length;
+            _utf8.AdvanceTo(buffer.Start, buffer.End);
+        }
+    }
+
+    private async Task<PipeReader> OpenAsync(CancellationToken cancel)
+    {
+        var bytes = PipeReader.Create(source, _options);
+        var start = (await bytes.ReadAtLeastAsync(LongestMark, cancel)).Buffer;
+        var (encoding, markLength) = TextFile.Detect(start.Slice(0, Math.Min(LongestMark, start.Length)).ToArray());
+        bytes.AdvanceTo(start.GetPosition(markLength));
+        return encoding is UTF8Encoding
+            ? bytes
+            : PipeReader.Create(Encoding.CreateTranscodingStream(bytes.AsStream(), encoding, Encoding.UTF8), _options);
+    }
+
+    private string Decode(ReadOnlySequence<byte> line)
+    {
+        LineNumber++;
+        try
+        {
+            // Each of several joined files may have a byte order mark.
+            return _strictUtf8.GetString(line).TrimStart('\uFEFF');
+        }
+        catch (DecoderFallbackException invalid)
+        {
+            throw new FormatException($"line {LineNumber} is not UTF-8: save the dump as UTF-8", invalid);
+        }
+    }
+}
