@@ -49,9 +49,9 @@ public sealed class UnitVerifier(SpecifierContext specifiers)
         // A problem of the whole section is reported at its first line. Problems of single lines are reported above.
         var definition = Load(name, path, text);
         int line = content.Options.FirstOrDefault(placed => placed.Option.Section == UnitDefinitionLoader.OwnSection(name)).Line;
-        string[] told = [.. problems.Select(problem => problem.What)];
+        var told = new SortedSet<string>(problems.Select(problem => problem.What), StringComparer.Ordinal);
         var untold = definition is { LoadError: { } error, Problems: [] } ? [error[(error.IndexOf(": ", StringComparison.Ordinal) + 2)..]]
-            : definition.Problems.Where(problem => !told.Any(what => what.StartsWith(problem, StringComparison.Ordinal)));
+            : definition.Problems.Where(problem => !HasOneThatBeginsWith(told, problem));
         problems.AddRange(untold.Where(refusal => !IsForOtherMachines || IsOfSystemd(refusal, definition)).Select(what => new UnitProblem(Math.Max(line, 1), 1, $"{what} (load state {definition.LoadState})")));
 
         return [.. problems.OrderBy(problem => problem.Line).ThenBy(problem => problem.Column)];
@@ -67,6 +67,9 @@ public sealed class UnitVerifier(SpecifierContext specifiers)
     private static bool IsOfSystemd(string refusal, UnitDefinition definition) =>
         refusal.EndsWith("Refusing.", StringComparison.Ordinal)
         && !definition.Ignored.Any(setting => setting == "SuccessAction" || setting.StartsWith("Listen", StringComparison.Ordinal));
+
+    private static bool HasOneThatBeginsWith(SortedSet<string> texts, string beginning) =>
+        texts.GetViewBetween(beginning, beginning + char.MaxValue).Min is not null;
 
     private UnitDefinition Load(string name, string path, string text) => new UnitDefinitionLoader(specifiers).Load(name, new UnitSources(path, text, [], [], []));
 
