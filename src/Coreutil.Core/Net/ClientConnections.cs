@@ -24,22 +24,13 @@ public static class ClientConnections
         };
     }
 
-    /// <summary>
-    /// Opens a connection that is probed while it is idle. A long poll can wait for hours. The probes detect a peer that disappeared without closing the
-    /// connection, for example after a network partition or the loss of a machine.
-    /// </summary>
+    /// <summary>Opens a connection that is probed while it is idle.</summary>
     public static async ValueTask<Stream> OpenAsync(SocketsHttpConnectionContext context, CancellationToken cancel)
     {
-        const int QuietSeconds = 15;
-        const int ProbeSeconds = 5;
-        const int LostProbes = 3;
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, QuietSeconds);
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, ProbeSeconds);
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, LostProbes);
+            KeepAlive.EnableForClient(socket);
             await socket.ConnectAsync(context.DnsEndPoint, cancel);
             return new NetworkStream(socket, ownsSocket: true);
         }
