@@ -115,7 +115,8 @@ need_nginx() { need nginx-light=nginx curl=curl; }
 want_peers() {
   want systemd=/lib/systemd/systemd dbus=dbus-daemon systemd-container=systemd-nspawn debootstrap=debootstrap nginx-light=nginx curl=curl chromium=chromium \
     etcd-server=etcd docker.io=dockerd redis-server=redis-server iproute2=ip strace=strace dnsmasq-base=dnsmasq busybox-static=busybox \
-    openssh-client=ssh openssh-server=sshd openssl=openssl jq=jq zsh=zsh fish=fish tmux=tmux vagrant=vagrant ignition=ignition-validate || true
+    openssh-client=ssh openssh-server=sshd openssl=openssl jq=jq zsh=zsh fish=fish tmux=tmux vagrant=vagrant ignition=ignition-validate \
+    haproxy=haproxy socat=socat || true
   want_patroni
 }
 

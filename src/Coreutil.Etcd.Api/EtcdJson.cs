@@ -127,12 +127,7 @@ public static class EtcdJson
     /// <summary>Writes the fields of a node that come before its children.</summary>
     public static void BeginNode(Utf8JsonWriter writer, KeyNode node, bool hasChildren)
     {
-        writer.WriteStartObject();
-        if (node.Key.Length > 0)
-        {
-            writer.WriteString(_key, node.Key);
-        }
-
+        WriteBeforeValue(writer, node);
         if (node.Content is { } content)
         {
             if (System.Text.Unicode.Utf8.IsValid(content.Span))
@@ -145,6 +140,20 @@ public static class EtcdJson
             }
         }
 
+        WriteAfterValue(writer, node, hasChildren);
+    }
+
+    internal static void WriteBeforeValue(Utf8JsonWriter writer, KeyNode node)
+    {
+        writer.WriteStartObject();
+        if (node.Key.Length > 0)
+        {
+            writer.WriteString(_key, node.Key);
+        }
+    }
+
+    internal static void WriteAfterValue(Utf8JsonWriter writer, KeyNode node, bool hasChildren)
+    {
         if (node.IsDirectory)
         {
             writer.WriteBoolean("dir"u8, true);

@@ -30,7 +30,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
     private readonly EtcdConfig _config;
     private readonly TimeProvider _time;
     private readonly MemberLog _log;
-    private readonly LoopTransport _clientLoops;
+    private readonly SocketLoops _clientLoops;
     private readonly Listeners _clients;
     private readonly Listeners _peers;
     private DataDirectory? _data;
@@ -49,9 +49,9 @@ public sealed partial class EtcdServer : IAsyncDisposable
         (_config, _time) = (config, time);
         _log = new MemberLog(logger);
         var limit = ConnectionLimit.OfProcess(_log);
-        _clientLoops = new LoopTransport(RootSocket.Bind, limit, LoopTransport.LoopsOfMachine, time);
-        _clients = new Listeners(_log, time, limit, _clientLoops);
-        _peers = new Listeners(_log, time);
+        _clientLoops = new SocketLoops(SocketLoops.OfMachine);
+        _clients = new Listeners(_log, time, limit, PortKind.Client, _clientLoops);
+        _peers = new Listeners(_log, time, limit, PortKind.Peer);
     }
 
     /// <summary>Completes when the server has stopped. Fails if an error, such as one of the disk, ended the server.</summary>
@@ -159,6 +159,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
             await _clients.StopAsync(patience.Token);
         }
 
+        await _clients.DisposeAsync();
         await _clientLoops.DisposeAsync();
         await _stopping.CancelAsync();
         await _peers.DisposeAsync();

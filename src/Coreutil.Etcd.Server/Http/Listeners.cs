@@ -12,7 +12,6 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
-using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
@@ -20,11 +19,17 @@ using Microsoft.Extensions.Logging;
 namespace Coreutil.Etcd.Server.Http;
 
 /// <summary>Opens the ports on which a member answers.</summary>
-/// <param name="loops">Serves the ports without TLS. It applies the limit of connections itself. Without it all requests run in the thread pool.</param>
-internal sealed partial class Listeners(ILogger logger, TimeProvider time, ConnectionLimit? connections = null, LoopTransport? loops = null) : IAsyncDisposable
+/// <param name="kind">The kind of the network ports. A unix socket is for root.</param>
+/// <param name="loops">Serves the ports without TLS. Without it all requests run in the thread pool.</param>
+internal sealed partial class Listeners(ILogger logger, TimeProvider time, ConnectionLimit limit, PortKind kind, SocketLoops? loops = null)
+    : IAsyncDisposable
 {
+    private readonly PoolConnections _pool = new();
     private readonly List<WebApplication> _running = [];
     private readonly RefusedHandshakes _refused = new((client, reason, untold) => LogRefused(logger, client, reason, untold), time);
+
+    /// <summary>Creates a bound socket.</summary>
+    public Func<EndPoint, Socket> BindSocket { get; init; } = RootSocket.Bind;
 
     /// <summary>Listens on every URL. Sockets from the service manager replace the network URLs.</summary>
     public async Task ListenAsync(
@@ -33,7 +38,9 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
         foreach (var url in urls.Where(UnixUrl.Is))
         {
             await RootSocket.PrepareAsync(url, cancel);
-            await StartAsync(options => options.ListenUnixSocket(url.LocalPath, listen => Secure(listen, null)), isTls: false, Text(url), purpose, handler, cancel);
+            await StartAsync(
+                options => options.ListenUnixSocket(url.LocalPath, listen => Secure(listen, null)),
+                Transport(PortKind.Root, isTls: false), Text(url), purpose, handler, cancel);
         }
 
         urls = urls.RemoveAll(UnixUrl.Is);
@@ -44,7 +51,7 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
                 bool isTls = urls.Any(url => url.Scheme == Uri.UriSchemeHttps);
                 await StartAsync(
                     options => options.ListenHandle((ulong)descriptor, listen => Secure(listen, isTls ? ReadTls(tls, purpose, urls[0]) : null)),
-                    isTls, $"descriptor {descriptor} of the service manager", purpose, handler, cancel);
+                    Transport(kind, isTls), $"descriptor {descriptor} of the service manager", purpose, handler, cancel);
             }
 
             return;
@@ -58,11 +65,17 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
                 LogKeysIgnored(logger, Text(url));
             }
 
-            await StartAsync(options => Bind(options, url, files), isTls: files is not null, Text(url), purpose, handler, cancel);
+            bool hasOwnIPv6 = urls.Any(other => other.Port == url.Port && other.HostNameType == UriHostNameType.IPv6);
+            var transport = Transport(kind, isTls: files is not null);
+            await StartAsync(options => Bind(options, url, files, hasOwnIPv6), transport, Text(url), purpose, handler, cancel);
         }
     }
 
-    public async ValueTask DisposeAsync() => await StopAsync(CancellationToken.None);
+    public async ValueTask DisposeAsync()
+    {
+        await StopAsync(CancellationToken.None);
+        _pool.Dispose();
+    }
 
     /// <summary>Accepts no new requests. Returns when the open requests are answered, or when <paramref name="patience"/> is cancelled.</summary>
     public async Task StopAsync(CancellationToken patience)
@@ -79,7 +92,9 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
     /// <summary>The URL as the user wrote it, without a slash at the end.</summary>
     public static string Text(Uri url) => url.OriginalString.TrimEnd('/');
 
-    private async Task StartAsync(Action<KestrelServerOptions> bind, bool isTls, string where, string purpose, RequestDelegate handler, CancellationToken cancel)
+    private async Task StartAsync(
+        Action<KestrelServerOptions> bind, PortTransport transport, string where, string purpose, RequestDelegate handler,
+        CancellationToken cancel)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(options =>
@@ -87,19 +102,7 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
             SetLimits(options);
             bind(options);
         });
-        // Each request is answered on the thread that read it. Switching threads costs more than most answers, and no handler blocks for long.
-        builder.Services.Configure<SocketTransportOptions>(options =>
-        {
-            options.UnsafePreferInlineScheduling = true;
-            // This saves a system call for each request, and costs 4 KiB for each connection.
-            options.WaitForDataBeforeAllocatingBuffer = false;
-            options.CreateBoundListenSocket = RootSocket.Bind;
-        });
-        if (IsOnLoops(isTls))
-        {
-            builder.Services.Replace(ServiceDescriptor.Singleton<IConnectionListenerFactory>(loops!));
-        }
-
+        builder.Services.Replace(ServiceDescriptor.Singleton<IConnectionListenerFactory>(transport));
         var listener = builder.Build();
         listener.Run(LongWork.InTurn(handler));
         try
@@ -118,7 +121,8 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
     }
 
     /// <summary>A handshake is long work, so TLS stays in the thread pool.</summary>
-    private bool IsOnLoops(bool isTls) => loops is not null && !isTls;
+    private PortTransport Transport(PortKind counted, bool isTls) =>
+        new(BindSocket, loops is null || isTls ? _pool.Open : loops.Open, limit, counted, time, logger);
 
     private TlsFiles ReadTls(TlsSettings tls, string purpose, Uri url)
     {
@@ -142,7 +146,7 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
         options.AddServerHeader = false;
         // Serve requests whose target and Host header name different hosts. Treat header values as plain bytes.
         options.AllowHostHeaderOverride = true;
-        options.RequestHeaderEncodingSelector = _ => System.Text.Encoding.Latin1;
+        options.RequestHeaderEncodingSelector = name => name == "Host" ? HostHeaderEncoding.Instance : System.Text.Encoding.Latin1;
         options.ResponseHeaderEncodingSelector = _ => System.Text.Encoding.Latin1;
         // The cost of headers with the same name grows with the square of their number.
         options.Limits.MaxRequestHeaderCount = 1000;
@@ -151,9 +155,13 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
         options.Limits.MaxRequestLineSize = 1 << 20;
         options.Limits.MaxRequestHeadersTotalSize = 1 << 20;
         options.Limits.MaxRequestBufferSize = 2 << 20;
+        // As in upstream etcd, because a client could send a write just as the server closes. TCP keep-alive finds the lost clients.
+        // An infinite time overflows in Kestrel, which then closes every idle connection within a second.
+        options.Limits.KeepAliveTimeout = TimeSpan.FromDays(3650);
     }
 
-    private void Bind(KestrelServerOptions options, Uri url, TlsFiles? tls)
+    /// <param name="hasOwnIPv6">Another URL names an IPv6 address with the same port. 0.0.0.0 must then leave IPv6 to it.</param>
+    private void Bind(KestrelServerOptions options, Uri url, TlsFiles? tls, bool hasOwnIPv6)
     {
         if (url.Host == "localhost")
         {
@@ -163,7 +171,7 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
         {
             options.Listen(AddressOf(url), url.Port, listen => Secure(listen, tls));
         }
-        else if (address.Equals(IPAddress.IPv6Any))
+        else if (address.Equals(IPAddress.IPv6Any) || (address.Equals(IPAddress.Any) && !hasOwnIPv6))
         {
             // Listens on IPv6 and IPv4, and also works if the kernel has only IPv4.
             options.ListenAnyIP(url.Port, listen => Secure(listen, tls));
@@ -188,11 +196,6 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
 
     private void Secure(ListenOptions listen, TlsFiles? tls)
     {
-        if (connections is not null && !IsOnLoops(isTls: tls is not null))
-        {
-            listen.Use(connections.Around);
-        }
-
         listen.Use(LocalRoot.Recognize);
         listen.Protocols = HttpProtocols.Http1;
         if (tls is not null)
@@ -202,6 +205,12 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
                 OnConnection = client => ValueTask.FromResult(tls.ForServer(reason => _refused.Add(client.Connection.RemoteEndPoint, reason))),
             });
         }
+
+        listen.Use(next => connection =>
+        {
+            connection.Transport = new HttpTransport(connection.Transport);
+            return next(connection);
+        });
     }
 
     [LoggerMessage(EventId = 4, Level = LogLevel.Information, Message = "etcdmain: listening for {Purpose} on {Url}")]

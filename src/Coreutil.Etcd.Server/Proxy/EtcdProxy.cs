@@ -32,7 +32,7 @@ public sealed partial class EtcdProxy : IAsyncDisposable
     private EtcdProxy(EtcdConfig config, ImmutableArray<string> peerUrls, ILogger logger, TimeProvider time)
     {
         (_config, _peerUrls, _log, _time) = (config, peerUrls, logger, time);
-        _listeners = new Listeners(logger, time, ConnectionLimit.OfProcess(logger));
+        _listeners = new Listeners(logger, time, ConnectionLimit.OfProcess(logger, descriptorsEach: 2), PortKind.Client);
         _endpoints = new ProxyEndpoints(config.Proxy.FailureWait, time, new Random());
         _http = new HttpMessageInvoker(PeerHttp.CreateHandler(config.PeerTls, config.Proxy.DialTimeout));
         _remote = new RemotePeers(config.PeerTls, config.Proxy.DialTimeout + config.Proxy.WriteTimeout);

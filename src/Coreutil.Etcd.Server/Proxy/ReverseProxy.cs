@@ -2,8 +2,10 @@ using System.Globalization;
 using System.Net;
 using Coreutil.Core.Metrics;
 using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Server.Api.V2;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Settings;
+using Coreutil.Etcd.Server.Sockets;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
@@ -26,6 +28,7 @@ internal sealed partial class ReverseProxy(
     private const string ThroughHeader = "X-Etcd-Proxy";
     private readonly string _id = Guid.NewGuid().ToString("N");
     private readonly BrowserGuard _guard = new(config);
+    private readonly BodyBudget _bodies = BodyBudget.For(config, time);
 
     public async Task HandleAsync(HttpContext context)
     {
@@ -81,18 +84,73 @@ internal sealed partial class ReverseProxy(
             return;
         }
 
-        if (await ReadBodyAsync(context) is not { } body)
+        bool isWatch = IsWatch(context.Request.Method, target);
+        var unwanted = isWatch ? ClientEnd.InputEndedOf(context) : context.RequestAborted;
+        try
+        {
+            using var answer = await ReadAndAskAsync(context, target, unwanted);
+            if (answer is not null)
+            {
+                metrics.CountHandled(context.Request.Method, (int)answer.StatusCode, time.GetElapsedTime(started));
+                await CopyAsync(context, answer, unwanted);
+            }
+        }
+        catch (Exception gone)
+            when (gone is HttpRequestException or OperationCanceledException or (IOException and not BadHttpRequestException))
+        {
+            // The client disconnected, or the endpoint failed in the middle of its answer. An answer that has begun cannot be repeated.
+            context.Abort();
+        }
+    }
+
+    private static bool IsWatch(string method, string target) =>
+        method == "GET" && RequestTarget.Of(target) is { } parsed
+        && KeysRequest.Parse(method, "/", FormValues.Parse([], parsed.Query.Span), DateTimeOffset.UnixEpoch).Request is KeysRequest.Watch;
+
+    /// <summary>The body and its room are free before the client reads its answer. Null if the client has got an error.</summary>
+    private async Task<HttpResponseMessage?> ReadAndAskAsync(HttpContext context, string target, CancellationToken unwanted)
+    {
+        using var body = new RentedBuffer();
+        var (outcome, share) = await RequestBody.ReadAsync(context, body, config.MaximumRequestBytes, _bodies);
+        using var room = share;
+        if (outcome == BodyOutcome.TooLarge)
         {
             await Reply.MessageAsync(context, StatusCodes.Status413PayloadTooLarge, $"proxy: a request body has at most {config.MaximumRequestBytes} bytes");
-            return;
+            return null;
         }
 
+        if (outcome == BodyOutcome.NoRoom)
+        {
+            await Reply.MessageAsync(context, StatusCodes.Status503ServiceUnavailable, $"proxy: {BodyBudget.NoRoom}");
+            return null;
+        }
+
+        if (context.Request.Method is "GET" or "HEAD")
+        {
+            return await AskAsync(context, target, body.Written.ToArray(), unwanted);
+        }
+
+        var givenUp = ClientEnd.BeginWrite(context);
+        try
+        {
+            return await AskAsync(context, target, body.Written.ToArray(), givenUp);
+        }
+        catch (OperationCanceledException) when (givenUp.IsCancellationRequested)
+        {
+            await Reply.MessageAsync(context, StatusCodes.Status504GatewayTimeout, $"proxy: {ClientEnd.GivenUp}");
+            return null;
+        }
+    }
+
+    /// <summary>The first answer of an endpoint. Null if the client has got an error.</summary>
+    private async Task<HttpResponseMessage?> AskAsync(HttpContext context, string target, byte[] body, CancellationToken unwanted)
+    {
         var available = endpoints.Available;
         if (available.IsEmpty)
         {
             metrics.CountDropped(context.Request.Method, "zero_endpoints");
             await Reply.MessageAsync(context, StatusCodes.Status503ServiceUnavailable, "proxy: zero endpoints currently available");
-            return;
+            return null;
         }
 
         foreach (string endpoint in available)
@@ -100,33 +158,28 @@ internal sealed partial class ReverseProxy(
             try
             {
                 using var request = Redirect(context, endpoint, target, body);
-                using var limit = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
+                using var limit = CancellationTokenSource.CreateLinkedTokenSource(unwanted);
                 if (config.Proxy.ReadTimeout > TimeSpan.Zero)
                 {
                     limit.CancelAfter(config.Proxy.ReadTimeout);
                 }
 
-                using var answer = await http.SendAsync(request, limit.Token);
+                var answer = await http.SendAsync(request, limit.Token);
                 if (answer.StatusCode == HttpStatusCode.LoopDetected)
                 {
+                    answer.Dispose();
                     Pass(context, endpoint, "the request came back to this proxy: a member advertises an address that leads to this machine instead of its own (--advertise-client-urls)");
                     continue;
                 }
 
-                metrics.CountHandled(context.Request.Method, (int)answer.StatusCode, time.GetElapsedTime(started));
-                await CopyAsync(context, answer);
-                return;
+                // The answer refers to its request.
+                request.Content = null;
+                return answer;
             }
-            catch (Exception failure) when (!context.RequestAborted.IsCancellationRequested && !context.Response.HasStarted
-                && failure is HttpRequestException or IOException or OperationCanceledException)
+            catch (Exception failure) when (failure is HttpRequestException or IOException or OperationCanceledException)
             {
+                unwanted.ThrowIfCancellationRequested();
                 Pass(context, endpoint, failure.GetBaseException().Message);
-            }
-            catch (Exception gone) when (gone is HttpRequestException or IOException or OperationCanceledException)
-            {
-                // The client disconnected, or the endpoint failed in the middle of its answer. An answer that has begun cannot be repeated.
-                context.Abort();
-                return;
             }
         }
 
@@ -134,6 +187,7 @@ internal sealed partial class ReverseProxy(
         await Reply.MessageAsync(
             context, StatusCodes.Status502BadGateway,
             string.Create(CultureInfo.InvariantCulture, $"proxy: unable to get response from {available.Length} endpoint(s)"));
+        return null;
     }
 
     /// <summary>Skips an endpoint for this request, and for a while after it.</summary>
@@ -168,19 +222,12 @@ internal sealed partial class ReverseProxy(
 
         request.Headers.TryAddWithoutValidation("Host", context.Request.Host.Value);
         request.Headers.TryAddWithoutValidation(ThroughHeader, _id);
-        string[] through = [.. context.Request.Headers["X-Forwarded-For"].OfType<string>(), RemoteAddress(context)];
+        string[] through = [.. context.Request.Headers["X-Forwarded-For"].OfType<string>(), $"{context.Connection.RemoteIpAddress}"];
         request.Headers.TryAddWithoutValidation("X-Forwarded-For", string.Join(", ", through));
         return request;
     }
 
-    private static string RemoteAddress(HttpContext context) => context.Connection.RemoteIpAddress switch
-    {
-        null => "",
-        { IsIPv4MappedToIPv6: true } mapped => mapped.MapToIPv4().ToString(),
-        var address => address.ToString(),
-    };
-
-    private static async Task CopyAsync(HttpContext context, HttpResponseMessage answer)
+    private static async Task CopyAsync(HttpContext context, HttpResponseMessage answer, CancellationToken unwanted)
     {
         context.Response.StatusCode = (int)answer.StatusCode;
         foreach (var (name, values) in answer.Headers.Concat(answer.Content.Headers).Where(header => !_singleHop.Contains(header.Key)))
@@ -197,29 +244,11 @@ internal sealed partial class ReverseProxy(
         await context.Response.Body.FlushAsync(context.RequestAborted);
         byte[] buffer = new byte[16 << 10];
         int count;
-        while ((count = await stream.ReadAsync(buffer, context.RequestAborted)) > 0)
+        while ((count = await stream.ReadAsync(buffer, unwanted)) > 0)
         {
             await context.Response.Body.WriteAsync(buffer.AsMemory(0, count), context.RequestAborted);
             await context.Response.Body.FlushAsync(context.RequestAborted);
         }
-    }
-
-    /// <summary>The body, or null if it is too large.</summary>
-    private async Task<byte[]?> ReadBodyAsync(HttpContext context)
-    {
-        using var body = new MemoryStream();
-        byte[] buffer = new byte[16 << 10];
-        int count;
-        while ((count = await context.Request.Body.ReadAsync(buffer, context.RequestAborted)) > 0)
-        {
-            body.Write(buffer, 0, count);
-            if (body.Length > config.MaximumRequestBytes)
-            {
-                return null;
-            }
-        }
-
-        return body.ToArray();
     }
 
     private Task ConfigAsync(HttpContext context) => Reply.WriteAsync(

@@ -1,23 +1,44 @@
 using Coreutil.Etcd.Server.Metrics;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Etcd.Server.Sockets;
 
+/// <summary>For whom a port is.</summary>
+internal enum PortKind
+{
+    Client,
+    Peer,
+    Root,
+}
+
 /// <summary>
-/// Closes new connections at once when clients use most of the process's file descriptors. The rest is reserved for the log, snapshots and connections to other
-/// members. Without a descriptor for its next log file the member would have to stop.
+/// Counts the connections of all ports, so that file descriptors remain for the log, snapshots and connections to other members. Each kind
+/// of port has some places of its own and shares the rest. A flood on one kind therefore does not lock out the others.
 /// </summary>
-internal sealed partial class ConnectionLimit(int maximum, ILogger logger)
+/// <param name="maximum">The most connections of one kind.</param>
+/// <param name="reserved">How many of them no other kind can take.</param>
+internal sealed partial class ConnectionLimit(int maximum, int reserved, ILogger logger)
 {
     /// <summary>The number that upstream etcd reserves.</summary>
     private const int DescriptorsKept = 150;
 
-    private int _open;
-    private int _isTold;
+    private readonly Lock _lock = new();
+    private readonly int[] _open = new int[Enum.GetValues<PortKind>().Length];
+    private int _shared;
+    private bool _isTold;
+
+    /// <param name="descriptors">The limit of open files. 0 for no limit.</param>
+    /// <param name="descriptorsEach">A proxy needs a second descriptor for each connection, to reach a member.</param>
+    public static ConnectionLimit For(long descriptors, int descriptorsEach, ILogger logger)
+    {
+        // The two other kinds of ports together take at most two fifths of the kept descriptors.
+        long kept = descriptors == 0 ? 0 : Math.Min(DescriptorsKept, descriptors / 2);
+        return new(MostConnections(descriptors) / descriptorsEach, (int)kept / 5 / descriptorsEach, logger);
+    }
 
     /// <summary>A limit that follows from the process's limit of open files.</summary>
-    public static ConnectionLimit OfProcess(ILogger logger) => new(MostConnections(ProcessStatus.DescriptorLimit()), logger);
+    public static ConnectionLimit OfProcess(ILogger logger, int descriptorsEach = 1) =>
+        For(ProcessStatus.DescriptorLimit(), descriptorsEach, logger);
 
     /// <summary>All descriptors except the reserved ones, but at least half of them, so that a small limit still allows some connections.</summary>
     /// <param name="descriptors">0 for no limit.</param>
@@ -25,48 +46,40 @@ internal sealed partial class ConnectionLimit(int maximum, ILogger logger)
         descriptors == 0 ? int.MaxValue : (int)Math.Min(Math.Max(descriptors - DescriptorsKept, descriptors / 2), int.MaxValue);
 
     /// <summary>Counts a new connection. False if it must be closed at once. It does not count then.</summary>
-    public bool TryOpen()
+    public bool TryOpen(PortKind kind)
     {
-        if (Interlocked.Increment(ref _open) <= maximum)
+        int open;
+        lock (_lock)
         {
-            return true;
+            bool isShared = _open[(int)kind] >= reserved;
+            if (!isShared || _shared < maximum - reserved)
+            {
+                _open[(int)kind]++;
+                _shared += isShared ? 1 : 0;
+                return true;
+            }
+
+            if (_isTold)
+            {
+                return false;
+            }
+
+            (_isTold, open) = (true, _open.Sum());
         }
 
-        if (Interlocked.Exchange(ref _isTold, 1) == 0)
-        {
-            LogFull(logger, maximum);
-        }
-
-        OnClosed();
+        LogFull(logger, open);
         return false;
     }
 
-    public void OnClosed()
+    public void OnClosed(PortKind kind)
     {
-        if (Interlocked.Decrement(ref _open) < maximum / 2)
+        lock (_lock)
         {
-            _isTold = 0;
+            _open[(int)kind]--;
+            _shared -= _open[(int)kind] >= reserved ? 1 : 0;
+            _isTold &= _shared >= (maximum - reserved) / 2;
         }
     }
-
-    /// <summary>Applies the limit to Kestrel's own sockets.</summary>
-    public ConnectionDelegate Around(ConnectionDelegate next) => async connection =>
-    {
-        if (!TryOpen())
-        {
-            connection.Abort();
-            return;
-        }
-
-        try
-        {
-            await next(connection);
-        }
-        finally
-        {
-            OnClosed();
-        }
-    };
 
     [LoggerMessage(EventId = 32, Level = LogLevel.Warning, Message = "etcdmain: {Count} connections are open; more are refused, so that the log can open its files. Raise LimitNOFILE= (ulimit -n) to serve more")]
     private static partial void LogFull(ILogger logger, int count);

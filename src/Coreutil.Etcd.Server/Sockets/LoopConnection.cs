@@ -30,17 +30,21 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
     private readonly Pipe _output = new(_outputOptions);
     private readonly CancellationTokenSource _closed = new();
     private readonly SocketLoop _loop;
+    private readonly ClientEnd _end;
     private readonly Action _onClosed;
     private readonly Task _sending;
     private long _number;
     private bool _isPaused;
     private bool _isClosed;
 
+    /// <summary>The client has closed its side, and the kernel still has input. The socket is not watched during this pause.</summary>
+    private bool _isEndAhead;
+
     /// <param name="socket">It must not block.</param>
     /// <param name="onClosed">Called once, when the descriptor is free again.</param>
-    public LoopConnection(Socket socket, SocketLoop loop, Action onClosed)
+    public LoopConnection(Socket socket, SocketLoop loop, ClientEnd end, Action onClosed)
     {
-        (Socket, _loop, _onClosed) = (socket, loop, onClosed);
+        (Socket, _loop, _end, _onClosed) = (socket, loop, end, onClosed);
         (Transport, ConnectionClosed) = (this, _closed.Token);
         Features.Set<IConnectionSocketFeature>(this);
         _sending = KeepSendingAsync();
@@ -58,7 +62,7 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
     {
         if (_isPaused)
         {
-            EndInput(new ConnectionResetException("the client left before its input was read"));
+            OnEndInPause();
             return;
         }
 
@@ -101,6 +105,20 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
         }
     }
 
+    private void OnEndInPause()
+    {
+        if (Socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.Error) is not 0)
+        {
+            EndInput(new ConnectionResetException("the client left before its input was read"));
+            return;
+        }
+
+        // The kernel would report the end in every turn.
+        _loop.Forget(_number);
+        _isEndAhead = true;
+        _end.OnInputEnded();
+    }
+
     private async Task PassOnAsync()
     {
         var flush = _input.Writer.FlushAsync();
@@ -116,19 +134,36 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
 
     private void SetPaused(bool isPaused)
     {
-        if (isPaused != _isPaused)
+        if (isPaused == _isPaused || _isClosed)
         {
-            _isPaused = isPaused;
+            return;
+        }
+
+        _isPaused = isPaused;
+        if (_isEndAhead)
+        {
+            _isEndAhead = false;
+            Watch();
+        }
+        else
+        {
             _loop.SetPaused(_number, isPaused);
         }
     }
 
-    /// <summary>Kestrel then aborts the open request. The output of a finished request is still sent.</summary>
+    /// <summary>After a failure Kestrel aborts the open request. After an orderly end it still answers all complete requests.</summary>
     private void EndInput(Exception? failure)
     {
         _loop.Forget(_number);
         _input.Writer.Complete(failure);
+        if (failure is null && !_isClosed)
+        {
+            _end.OnInputEnded();
+            return;
+        }
+
         _closed.Cancel();
+        _end.OnFailed();
     }
 
     private async Task KeepSendingAsync()

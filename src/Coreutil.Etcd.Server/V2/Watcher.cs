@@ -16,6 +16,8 @@ internal sealed class Watcher(
         Channel.CreateBounded<Notice>(new BoundedChannelOptions(MaximumPending) { SingleReader = true });
 
     private volatile bool _isEnded;
+    private volatile bool _hasDropped;
+    private long _pendingBytes;
     private int _replayed;
 
     /// <summary>The first past event is read during the registration, so that an accepted long poll always has an answer.</summary>
@@ -43,7 +45,7 @@ internal sealed class Watcher(
     {
         if (!IsReplaying)
         {
-            return Events.TryRead(out var notice) ? notice : null;
+            return TakeNew();
         }
 
         if ((_first ?? hub.FindPast(backlog[_replayed])) is not { } past)
@@ -62,7 +64,16 @@ internal sealed class Watcher(
 
     public void Offer(Notice notice)
     {
-        if (!_isEnded && !_events.Writer.TryWrite(notice))
+        if (_isEnded)
+        {
+            return;
+        }
+
+        if (notice.IsLarge && IsTooFarBehind(notice))
+        {
+            DropPending();
+        }
+        else if (!_events.Writer.TryWrite(notice))
         {
             IsOverrun = true;
             _events.Writer.TryComplete();
@@ -77,6 +88,39 @@ internal sealed class Watcher(
     }
 
     public void Dispose() => hub.Remove(this);
+
+    private Notice? TakeNew()
+    {
+        // The flag is read after the event, because an earlier event may just have been dropped, and none may be skipped.
+        if (!Events.TryRead(out var notice) || _hasDropped)
+        {
+            return null;
+        }
+
+        if (notice.IsLarge)
+        {
+            Interlocked.Add(ref _pendingBytes, -notice.Event.ValueBytes);
+        }
+
+        return notice;
+    }
+
+    /// <summary>Counts the event as pending. A single event is never too large.</summary>
+    private bool IsTooFarBehind(Notice notice)
+    {
+        int bytes = notice.Event.ValueBytes;
+        return Interlocked.Add(ref _pendingBytes, bytes) - bytes >= hub.MostPendingBytes;
+    }
+
+    /// <summary>Ends the watch at once, because a client that does not read would keep the values of its events in memory.</summary>
+    private void DropPending()
+    {
+        (IsOverrun, _hasDropped) = (true, true);
+        End();
+        while (Events.TryRead(out _))
+        {
+        }
+    }
 }
 
 /// <summary>An event on its way to watchers. The first watcher makes the JSON for all of them, so the applier does not wait for it.</summary>
@@ -88,6 +132,11 @@ internal sealed class Notice(KeyEvent occurred)
     private byte[]? _json;
 
     public ulong Index => occurred.Node.ModifiedIndex;
+
+    public KeyEvent Event => occurred;
+
+    /// <summary>Each watcher writes a large event in parts, from the values that it shares with the store.</summary>
+    public bool IsLarge { get; } = EventParts.IsLarge(occurred);
 
     public byte[] ToJson()
     {

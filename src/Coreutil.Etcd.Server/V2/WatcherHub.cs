@@ -46,6 +46,9 @@ internal sealed class WatcherHub
 
     public int Count { get; private set; }
 
+    /// <summary>The bytes of large values that may wait for a watcher. The history usually keeps as many, and shares them.</summary>
+    public long MostPendingBytes => Math.Clamp(_window.Bytes, 64 << 20, 256 << 20);
+
     public (int Events, long Bytes) HistorySize
     {
         get

@@ -5,6 +5,7 @@ using System.Globalization;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Peers;
+using Coreutil.Etcd.Server.Sockets;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
@@ -103,7 +104,7 @@ internal sealed partial class PeerStreamHandler(
 
     private async Task SendStreamAsync(HttpContext context, PeerOutbox outbox)
     {
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stopping);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(ClientEnd.InputEndedOf(context), stopping);
         context.Response.ContentType = "application/octet-stream";
         try
         {

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Text;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Auth;
@@ -18,8 +17,8 @@ internal sealed class KeysHandler(
 {
     private const string Methods = "HEAD,GET,PUT,POST,DELETE";
     private const string Form = "application/x-www-form-urlencoded";
-    private readonly BodyBudget _bodies = BodyBudget.For(config);
-    private readonly LargeListings _listings = new();
+    private readonly BodyBudget _bodies = BodyBudget.For(config, member.Loop.Time);
+    private readonly LargeListings _listings = new(() => member.Store.View, member.Loop.Time);
 
     public async Task HandleAsync(HttpContext context, string key, ReadOnlyMemory<byte> query)
     {
@@ -32,7 +31,9 @@ internal sealed class KeysHandler(
 
         context.Response.Headers["X-Etcd-Cluster-Id"] = member.ClusterIdText;
         long started = member.Loop.Time.GetTimestamp();
-        var (request, refusal) = method is "PUT" or "POST" ? await ParseWithBodyAsync(context, key, query) : Parse(method, key, [], query);
+        var (request, refusal, share) = method is "GET" or "HEAD"
+            ? Parse(method, key, [], query)
+            : await ParseWithBodyAsync(context, key, query);
         if (request is not null && (access.IsEnabled || !protectedKeys.IsEmpty))
         {
             refusal = await RefuseAccessAsync(context, key, request);
@@ -56,7 +57,20 @@ internal sealed class KeysHandler(
                 await (refusal is not null ? Reply.ErrorAsync(context, refusal) : ReadAsync(context, read));
                 break;
             case KeysRequest.Write write:
-                await SendAsync(context, await member.Store.ProposeAsync(write.Command, context.RequestAborted));
+                StoreResult result;
+                var givenUp = ClientEnd.BeginWrite(context);
+                try
+                {
+                    result = await member.Store.ProposeAsync(write.Command, givenUp);
+                }
+                catch (OperationCanceledException) when (givenUp.IsCancellationRequested)
+                {
+                    result = StoreResult.Refused(ClientEnd.GivenUp);
+                }
+
+                // A client that does not read its answer must not keep the room.
+                share?.Dispose();
+                await SendAsync(context, result);
                 break;
             default:
                 throw new InvalidOperationException($"unknown request {request?.GetType().Name}");
@@ -80,53 +94,51 @@ internal sealed class KeysHandler(
         headers["X-Raft-Term"] = Reply.Text(raftTerm);
     }
 
-    private async ValueTask<(KeysRequest? Request, EtcdError? Refusal)> ParseWithBodyAsync(HttpContext context, string key, ReadOnlyMemory<byte> query)
+    private async ValueTask<Parsed> ParseWithBodyAsync(HttpContext context, string key, ReadOnlyMemory<byte> query)
     {
         var request = context.Request;
-        string? header = request.Headers.ContentType is [{ Length: > 0 } first, ..] ? first : null;
+        string? header = request.Method != "DELETE" && request.Headers.ContentType is [{ Length: > 0 } first, ..] ? first : null;
         var (type, failure) = header is null or Form ? (header, null) : MediaType.Parse(header);
         if (failure is not null)
         {
-            return (null, new EtcdError(EtcdErrorCode.InvalidForm, failure, 0));
+            return Refused(EtcdErrorCode.InvalidForm, failure);
         }
 
         // A body that is no form is ignored without an error. Clients rely on that (etcd.md §1.2).
         if (type != Form)
         {
+            await RequestBody.SkipAsync(context);
             return Parse(request.Method, key, [], query);
         }
 
-        if (!_bodies.TryTake(context, Math.Min(request.ContentLength ?? long.MaxValue, config.MaximumRequestBytes)))
+        using var body = new RentedBuffer();
+        var (outcome, share) = await RequestBody.ReadAsync(context, body, config.MaximumRequestBytes, _bodies);
+        if (outcome == BodyOutcome.TooLarge)
         {
-            return (null, new EtcdError(EtcdErrorCode.RaftInternal, "etcdserver: too many large requests at the same time; try again", 0));
+            return Refused(EtcdErrorCode.InvalidForm, "http: POST too large");
         }
 
-        var input = request.BodyReader;
-        using var body = new RentedBuffer();
-        for (bool isComplete = false; !isComplete;)
+        if (outcome == BodyOutcome.NoRoom)
         {
-            if (!input.TryRead(out var read))
-            {
-                read = await input.ReadAsync(context.RequestAborted);
-            }
-
-            read.Buffer.CopyTo(body.Append((int)read.Buffer.Length));
-            input.AdvanceTo(read.Buffer.End);
-            isComplete = read.IsCompleted;
-            if (body.Length > config.MaximumRequestBytes)
-            {
-                return (null, new EtcdError(EtcdErrorCode.InvalidForm, "http: POST too large", 0));
-            }
+            return Refused(EtcdErrorCode.RaftInternal, $"etcdserver: {BodyBudget.NoRoom}");
         }
 
         await LongWork.BeginIfLargeAsync(body.Length);
-        return Parse(request.Method, key, body.Written, query);
+        return Parse(request.Method, key, body.Written, query) with { Share = share };
     }
 
-    private (KeysRequest? Request, EtcdError? Refusal) Parse(string method, string key, ReadOnlySpan<byte> body, ReadOnlyMemory<byte> query) =>
-        Encoding.UTF8.GetByteCount(key) > config.MaximumKeyBytes
-            ? (null, new EtcdError(EtcdErrorCode.InvalidField, $"a key has at most {config.MaximumKeyBytes} bytes (--max-key-bytes)", 0))
-            : KeysRequest.Parse(method, key, FormValues.Parse(body, query.Span), member.Loop.Time.GetUtcNow());
+    private Parsed Parse(string method, string key, ReadOnlySpan<byte> body, ReadOnlyMemory<byte> query)
+    {
+        if (Encoding.UTF8.GetByteCount(key) > config.MaximumKeyBytes)
+        {
+            return Refused(EtcdErrorCode.InvalidField, $"a key has at most {config.MaximumKeyBytes} bytes (--max-key-bytes)");
+        }
+
+        var (request, refusal) = KeysRequest.Parse(method, key, FormValues.Parse(body, query.Span), member.Loop.Time.GetUtcNow());
+        return new(request, refusal);
+    }
+
+    private static Parsed Refused(EtcdErrorCode code, string cause) => new(null, new EtcdError(code, cause, 0));
 
     private async ValueTask<EtcdError?> RefuseAccessAsync(HttpContext context, string key, KeysRequest request)
     {
@@ -151,18 +163,15 @@ internal sealed class KeysHandler(
     private async Task ReadAsync(HttpContext context, KeysRequest.Read read)
     {
         var path = KeyPath.Parse(read.Key);
-        if (member.Store.View.Keys.Find(path.Components) is { IsDirectory: true, Bytes: var bytes })
-        {
-            await _listings.EnterAsync(context, read.IsRecursive ? bytes : 0);
-            await LongWork.BeginIfLargeAsync(bytes);
-        }
-
-        await ReadNowAsync(context, read, path);
+        long bytes = member.Store.View.Keys.Find(path.Components) is { IsDirectory: true } directory ? directory.Bytes : 0;
+        using var turn = read.IsRecursive && bytes >= LargeListings.Large ? await _listings.EnterAsync(context) : null;
+        await LongWork.BeginIfLargeAsync(bytes);
+        await ReadNowAsync(context, read, path, turn);
     }
 
-    private Task ReadNowAsync(HttpContext context, KeysRequest.Read read, KeyPath path)
+    private Task ReadNowAsync(HttpContext context, KeysRequest.Read read, KeyPath path, LargeListings.Turn? turn)
     {
-        var (now, view) = (member.Loop.Time.GetUtcNow(), member.Store.View);
+        var (now, view) = (member.Loop.Time.GetUtcNow(), turn?.View ?? member.Store.View);
         var (node, refusal) = MachinesDirectory.Overlay(view, read.Key).Find(StoreSpace.Keys, path);
         statistics.CountGet(node is not null);
         if (node is null)
@@ -172,7 +181,7 @@ internal sealed class KeysHandler(
 
         SetIndexes(context, view.Index, member.Loop.AppliedIndex, member.Loop.Term);
         return node.IsDirectory
-            ? SendAsync(context, new Listing(path.Text, node, read.IsRecursive, now))
+            ? SendAsync(context, StatusCodes.Status200OK, new Listing(path.Text, node, read.IsRecursive, now), turn)
             : SendAsync(context, StatusCodes.Status200OK, new KeyEvent("get", StoreView.Describe(path.Text, node, now)));
     }
 
@@ -202,34 +211,49 @@ internal sealed class KeysHandler(
 
         // The client may have left while this request waited for the pool. Thousands of such answers would fill the memory.
         context.RequestAborted.ThrowIfCancellationRequested();
+        if (EventParts.IsLarge(occurred))
+        {
+            await SendAsync(context, status, new EventParts(occurred), turn: null);
+            return;
+        }
+
         using var json = new RentedBuffer();
         EtcdJson.WriteEvent(json, occurred);
         await Reply.WriteAsync(context, status, Reply.Json, json.WrittenMemory);
     }
 
-    /// <summary>A listing of one part has a Content-Length. A longer one is sent in chunks, as in upstream etcd.</summary>
-    private static async Task SendAsync(HttpContext context, Listing listing)
+    /// <summary>An answer of one part has a Content-Length. A longer one is sent in chunks, as in upstream etcd.</summary>
+    private static async Task SendAsync(HttpContext context, int status, AnswerParts answer, LargeListings.Turn? turn)
     {
-        using var owned = listing;
-        var first = listing.NextPart();
-        if (listing.IsComplete)
+        using var owned = answer;
+        var first = answer.NextPart();
+        if (answer.IsComplete)
         {
-            await Reply.WriteAsync(context, StatusCodes.Status200OK, Reply.Json, first);
+            await Reply.WriteAsync(context, status, Reply.Json, first);
             return;
         }
 
-        context.Response.ContentType = Reply.Json;
+        (context.Response.StatusCode, context.Response.ContentType) = (status, Reply.Json);
         if (HttpMethods.IsHead(context.Request.Method))
         {
             return;
         }
 
-        await context.Response.Body.WriteAsync(first, context.RequestAborted);
-        while (!listing.IsComplete)
+        for (var part = first; ; part = answer.NextPart())
         {
+            turn?.Client.BeginWait();
+            await context.Response.Body.WriteAsync(part, context.RequestAborted);
+            turn?.Client.EndWait();
+            if (answer.IsComplete)
+            {
+                return;
+            }
+
             // Other requests get the thread between two parts.
             await LongWork.BeginAsync();
-            await context.Response.Body.WriteAsync(listing.NextPart(), context.RequestAborted);
         }
     }
+
+    /// <param name="Share">The room of a large body. The request keeps it until the store has decided.</param>
+    private readonly record struct Parsed(KeysRequest? Request, EtcdError? Refusal, BodyBudget.Share? Share = null);
 }

@@ -40,7 +40,7 @@ internal sealed class WatchHandler(int maximumWatches, ReplicatedStore store, Wa
         }
 
         using var watcher = registered;
-        using var onAbort = context.RequestAborted.Register(watcher.End);
+        using var onEnd = ClientEnd.InputEndedOf(context).Register(watcher.End);
         using var onStop = draining.Register(watcher.End);
         context.Response.ContentType = Reply.Json;
         KeysHandler.SetIndexes(context, watcher.RegisteredIndex, store.Loop.AppliedIndex, store.Loop.Term);
@@ -89,9 +89,17 @@ internal sealed class WatchHandler(int maximumWatches, ReplicatedStore store, Wa
                 return;
             }
 
-            byte[] json = notice.ToJson();
-            output.Write(json);
-            written += json.Length;
+            if (notice.IsLarge)
+            {
+                written += await SendInPartsAsync(context, notice.Event);
+            }
+            else
+            {
+                byte[] json = notice.ToJson();
+                output.Write(json);
+                written += json.Length;
+            }
+
             if (output.UnflushedBytes >= PacketBytes)
             {
                 await output.FlushAsync(draining);
@@ -102,5 +110,32 @@ internal sealed class WatchHandler(int maximumWatches, ReplicatedStore store, Wa
                 return;
             }
         }
+    }
+
+    /// <summary>Returns the number of bytes.</summary>
+    private async Task<long> SendInPartsAsync(HttpContext context, KeyEvent occurred)
+    {
+        using var parts = new EventParts(occurred);
+        long written = 0;
+        try
+        {
+            while (!parts.IsComplete && !context.RequestAborted.IsCancellationRequested)
+            {
+                var part = parts.NextPart();
+                written += part.Length;
+                await context.Response.BodyWriter.WriteAsync(part, draining);
+
+                // Other requests get the thread between two parts.
+                await LongWork.BeginAsync();
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            // The server is stopping. An orderly end of the response would pass a part of the event off as the whole.
+            context.Abort();
+            throw;
+        }
+
+        return written;
     }
 }

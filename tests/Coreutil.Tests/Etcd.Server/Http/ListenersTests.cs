@@ -19,11 +19,12 @@ public sealed class ListenersTests : IAsyncLifetime
 {
     private static readonly TlsSettings _tls = new("/none/certificate", "/none/key", "", false);
     private readonly RecordedLog _log = new();
-    private readonly LoopTransport _loops = new(RootSocket.Bind, new ConnectionLimit(100, NullLogger.Instance), loopCount: 2, TimeProvider.System);
+    private readonly SocketLoops _loops = new(count: 2);
     private readonly Listeners _listeners;
     private readonly HttpClient _http = new();
 
-    public ListenersTests() => _listeners = new Listeners(_log, TimeProvider.System, loops: _loops);
+    public ListenersTests() =>
+        _listeners = new Listeners(_log, TimeProvider.System, new(100, reserved: 0, NullLogger.Instance), PortKind.Client, _loops);
 
     public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
@@ -154,6 +155,7 @@ public sealed class ListenersTests : IAsyncLifetime
         {
             client.Client.Send(Pipelined(40));
             await begun.Task.Soon();
+            client.Client.Close(timeout: 0);
         }
 
         await ended.Task.Soon();

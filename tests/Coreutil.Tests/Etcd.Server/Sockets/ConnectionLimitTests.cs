@@ -1,5 +1,5 @@
 using Coreutil.Etcd.Server.Sockets;
-using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Tests.Etcd.Server.Sockets;
 
@@ -14,31 +14,41 @@ public sealed class ConnectionLimitTests
     [InlineData(1L << 40, int.MaxValue)]
     public void Some_descriptors_are_reserved(long descriptors, int connections) => Assert.Equal(connections, ConnectionLimit.MostConnections(descriptors));
 
-    [Fact]
-    public async Task Connections_beyond_the_limit_are_closed_and_each_burst_is_logged_once()
+    [Theory]
+    [InlineData(1024, 1, 874, 30)]
+    [InlineData(200, 1, 100, 20)]
+    [InlineData(1024, 2, 437, 15)]
+    public void A_flood_on_one_kind_of_port_leaves_places_to_the_others(long descriptors, int descriptorsEach, int flood, int reserved)
     {
-        const int Maximum = 4;
-        var log = new RecordedLog();
-        var serving = new List<TaskCompletionSource>();
-        var handler = new ConnectionLimit(Maximum, log).Around(_ =>
+        var kinds = Enum.GetValues<PortKind>();
+        foreach (var flooded in kinds)
         {
-            serving.Add(new TaskCompletionSource());
-            return serving[^1].Task;
-        });
-        for (int storm = 1; storm <= 2; storm++)
-        {
-            Task[] open = [.. Enumerable.Range(0, Maximum).Select(_ => handler(new DefaultConnectionContext()))];
-            for (int more = 0; more < 3; more++)
-            {
-                var refused = new DefaultConnectionContext();
-                await handler(refused).Soon();
-                await Eventually.IsTrueAsync(() => refused.ConnectionClosed.IsCancellationRequested, "the connection stays open");
-            }
+            var limit = ConnectionLimit.For(descriptors, descriptorsEach, NullLogger.Instance);
 
-            Assert.Equal((Maximum, storm), (serving.Count, log.Count("connections are open")));
-            serving.ForEach(connection => connection.SetException(new IOException()));
-            serving.Clear();
-            await Task.WhenAll(open).ContinueWith(_ => { }, TaskScheduler.Default).Soon();
+            Assert.Equal(flood, Fill(limit, flooded));
+            Assert.All(kinds.Where(kind => kind != flooded), kind => Assert.Equal(reserved, Fill(limit, kind)));
         }
     }
+
+    [Fact]
+    public void Closed_connections_free_their_places_and_each_burst_is_logged_once()
+    {
+        const int Maximum = 8;
+        var log = new RecordedLog();
+        var limit = new ConnectionLimit(Maximum, reserved: 2, log);
+        foreach (var (kind, bursts) in ((PortKind, int)[])[(PortKind.Client, 1), (PortKind.Peer, 2)])
+        {
+            Assert.Equal(Maximum, Fill(limit, kind));
+            limit.OnClosed(kind);
+            Assert.Equal(1, Fill(limit, kind));
+
+            Assert.Equal(bursts, log.Count("connections are open"));
+            for (int open = Maximum; open > 0; open--)
+            {
+                limit.OnClosed(kind);
+            }
+        }
+    }
+
+    private static int Fill(ConnectionLimit limit, PortKind kind) => Enumerable.Range(0, 2000).Count(_ => limit.TryOpen(kind));
 }

@@ -32,6 +32,42 @@ public sealed class ListingTests
         Assert.Equal(EtcdJson.WriteEvent(new("get", Shown("/", store.View.Keys, isRecursive ? 9 : 1))), parts.SelectMany(part => part).ToArray());
     }
 
+    // The pieces of a value end at arbitrary bytes, also inside characters and invalid sequences.
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_long_value_in_parts_equals_the_value_in_one_piece(bool isUtf8)
+    {
+        var random = new Random(2);
+        string[] texts = ["a", "\"", "<", "\n", "ü", "\u2028", "\ufffd", "😀"];
+        byte[][] valid = [.. texts.Select(System.Text.Encoding.UTF8.GetBytes)];
+        byte[][] characters = isUtf8 ? valid : [.. valid, [0x80], [0xBF, 0x80, 0x80], [0xF0, 0x9F], [0xED, 0xA0, 0x80], [0xFF]];
+        var store = new KeyStore(StoreView.Empty);
+        for (int round = 0; round < 20; round++)
+        {
+            var value = new ByteText([.. random.GetItems(characters, random.Next(1, 60_000)).SelectMany(bytes => bytes)]);
+            var occurred = store.Apply(new(StoreAction.Set, $"/{round % 3}", _now) { Value = value, Deadline = _now.AddDays(1) }).Event!;
+
+            AssertSame(occurred, new EventParts(occurred));
+        }
+
+        AssertSame(new("get", Shown("/", store.View.Keys, levels: 1)), new Listing("/", store.View.Keys, isRecursive: true, _now));
+    }
+
+    private static void AssertSame(KeyEvent expected, AnswerParts answer)
+    {
+        using var owned = answer;
+        using var whole = new MemoryStream();
+        while (!answer.IsComplete)
+        {
+            var part = answer.NextPart();
+            Assert.InRange(part.Length, 1, 80 << 10);
+            whole.Write(part.Span);
+        }
+
+        Assert.True(whole.ToArray().AsSpan().SequenceEqual(EtcdJson.WriteEvent(expected)));
+    }
+
     private static KeyNode Shown(string key, StoreNode node, int levels) => StoreView.Describe(key, node, _now) with
     {
         Nodes = [.. (node.Children ?? ChildMap.Empty).Where(child => levels > 0 && child.Name[0] != '_').Select(child => Shown(KeyPath.Join(key, child.Name), child.Node, levels - 1))],

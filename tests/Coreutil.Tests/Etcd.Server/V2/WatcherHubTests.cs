@@ -102,6 +102,22 @@ public sealed class WatcherHubTests
     }
 
     [Fact]
+    public async Task A_watcher_that_does_not_read_lets_go_of_its_large_events_and_ends()
+    {
+        var (stalled, reading) = (Watch("/k", isRecursive: false), Watch("/k", isRecursive: false));
+        var command = new StoreCommand(StoreAction.Set, "/k", _now) { Value = new string('v', 5 << 20) };
+
+        for (int count = 0; count < 40; count++)
+        {
+            Do(command);
+            Assert.NotNull(reading.Take());
+        }
+
+        Assert.Equal((true, 0, false), (stalled.IsOverrun, stalled.Events.Count, reading.IsOverrun));
+        Assert.False(await stalled.WaitAsync());
+    }
+
+    [Fact]
     public void Watchers_share_the_JSON_of_an_event()
     {
         var (first, second) = (Watch("/k", isRecursive: false), Watch("/", isRecursive: true));

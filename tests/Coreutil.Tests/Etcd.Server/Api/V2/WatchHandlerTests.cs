@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using Coreutil.Etcd.Server.Api.V2;
 using Coreutil.Tests.Etcd.Server.Consensus;
+using Coreutil.Tests.Etcd.Server.Http;
 using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Tests.Etcd.Server.Api.V2;
@@ -29,7 +30,9 @@ public sealed class WatchHandlerTests
         var written = await member.Propose(LoopMember.Set("/k", new string('v', 1_000_000))).Soon();
         using var draining = new CancellationTokenSource();
         var client = new Pipe();
-        var context = new DefaultHttpContext { Response = { Body = client.Writer.AsStream() } };
+        var request = new AbortableRequest();
+        var context = request.Context;
+        context.Response.Body = client.Writer.AsStream();
         var watch = new WatchHandler(maximumWatches: 1, member.Replicated, member.Watchers, member.Metrics, draining.Token)
             .RunAsync(context, new KeysRequest.Watch("/k", IsRecursive: false, IsStream: false, written.Outcome.Index), () => new(true));
         await client.Reader.ReadAsync(TestContext.Current.CancellationToken).Soon();
@@ -39,5 +42,6 @@ public sealed class WatchHandlerTests
         await draining.CancelAsync();
 
         await watch.Soon();
+        Assert.True(request.IsAborted, "a part of the event looks like a complete answer");
     }
 }

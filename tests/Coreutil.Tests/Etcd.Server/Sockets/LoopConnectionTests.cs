@@ -9,14 +9,19 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Coreutil.Tests.Etcd.Server.Sockets;
 
 /// <summary>The test takes the place of Kestrel, and a real socket is the client.</summary>
-public sealed class LoopTransportTests : IAsyncLifetime
+public sealed class LoopConnectionTests : IAsyncLifetime
 {
     /// <summary>More than the buffers of the kernel take.</summary>
     private const int Flood = 64 << 20;
     private const int Connections = 2;
-    private readonly LoopTransport _transport = new(RootSocket.Bind, new ConnectionLimit(Connections, NullLogger.Instance), loopCount: 1, TimeProvider.System);
+    private readonly SocketLoops _loops = new(count: 1);
+    private readonly PortTransport _transport;
     private readonly List<(Socket Client, ConnectionContext Server)> _open = [];
     private IConnectionListener _port = null!;
+
+    public LoopConnectionTests() => _transport = new(
+        RootSocket.Bind, _loops.Open, new(Connections, reserved: 0, NullLogger.Instance), PortKind.Client,
+        TimeProvider.System, NullLogger.Instance);
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -31,7 +36,7 @@ public sealed class LoopTransportTests : IAsyncLifetime
         }
 
         await _port.DisposeAsync();
-        await _transport.DisposeAsync();
+        await _loops.DisposeAsync();
     }
 
     [Fact]
@@ -63,12 +68,29 @@ public sealed class LoopTransportTests : IAsyncLifetime
         var (client, server) = await ConnectAsync();
         await client.SendAsync(new byte[bytes], Cancel);
         await WaitForPauseAsync();
-        Assert.False(server.ConnectionClosed.IsCancellationRequested);
+        Assert.False(HasInputEnded(server));
 
         client.LingerState = new LingerOption(isReset, seconds: 0);
         client.Close();
 
-        await Eventually.IsTrueAsync(() => server.ConnectionClosed.IsCancellationRequested, "the connection stays open");
+        await Eventually.IsTrueAsync(() => HasInputEnded(server), "the end is not noticed");
+        Assert.Equal(isReset, server.ConnectionClosed.IsCancellationRequested);
+    }
+
+    [Fact]
+    public async Task A_paused_connection_delivers_the_input_before_its_end()
+    {
+        var (client, server) = await ConnectAsync();
+        byte[] sent = RandomBytes(50_000);
+        await client.SendAsync(sent, Cancel);
+        await WaitForPauseAsync();
+        client.Shutdown(SocketShutdown.Send);
+        await Eventually.IsTrueAsync(() => HasInputEnded(server), "the end is not noticed");
+
+        using var received = new MemoryStream();
+        await server.Transport.Input.CopyToAsync(received, Cancel).Soon();
+
+        Assert.Equal(sent, received.ToArray());
     }
 
     [Fact]
@@ -80,7 +102,7 @@ public sealed class LoopTransportTests : IAsyncLifetime
         var flush = server.Transport.Output.FlushAsync(Cancel).AsTask();
         using var stream = new NetworkStream(client);
         client.Shutdown(SocketShutdown.Send);
-        await Eventually.IsTrueAsync(() => server.ConnectionClosed.IsCancellationRequested, "the end of the input is not noticed");
+        await Eventually.IsTrueAsync(() => HasInputEnded(server), "the end of the input is not noticed");
         Assert.False(flush.IsCompleted);
 
         using var received = new MemoryStream();
@@ -205,6 +227,8 @@ public sealed class LoopTransportTests : IAsyncLifetime
     [Fact]
     public async Task A_port_in_use_is_reported_in_the_terms_of_Kestrel() =>
         await Assert.ThrowsAsync<AddressInUseException>(async () => await _transport.BindAsync(_port.EndPoint, Cancel));
+
+    private static bool HasInputEnded(ConnectionContext server) => server.Features.Get<ClientEnd>()!.InputEnded.IsCancellationRequested;
 
     private static byte[] RandomBytes(int count)
     {
