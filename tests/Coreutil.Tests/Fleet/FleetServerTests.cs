@@ -1,13 +1,20 @@
+using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Coreutil.Fleet;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
+using Coreutil.Fleet.Api.Server;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
 using Coreutil.Tests.Etcd.Client;
+using Coreutil.Tests.Etcd.Server.Http;
 using Coreutil.Tests.Fleet.Registry;
+using Coreutil.Tests.Shared;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Tests.Fleet;
 
@@ -48,6 +55,28 @@ public sealed class FleetServerTests : IAsyncLifetime
         await _store!.DisposeAsync();
         await _machine.DisposeAsync();
         Directory.Delete(_directory, recursive: true);
+    }
+
+    // nginx sends HTTP/1.0 by default. Kestrel alone would answer both requests with 400.
+    [Theory]
+    [InlineData("POST /none HTTP/1.0\r\n\r\n")]
+    [InlineData("GET /none HTTP/1.1\r\nHost: ::1\r\n\r\n")]
+    public async Task The_API_accepts_the_requests_that_Go_accepts_and_probes_quiet_connections(string request)
+    {
+        var url = new Uri($"http://127.0.0.1:{FreePorts.Next()}?readonly=true");
+        await using var api = await FleetApiServer.StartAsync(Config with { Listen = [url] }, AnswerAsync, NullLogger.Instance, Cancel);
+        using var client = await RawClient.ConnectAsync(url);
+
+        await client.SendAsync(request);
+
+        Assert.Equal("HTTP/1.1 200 OK", await client.ReadLineAsync());
+
+        static Task AnswerAsync(HttpContext http)
+        {
+            var socket = http.Features.Get<IConnectionSocketFeature>()!.Socket;
+            http.Response.StatusCode = socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive) is 1 ? 200 : 500;
+            return Task.CompletedTask;
+        }
     }
 
     [Fact]

@@ -1,12 +1,14 @@
 using System.Net;
 using System.Net.Sockets;
 using Coreutil.Core.Files;
+using Coreutil.Core.Net;
 using Coreutil.Core.Tls;
 using Coreutil.Fleet.Settings;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.Logging;
@@ -37,6 +39,7 @@ internal sealed class FleetApiServer : IAsyncDisposable
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;
+            kestrel.RequestHeaderEncodingSelector = name => name == "Host" ? HostHeaderEncoding.Instance : null;
 
             // With a limit, Kestrel would break the connection, and the client would not see the error response.
             kestrel.Limits.MaxRequestBodySize = null;
@@ -158,6 +161,13 @@ internal sealed class FleetApiServer : IAsyncDisposable
                 OnConnection = client => ValueTask.FromResult(tls.ForServer(reason => refused.Add(client.Connection.RemoteEndPoint, reason))),
             });
         }
+
+        listen.Use(next => connection =>
+        {
+            KeepAlive.EnableForServer(connection.Features.GetRequiredFeature<IConnectionSocketFeature>().Socket);
+            connection.Transport = new HttpTransport(connection.Transport);
+            return next(connection);
+        });
     }
 
     private static void Listen(KestrelServerOptions kestrel, Uri address, Action<ListenOptions> prepare)
