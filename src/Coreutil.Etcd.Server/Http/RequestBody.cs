@@ -44,6 +44,8 @@ internal static class RequestBody
                 {
                     return (BodyOutcome.NoRoom, share);
                 }
+
+                GrowToAnnounced(body, Math.Min(context.Request.ContentLength ?? 0, maximum));
             }
         }
 
@@ -63,6 +65,15 @@ internal static class RequestBody
 
             input.AdvanceTo(read.Buffer.End);
             isComplete = read.IsCompleted;
+        }
+    }
+
+    /// <summary>Trusts the announced length when an eighth has arrived. Further doubling would leave twice the body as garbage.</summary>
+    private static void GrowToAnnounced(RentedBuffer body, long announced)
+    {
+        if (body.Length < announced && body.Length >= announced / 8)
+        {
+            body.GetSpan((int)(announced - body.Length));
         }
     }
 }

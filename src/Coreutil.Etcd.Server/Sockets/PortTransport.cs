@@ -23,7 +23,7 @@ internal sealed partial class PortTransport(
     private const int Backlog = 4096;
 
     private const string NoDescriptor = "too many open files in the process (LimitNOFILE=) or on the machine (fs.file-max)";
-    private static readonly TimeSpan _pauseAfterFailure = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan _pauseAfterFailure = TimeSpan.FromMilliseconds(100);
     private readonly Action _onClosed = () => limit.OnClosed(kind);
 
     public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)

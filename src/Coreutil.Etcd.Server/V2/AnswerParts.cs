@@ -21,9 +21,10 @@ internal abstract class AnswerParts : IDisposable
     protected Utf8JsonWriter Writer { get; }
 
     /// <summary>The result is valid until the next call.</summary>
-    public ReadOnlyMemory<byte> NextPart()
+    /// <param name="size">The part ends with the node or piece that reaches this size.</param>
+    public ReadOnlyMemory<byte> NextPart(int size = PartSize)
     {
-        while (_part.Length + Writer.BytesPending < PartSize)
+        while (_part.Length + Writer.BytesPending < size)
         {
             if (_longValue is { IsComplete: false })
             {

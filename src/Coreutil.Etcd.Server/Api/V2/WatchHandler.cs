@@ -18,6 +18,9 @@ internal sealed class WatchHandler(int maximumWatches, ReplicatedStore store, Wa
     /// <summary>A stream sends the events that are waiting together, up to this size.</summary>
     private const int PacketBytes = 32 << 10;
 
+    /// <summary>Each stalled watcher of a large event holds a part of this size.</summary>
+    private const int PartBytes = 8 << 10;
+
     private const int BatchEvents = 1000;
     private const int BatchBytes = 256 << 10;
 
@@ -121,7 +124,7 @@ internal sealed class WatchHandler(int maximumWatches, ReplicatedStore store, Wa
         {
             while (!parts.IsComplete && !context.RequestAborted.IsCancellationRequested)
             {
-                var part = parts.NextPart();
+                var part = parts.NextPart(PartBytes);
                 written += part.Length;
                 await context.Response.BodyWriter.WriteAsync(part, draining);
 
