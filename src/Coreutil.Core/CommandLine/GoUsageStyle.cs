@@ -9,13 +9,17 @@ namespace Coreutil.Core.CommandLine;
 /// The style of a program that uses only Go's <c>flag</c> package, like confd. The flags end at the first word, and words are ignored. The last of equal flags
 /// counts. Help and usage errors go to stderr, as «Usage of NAME:» and the flags in order of their names. The exit code is 2 for errors and 0 for help.
 /// </summary>
-public sealed class GoUsageStyle : CommandLineStyle
+public class GoUsageStyle : CommandLineStyle
 {
     public static GoUsageStyle Instance { get; } = new();
 
-    protected override CommandLineReading Read(Command root, AppletContext context, IReadOnlyList<string> arguments)
+    protected override CommandLineReading Read(Command root, AppletContext context, IReadOnlyList<string> arguments) =>
+        Answer(root, context, GoFlags.Parse(arguments, name => GoFlags.Find(root, name)));
+
+    /// <summary>Returns the canonical form of the flags, without the words. Or it writes the help or the usage error.</summary>
+    protected CommandLineReading Answer(Command root, AppletContext context, GoFlagResult result)
     {
-        switch (GoFlags.Parse(arguments, name => GoFlags.Find(root, name)))
+        switch (result)
         {
             case GoFlagResult.Parsed parsed:
                 return new CommandLineReading.Canonical([.. Last(parsed.Flags).SelectMany(Canonical)]);
