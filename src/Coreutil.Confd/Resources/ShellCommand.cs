@@ -3,7 +3,6 @@ using System.Runtime.InteropServices;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.Go;
 using Coreutil.Core.Linux;
-using Microsoft.Win32.SafeHandles;
 
 namespace Coreutil.Confd.Resources;
 
@@ -14,27 +13,51 @@ internal sealed record CommandResult(string Output, string? Failure);
 /// Runs <c>/bin/sh -c</c> in its own process group, with stdin from /dev/null and both outputs captured. When confd stops or the time
 /// limit is reached, the whole group gets SIGTERM and then SIGKILL, so no command is left behind. System.Diagnostics.Process cannot set
 /// the process group, so this class uses posix_spawn.
+/// A command has ended when its shell has. A job that it has started in the background runs on.
 /// </summary>
 internal static class ShellCommand
 {
     private const string Shell = "/bin/sh";
+    private const int Interrupted = 4;
     private static readonly TimeSpan _grace = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan _poll = TimeSpan.FromMilliseconds(2);
-    private static readonly TimeSpan _longestPoll = TimeSpan.FromMilliseconds(50);
 
     public static async Task<CommandResult> RunAsync(
         string command, ImmutableDictionary<string, string> environment, TimeSpan? timeout, TimeProvider time, CancellationToken cancel)
     {
         var (pid, pipe) = Spawn(command, environment);
-        var output = new CapturedOutput(pipe);
-        var ending = EndAsync(pid, output, time);
-        using var late = new CancellationTokenSource(timeout ?? Timeout.InfiniteTimeSpan, time);
+        using var output = new CapturedOutput(pipe);
+        using var enough = new CancellationTokenSource();
+        var reading = output.ReadAsync(enough.Token);
+        var exit = ExitOfAsync(pid);
+        using var late = TimeLimit.Start(timeout, time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
-        if (await EndsBeforeAsync(ending, Timeout.InfiniteTimeSpan, time, limit.Token))
+        bool isInTime = await EndsBeforeAsync(exit, Timeout.InfiniteTimeSpan, time, limit.Token);
+        if (!isInTime)
         {
-            return new CommandResult(output.Text, Describe(await ending));
+            await KillAsync(pid, Task.WhenAll(exit, reading), time);
         }
 
+        await enough.CancelAsync();
+        await reading;
+        if (output.ReadRest())
+        {
+            await DiscardRestAsync(output, environment);
+        }
+
+        if (isInTime)
+        {
+            return new CommandResult(output.Text, Describe(await exit));
+        }
+
+        cancel.ThrowIfCancellationRequested();
+        return new CommandResult(output.Text, $"killed: it ran longer than {GoDuration.Format(timeout.GetValueOrDefault())}");
+    }
+
+    /// <param name="pid">The leader of the process group.</param>
+    /// <param name="ending">Ends when the shell has ended and all its processes have closed the outputs.</param>
+    /// <param name="time">The clock.</param>
+    private static async Task KillAsync(int pid, Task ending, TimeProvider time)
+    {
         _ = LibC.Kill(-pid, LibC.SignalTerminate);
         if (!await EndsBeforeAsync(ending, _grace, time, CancellationToken.None))
         {
@@ -43,25 +66,37 @@ internal static class ShellCommand
             // Only processes that left the group can still hold the output open. Do not wait for them any longer.
             await EndsBeforeAsync(ending, _grace, time, CancellationToken.None);
         }
-
-        cancel.ThrowIfCancellationRequested();
-        return new CommandResult(output.Text, $"killed: it ran longer than {GoDuration.Format(timeout.GetValueOrDefault())}");
     }
 
-    /// <summary>Returns when the shell has ended and all its processes have closed the outputs.</summary>
-    private static async Task<int> EndAsync(int pid, CapturedOutput output, TimeProvider time)
+    /// <summary>
+    /// Gives the pipe to a cat that ends with the last background job. Without a reader, such a job would die by SIGPIPE at its next
+    /// line of output, and confd cannot be that reader, because it may end first.
+    /// </summary>
+    private static async Task DiscardRestAsync(CapturedOutput output, ImmutableDictionary<string, string> environment)
     {
-        await output.ReadToEndAsync();
-        var pause = _poll;
-        int status;
-        while (LibC.WaitPid(pid, out status, LibC.WaitNoHang) == 0)
+        string[] arguments = [Shell, "-c", "exec 3<&0 >/dev/null 2>&1; command -p cat <&3 &"];
+        if (PosixSpawn.TryStart(Shell, arguments, VariablesOf(environment), [new(output.Descriptor, 0)], out int pid) == 0)
         {
-            await Task.Delay(pause, time, CancellationToken.None);
-            pause = pause < _longestPoll ? pause * 2 : pause;
+            await ExitOfAsync(pid);
         }
-
-        return status;
     }
+
+    private static Task<int> ExitOfAsync(int pid) =>
+        Task.Factory.StartNew(() => WaitFor(pid), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+    private static int WaitFor(int pid)
+    {
+        while (true)
+        {
+            if (LibC.WaitPid(pid, out int status, options: 0) >= 0 || Marshal.GetLastSystemError() != Interrupted)
+            {
+                return status;
+            }
+        }
+    }
+
+    private static string[] VariablesOf(ImmutableDictionary<string, string> environment) =>
+        [.. environment.Select(variable => $"{variable.Key}={variable.Value}")];
 
     private static async Task<bool> EndsBeforeAsync(Task ending, TimeSpan limit, TimeProvider time, CancellationToken cancel)
     {
@@ -92,7 +127,7 @@ internal static class ShellCommand
         _ => $"signal {signal}",
     };
 
-    private static unsafe (int Pid, FileStream Output) Spawn(string command, ImmutableDictionary<string, string> environment)
+    private static unsafe (int Pid, int Pipe) Spawn(string command, ImmutableDictionary<string, string> environment)
     {
         int* ends = stackalloc int[2];
         if (LibC.Pipe(ends, LibC.OpenCloseOnExec) != 0)
@@ -100,15 +135,14 @@ internal static class ShellCommand
             throw new ConfdException($"pipe: {Marshal.GetLastPInvokeErrorMessage()}");
         }
 
-        var output = new FileStream(new SafeFileHandle(ends[0], ownsHandle: true), FileAccess.Read);
         int error = TryStartShell(command, environment, ends[1], out int pid);
         _ = LibC.Close(ends[1]);
         if (error == 0)
         {
-            return (pid, output);
+            return (pid, ends[0]);
         }
 
-        output.Dispose();
+        _ = LibC.Close(ends[0]);
         throw new ConfdException($"fork/exec {Shell}: {Marshal.GetPInvokeErrorMessage(error)}");
     }
 
@@ -122,9 +156,8 @@ internal static class ShellCommand
             return Marshal.GetLastPInvokeError();
         }
 
-        string[] variables = [.. environment.Select(variable => $"{variable.Key}={variable.Value}")];
         PassedDescriptor[] descriptors = [new(input, 0), new(output, 1), new(output, 2)];
-        int error = PosixSpawn.TryStart(Shell, [Shell, "-c", command], variables, descriptors, out pid, SpawnMode.ShellJob);
+        int error = PosixSpawn.TryStart(Shell, [Shell, "-c", command], VariablesOf(environment), descriptors, out pid, SpawnMode.ShellJob);
         _ = LibC.Close(input);
         return error;
     }
