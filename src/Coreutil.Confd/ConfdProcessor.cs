@@ -23,6 +23,7 @@ public sealed class ConfdProcessor : IDisposable
     private readonly ILogger _log;
     private readonly TimeProvider _time;
     private readonly TextWriter? _diff;
+    private readonly BackendPool _ownBackends;
     private readonly ResourceCatalog _catalog;
     private readonly ConfigurationWatch _edits;
 
@@ -36,7 +37,8 @@ public sealed class ConfdProcessor : IDisposable
         _log = log;
         _time = time;
         _diff = diff;
-        _catalog = new ResourceCatalog(settings, log);
+        _ownBackends = new BackendPool(log, time);
+        _catalog = new ResourceCatalog(settings, _ownBackends, log);
         _edits = new ConfigurationWatch(settings.ConfigDirectory, time);
     }
 
@@ -53,7 +55,7 @@ public sealed class ConfdProcessor : IDisposable
             _log.Starting();
             _log.SourcesSet(string.Join(", ", _settings.Backend == "file" ? _settings.Files : opened.Sources));
             var status = new StatusBoard(_settings.Backend, _settings.StatusFile, _log, _time);
-            var batch = new Batch(new ResourceRun(_settings, opened.Backend, _log, _time, _diff), _settings, _log, status);
+            var batch = new Batch(new ResourceRun(_settings, opened.Backend, _log, _time, _diff), _settings, _log, status, _time);
             if (_settings.IsOneTime)
             {
                 return await RunOnceAsync(batch, cancel);
@@ -74,7 +76,11 @@ public sealed class ConfdProcessor : IDisposable
         }
     }
 
-    public void Dispose() => _edits.Dispose();
+    public void Dispose()
+    {
+        _edits.Dispose();
+        _ownBackends.Dispose();
+    }
 
     /// <summary>Processes every resource once, in the order of their paths. As in upstream confd, one unreadable resource file stops all of them.</summary>
     private async Task<int> RunOnceAsync(Batch batch, CancellationToken cancel)
@@ -87,7 +93,8 @@ public sealed class ConfdProcessor : IDisposable
         {
             _log.WaitingForKeys(result.Failures.First(failure => failure.MayPass).Message);
             await Task.Delay(_keyPoll, _time, cancel);
-            result = await batch.RunAsync([.. result.Failures.Select(failure => failure.Resource).Distinct()], cancel);
+            var unfinished = result.Failures.Select(failure => failure.Resource).Union(result.Skipped);
+            result = await batch.RunAsync([.. unfinished], cancel);
             hasPending |= result.HasPending;
         }
 
@@ -97,7 +104,8 @@ public sealed class ConfdProcessor : IDisposable
             return 1;
         }
 
-        return hasPending && _diff is not null ? ChangesPending : 0;
+        // The fork ends with 0 also if its diff shows changes.
+        return hasPending && _diff is not null && !_settings.IsForkForm ? ChangesPending : 0;
     }
 
     /// <summary>Runs until cancelled, and serves the metrics meanwhile.</summary>
@@ -106,7 +114,19 @@ public sealed class ConfdProcessor : IDisposable
         await using var metrics = _settings.MetricsAddress is { } address
             ? await MetricsServer.StartAsync(address, status, _log, _time, cancel)
             : null;
+        var interval = _settings.WatchdogInterval;
+        using var watchdog = interval.TotalMilliseconds >= 1 ? new PeriodicTimer(interval, _time) : null;
+        _ = FeedAsync(watchdog);
         await (_settings.IsWatching ? WatchAsync(batch, backend, cancel) : RepeatAsync(batch, cancel));
+    }
+
+    /// <summary>Ends with the timer. It sends one notice at a time, because each blocks a thread while the manager reads none.</summary>
+    private async Task FeedAsync(PeriodicTimer? watchdog)
+    {
+        while (watchdog is not null && await watchdog.WaitForNextTickAsync())
+        {
+            Tell("WATCHDOG=1");
+        }
     }
 
     /// <summary>Reads conf.d and the templates again in each pass. The pause starts after a pass. A reload request ends it early.</summary>
@@ -151,5 +171,7 @@ public sealed class ConfdProcessor : IDisposable
         }
     }
 
-    private void TellReady() => SystemdNotify.Send(_settings.Environment.GetValueOrDefault("NOTIFY_SOCKET"), "READY=1");
+    private void TellReady() => Tell("READY=1");
+
+    private void Tell(string state) => SystemdNotify.Send(_settings.Environment.GetValueOrDefault("NOTIFY_SOCKET"), state);
 }

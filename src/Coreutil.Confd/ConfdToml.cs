@@ -7,7 +7,7 @@ using Tomlyn.Model;
 
 namespace Coreutil.Confd;
 
-/// <summary>Reads confd.toml. The case of names does not matter, and unknown names are ignored. Missing values are null.</summary>
+/// <summary>Reads confd.toml. The case of names does not matter. Missing values are null.</summary>
 public sealed class ConfdToml
 {
     private static readonly FrozenSet<string> _knownKeys = FrozenSet.Create(
@@ -17,25 +17,59 @@ public sealed class ConfdToml
         "user_id", "role_id", "secret_id", "path", "table", "separator", "file", "filter", "secret_keyring", "keepstagefile", "onetime", "role",
         "debug", "quiet", "verbose", "wait", "command_timeout", "wait_for_keys", "status_file", "metrics_address", "etcd_api");
 
-    private readonly TomlTable _table;
-
-    private ConfdToml(string path, TomlTable table)
+    /// <summary>The fork's own spellings of some keys. It documents <c>log_format</c> and reads <c>log-format</c>, so both count.</summary>
+    private static readonly FrozenDictionary<string, string> _spellingsOfFork = new Dictionary<string, string>
     {
-        Path = path;
-        _table = table;
+        ["sync-only"] = "sync_only",
+        ["keepstagefile"] = "keep_stage_file",
+        ["log-level"] = "log_level",
+        ["log_format"] = "log-format",
+    }.ToFrozenDictionary(StringComparer.OrdinalIgnoreCase);
+
+    private static readonly FrozenSet<string> _keysOfFork = FrozenSet.Create(
+        StringComparer.OrdinalIgnoreCase,
+        [
+            .. _spellingsOfFork.Values, "log_format", "failure_mode", "debounce", "batch_interval", "template_cache", "stat_cache_ttl",
+            "backend_timeout", "check_cmd_timeout", "reload_cmd_timeout", "shutdown_timeout", "systemd_notify", "watchdog_interval",
+        ]);
+
+    private readonly TomlDocument _document;
+    private readonly bool _isForkForm;
+    private readonly string? _encodingWarning;
+
+    private ConfdToml(string path, TextFile? file, bool isForkForm)
+    {
+        _document = new TomlDocument(path, file?.Text ?? "");
+        _isForkForm = isForkForm;
+        _encodingWarning = file?.Warning;
     }
 
-    public string Path { get; }
+    /// <summary>Everything in the file that has no effect.</summary>
+    public IEnumerable<Finding> Findings
+    {
+        get
+        {
+            Finding[] ofEncoding = _encodingWarning is null ? [] : [new(_encodingWarning)];
+            var ofKeys = _document.Root.Select(pair => FindingOf(pair.Key, pair.Value)).OfType<Finding>();
+            return [.. ofEncoding, .. ofKeys, .. _document.Repetitions];
+        }
+    }
 
-    /// <summary>Names in the file that confd does not know. They are misspelt, or belong to another program.</summary>
-    public IEnumerable<string> UnknownKeys => _table.Keys.Where(name => !_knownKeys.Contains(name));
+    /// <summary>The settings of the fork that confd cannot honour, and with which it does not run.</summary>
+    public IEnumerable<string> Refusals => _document.Root
+        .Where(pair => _isForkForm && ForkRules.IsRefused(pair.Key) && TomlDocument.IsOn(pair.Value))
+        .Select(pair => ForkRules.Refusal(pair.Key, Subject(pair.Key)));
 
     /// <summary>Loads the file. A missing file counts as empty.</summary>
-    public static ConfdToml Load(string path)
+    public static ConfdToml Load(string path, bool isForkForm = false)
     {
         try
         {
-            return new ConfdToml(path, File.Exists(path) || Permission.Hides(path) ? TomlFields.Parse(path, File.ReadAllText(path)) : []);
+            return new ConfdToml(path, File.Exists(path) || Permission.Hides(path) ? TextFile.Read(path) : null, isForkForm);
+        }
+        catch (InputTooLargeException large)
+        {
+            throw new ConfdException(large.Message, large);
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {
@@ -43,33 +77,63 @@ public sealed class ConfdToml
         }
     }
 
-    public string? Text(string name) => Find<string>(name, "string");
+    public string? Text(string name) => Find<string>(name, "a string") as string;
 
-    public bool? Flag(string name) => Find<object>(name, "boolean") switch
-    {
-        null => null,
-        bool flag => flag,
-        _ => throw WrongType(name, "boolean"),
-    };
+    public bool? Flag(string name) => Find<bool>(name, "a boolean") as bool?;
 
-    public long? Number(string name) => Find<object>(name, "integer") switch
-    {
-        null => null,
-        long number => number,
-        _ => throw WrongType(name, "integer"),
-    };
+    public long? Number(string name) => Find<long>(name, "an integer") as long?;
 
-    public ImmutableArray<string>? Texts(string name) => Find<TomlArray>(name, "list of strings") is { } array
-        ? [.. array.Select(item => item as string ?? throw WrongType(name, "list of strings"))]
+    public ImmutableArray<string>? Texts(string name) => Find<TomlArray>(name, "a list of strings") is TomlArray array
+        ? [.. array.Select(item => item as string ?? throw WrongType(name, "a list of strings"))]
         : null;
 
-    private T? Find<T>(string name, string wanted)
-        where T : class => TomlFields.Find(_table, name) switch
+    private object? Find<T>(string name, string wanted)
+    {
+        string key = name;
+        if (_isForkForm && _spellingsOfFork.TryGetValue(name, out string? other) && TomlDocument.Find(_document.Root, other) is not null)
         {
-            null => null,
-            T value => value,
-            _ => throw WrongType(name, wanted),
-        };
+            key = other;
+        }
 
-    private ConfdException WrongType(string name, string wanted) => new($"{Path}: {name} must be {("aeiou".Contains(wanted[0]) ? "an" : "a")} {wanted}");
+        object? value = TomlDocument.Find(_document.Root, key);
+        return value is null or T ? value : throw WrongType(key, wanted);
+    }
+
+    private Finding? FindingOf(string key, object value)
+    {
+        if (_knownKeys.Contains(key))
+        {
+            // Upstream confd knows these too, so the file may also serve one of its backends.
+            bool isUnused = !_isForkForm && ForkRules.IsRefused(key) && TomlDocument.IsOn(value);
+            return isUnused ? new Finding($"{Subject(key)} has no effect in this confd", IsMistake: false) : null;
+        }
+
+        if (_keysOfFork.Contains(key) || ForkRules.IsRefused(key))
+        {
+            return _isForkForm ? null : NotRead(key);
+        }
+
+        if (value is TomlTable or TomlTableArray)
+        {
+            string table = _document.Subject(TomlDocument.Top, key, $"unknown table [{key}]");
+            return new Finding($"{table}: the keys below it have no effect, because this file has no tables");
+        }
+
+        return _document.Unknown(TomlDocument.Top, key, _isForkForm ? _knownKeys.Concat(_keysOfFork) : _knownKeys);
+    }
+
+    private Finding NotRead(string key)
+    {
+        string? usual = _knownKeys.FirstOrDefault(
+            known => key.Equals(_spellingsOfFork.GetValueOrDefault(known), StringComparison.OrdinalIgnoreCase));
+        return new Finding(ForkRules.NotRead(Subject(key)) + (usual is null ? "" : $": write {usual}"));
+    }
+
+    private string Subject(string key) => _document.Subject(TomlDocument.Top, key);
+
+    private ConfdException WrongType(string key, string wanted)
+    {
+        string place = _document.LineOf(TomlDocument.Top, key) is { } line ? $"{_document.Path}:{line}" : _document.Path;
+        return new($"{place}: {key} must be {wanted}");
+    }
 }

@@ -13,16 +13,18 @@ namespace Coreutil.Confd;
 public sealed class Validation(ConfdSettings settings, ConfdToml toml, ILogger log)
 {
     /// <summary>Returns the exit code, which is 1 if there are errors.</summary>
-    public int Run()
+    /// <param name="only">The one resource to check, as an absolute path or one below conf.d. Null: all.</param>
+    public int Run(string? only = null)
     {
-        var faults = new List<string>(toml.UnknownKeys.Select(key => $"{toml.Path}: unknown key {key}"));
+        var faults = new List<string>(toml.Refusals);
+        Add(toml.Findings, faults);
         try
         {
-            foreach (string path in ResourceFile.Discover(settings.ConfigDirectory))
-            {
-                Check(path, faults);
-            }
-
+            var paths = only is null
+                ? ResourceFile.Discover(settings.ConfigDirectory)
+                : [Path.Combine(settings.ConfigDirectory, "conf.d", only)];
+            ResourceFile[] resources = [.. paths.Select(path => Check(path, faults)).OfType<ResourceFile>()];
+            Add(ResourceFile.FindSharedDestinations(resources), faults);
             faults.AddRange(TemplateFile.Partials(settings.ConfigDirectory).SelectMany(FaultsOf));
         }
         catch (Exception unreadable) when (unreadable is ConfdException or IOException or UnauthorizedAccessException)
@@ -41,39 +43,85 @@ public sealed class Validation(ConfdSettings settings, ConfdToml toml, ILogger l
     private static ImmutableArray<TemplateFunction> Functions() =>
         [.. FunctionSet.Create(KeyMap.Create([], "/"), new HostView(_ => null, TimeProvider.System))];
 
-    private void Check(string path, List<string> faults)
+    private void Add(IEnumerable<Finding> findings, List<string> faults)
     {
-        try
+        foreach (var finding in findings)
         {
-            var resource = ResourceFile.Load(path, settings);
-            faults.AddRange(resource.UnknownKeys.Select(key => $"{path}: unknown key {key}"));
-            if (resource.Destination.Length == 0)
+            if (finding.IsMistake)
             {
-                faults.Add($"{path}: no dest");
-            }
-
-            if (resource.Mode.Length > 0)
-            {
-                FileModes.Parse(resource.Mode);
-            }
-
-            FileOwner.Resolve(resource.Owner, resource.Group);
-            if (File.Exists(resource.TemplatePath) || Permission.Hides(resource.TemplatePath))
-            {
-                var template = TemplateFile.Parse(resource.TemplatePath, Functions(), resource.Delimiters, settings);
-                faults.AddRange(template.CheckIncludes().Select(fault => $"{path}: {fault}"));
+                faults.Add(finding.Text);
             }
             else
             {
-                faults.Add($"{path}: Missing template: {resource.TemplatePath}");
+                log.Warn(finding.Text);
             }
+        }
+    }
 
-            Template.Parse("checkcmd", System.Text.Encoding.UTF8.GetBytes(resource.CheckCommand), []);
-        }
-        catch (Exception fault) when (fault is ConfdException or TemplateException)
+    /// <summary>Returns the resource, or null if its file cannot be parsed.</summary>
+    private ResourceFile? Check(string path, List<string> faults)
+    {
+        ResourceReading reading;
+        try
         {
-            faults.Add(fault is ConfdException { NamesResource: true } ? fault.Message : $"{path}: {fault.Message}");
+            reading = ResourceReader.Load(path, settings);
         }
+        catch (ConfdException unreadable)
+        {
+            faults.Add(unreadable.Message);
+            return null;
+        }
+
+        faults.AddRange(reading.Errors.Select(error => error.Message));
+        Add(reading.Findings, faults);
+        faults.AddRange(FaultsOf(reading.Resource).Select(fault => $"{path}: {fault}"));
+        return reading.Resource;
+    }
+
+    /// <summary>Each check runs whatever the others find.</summary>
+    private List<string> FaultsOf(ResourceFile resource)
+    {
+        var faults = new List<string>();
+        if (resource.Destination.Length == 0)
+        {
+            faults.Add("no dest");
+        }
+
+        if (resource.Mode.Length > 0)
+        {
+            Try(() => FileModes.Parse(resource.Mode));
+        }
+
+        FileOwner.Resolve(resource.Owner, resource.Group, faults.Add);
+        if (resource.TemplatePath.Length > 0)
+        {
+            Try(() => faults.AddRange(ParseTemplate(resource).CheckIncludes()));
+        }
+
+        Try(() => CommandTemplate.Fill("checkcmd", resource.CheckCommand, resource.Destination, resource.Destination));
+        return faults;
+
+        void Try(Action check)
+        {
+            try
+            {
+                check();
+            }
+            catch (Exception fault) when (fault is ConfdException or TemplateException)
+            {
+                faults.Add(fault.Message);
+            }
+        }
+    }
+
+    private Template ParseTemplate(ResourceFile resource)
+    {
+        if (!File.Exists(resource.TemplatePath) && !Permission.Hides(resource.TemplatePath))
+        {
+            throw new ConfdException($"Missing template: {resource.TemplatePath}");
+        }
+
+        return TemplateFile.Parse(resource.TemplatePath, Functions(), resource.Delimiters, settings);
     }
 
     private static IEnumerable<string> FaultsOf(TemplateSource partial)

@@ -42,7 +42,7 @@ public sealed class CommandLineTests : IDisposable
     }
 
     [Theory]
-    [InlineData("chekc_cmd = 'true'", "INFO .*web.toml: unknown key chekc_cmd")]
+    [InlineData("chekc_cmd = 'true'", "WARNING .*web.toml: unknown key chekc_cmd in line 5, did you mean check_cmd")]
     [InlineData("check_cmd = 'false'", "INFO Resource .*web.toml failed")]
     [InlineData("reload_cmd = 'false'", "INFO The reload_cmd of .*web.toml failed")]
     public async Task Confd_names_the_resource_with_the_mistake(string line, string pattern)
@@ -52,6 +52,21 @@ public sealed class CommandLineTests : IDisposable
         var outcome = await RunAsync($"mkdir conf.d templates; mv web.toml conf.d; echo text >templates/web; {Published.Binary} confd -onetime -backend env -confdir .");
 
         Assert.Matches(pattern, outcome.Error);
+    }
+
+    [Fact]
+    public async Task Confd_without_root_reloads_once_if_it_may_not_set_the_owner()
+    {
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "a change of the user needs root");
+        File.Copy(Published.Binary, _directory["coreutil"]);
+        await File.WriteAllTextAsync(_directory["web.toml"], "[template]\nsrc = 'web'\ndest = 'web'\nuid = 0\nreload_cmd = 'echo r'\n");
+
+        var outcome = await RunAsync(
+            "chmod 777 .; mkdir conf.d templates; mv web.toml conf.d; echo text >templates/web; for pass in 1 2; do "
+            + "setpriv --reuid 65534 --regid 65534 --clear-groups ./coreutil confd -onetime -backend env -confdir . -debug; done");
+
+        Assert.Single(outcome.Error.Split('\n'), line => line.EndsWith("Running echo r", StringComparison.Ordinal));
+        Assert.Contains("web belongs to 65534:65534, because confd may not give it to", outcome.Error, StringComparison.Ordinal);
     }
 
     [Fact]

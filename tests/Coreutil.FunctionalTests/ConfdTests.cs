@@ -47,7 +47,7 @@ public sealed class ConfdTests : IDisposable
         string port = FreePorts.Next().ToString(CultureInfo.InvariantCulture);
         using var notices = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
         notices.Bind(new UnixDomainSocketEndPoint(_directory["notify"]));
-        Write("t", "x", $"reload_cmd = \"sleep 1000 & echo $! > {_directory["child"]}\"\ntimeout = \"1h\"");
+        Write("t", "x", $"reload_cmd = \"sleep 1000 & echo $! > {_directory["child"]}; wait\"\ntimeout = \"1h\"");
         Write("s", "s", "");
         await using var confd = await WatchAsync(
             "s", "s", environment: new() { ["NOTIFY_SOCKET"] = _directory["notify"] },
@@ -184,6 +184,36 @@ public sealed class ConfdTests : IDisposable
 
         Assert.Equal(1, refused.ExitCode);
         Assert.Contains("etcdv3: etcdserver: user name is empty", refused.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_call_of_the_fork_reads_the_v3_keys_of_a_server_with_both_APIs()
+    {
+        var (etcd, url) = await StartDebiansEtcdAsync("http");
+        await using var store = etcd;
+        await etcd.UntilAsync(() => Daemon.SucceedsAsync($"{url}/health"), TimeSpan.FromSeconds(30), "etcd does not answer");
+        await SetAsync(url, "/k", "v2");
+        await PutV3Async(url, "/k", "v3"u8.ToArray());
+        Write("t", "{{getv \"/k\"}}", "keys = [\"/k\", \"/missing\"]");
+
+        await using var confd = await WatchAsync("t", "v3", "etcd", "-n", url);
+        await PutV3Async(url, "/k", "changed"u8.ToArray());
+
+        await UntilAsync(confd, "t", "changed");
+    }
+
+    [Fact]
+    public async Task The_call_of_the_fork_reads_coreutils_etcd()
+    {
+        var (etcd, url) = await Daemon.StartEtcdAsync(_directory["m"]);
+        await using var store = etcd;
+        await SetAsync(url, "/k", "v2");
+        Write("t", "{{getv \"/k\"}}", "keys = [\"/k\", \"/missing\"]");
+
+        await using var confd = await WatchAsync("t", "v2", "etcd", "--node", url);
+        await SetAsync(url, "/k", "changed");
+
+        await UntilAsync(confd, "t", "changed");
     }
 
     // The default backend keeps working when a server no longer offers v2.

@@ -20,13 +20,18 @@ internal sealed record OpenedBackend(IBackend Backend, ImmutableArray<string> So
 /// <summary>Creates the configured backend. It does not connect yet.</summary>
 internal static class BackendFactory
 {
-    private static readonly ImmutableArray<string> _unsupported = ["vault", "zookeeper", "dynamodb", "rancher", "ssm"];
+    /// <summary>The variables by which Consul's library, which the fork uses, changes whom a request reaches or trusts.</summary>
+    private static readonly ImmutableArray<string> _unreadConsulVariables =
+    [
+        "CONSUL_HTTP_TOKEN_FILE", "CONSUL_HTTP_AUTH", "CONSUL_CACERT", "CONSUL_CAPATH", "CONSUL_CLIENT_CERT", "CONSUL_CLIENT_KEY",
+        "CONSUL_TLS_SERVER_NAME", "CONSUL_NAMESPACE", "CONSUL_PARTITION",
+    ];
 
     public static async Task<OpenedBackend> OpenAsync(ConfdSettings settings, ILogger log, TimeProvider time, CancellationToken cancel)
     {
-        if (_unsupported.Contains(settings.Backend))
+        if (BackendNames.Unsupported.Contains(settings.Backend))
         {
-            throw new ConfdException($"backend {settings.Backend} is not supported by this confd; it has etcd, etcdv3, consul, redis, env and file");
+            throw new ConfdException(BackendNames.Refusal(settings.Backend));
         }
 
         var now = time.GetUtcNow();
@@ -40,19 +45,22 @@ internal static class BackendFactory
         return new OpenedBackend(Create(settings, nodes, log, time), nodes);
     }
 
+    /// <summary>Creates the backend of one resource, which has no SRV record.</summary>
+    public static IBackend Open(ConfdSettings settings, ILogger log, TimeProvider time) =>
+        Create(settings, settings.Nodes.IsEmpty ? DefaultNodes(settings) : settings.Nodes, log, time);
+
     private static IBackend Create(ConfdSettings settings, ImmutableArray<string> nodes, ILogger log, TimeProvider time)
     {
         switch (settings.Backend)
         {
+            case "etcd" when settings.IsForkForm:
+                return CreateEtcdOfFork(settings, nodes, log, time);
             case "etcd":
-                var http = new EtcdHttpClient(OptionsOf(settings, log, [.. nodes.Select(node => Endpoint(node, "http"))], settings.Username));
-                var keys = ApiDetection.KeysOf(http, settings.EtcdApi, time);
-                return new EtcdBackend(new GuardedKeys(keys, http.Choice, GuardedKeys.UsualLimit, time, log.Failed), time, http);
+                return KeysBackend(ClientOf(settings, nodes, "http", log), settings.EtcdApi, log, time);
             case "etcdv3":
-                string scheme = settings.CertificateAuthorities is null && settings.ClientCertificate is null ? "http" : "https";
-                var gateway = new EtcdHttpClient(OptionsOf(settings, log, [.. nodes.Select(node => Endpoint(node, scheme))], settings.Username));
-                return new EtcdV3Backend(gateway, time, log.Failed);
+                return new EtcdV3Backend(ClientOf(settings, nodes, SchemeOfCertificates(settings), log), time, log.Failed);
             case "consul":
+                RefuseConsulVariables(settings);
                 return new ConsulBackend(
                     OptionsOf(settings, log, [.. nodes.Select(node => Endpoint(node, settings.Scheme))], settings.Username),
                     settings.Environment.GetValueOrDefault("CONSUL_HTTP_TOKEN"), time);
@@ -61,10 +69,42 @@ internal static class BackendFactory
                 return new RedisBackend(nodes, settings.Password ?? settings.ClientKey, settings.Separator, time);
             case "env":
                 return new EnvironmentBackend(settings.Environment);
+            case "file" when settings.IsForkForm && settings.Files.IsEmpty:
+                throw new ConfdException("backend file needs --file");
             case "file":
                 return new FileBackend(settings, time, log.KeyFileWarning);
             default:
                 throw new ConfdException("Invalid backend");
+        }
+    }
+
+    private static IBackend CreateEtcdOfFork(ConfdSettings settings, ImmutableArray<string> nodes, ILogger log, TimeProvider time)
+    {
+        var http = ClientOf(settings, nodes, SchemeOfCertificates(settings), log);
+        return settings.EtcdApi switch
+        {
+            ApiVersion.V2 => KeysBackend(http, ApiVersion.V2, log, time),
+            ApiVersion.V3 => new EtcdV3Backend(http, time, log.Failed),
+            _ => new NewestEtcdBackend(http, new EtcdV3Backend(http, time, log.Failed), KeysBackend(http, ApiVersion.V2, log, time)),
+        };
+    }
+
+    private static EtcdBackend KeysBackend(EtcdHttpClient http, ApiVersion api, ILogger log, TimeProvider time) =>
+        new(new GuardedKeys(ApiDetection.KeysOf(http, api, time), http.Choice, GuardedKeys.UsualLimit, time, log.Failed), time, http);
+
+    private static EtcdHttpClient ClientOf(ConfdSettings settings, ImmutableArray<string> nodes, string scheme, ILogger log) =>
+        new(OptionsOf(settings, log, [.. nodes.Select(node => Endpoint(node, scheme))], settings.Username));
+
+    private static string SchemeOfCertificates(ConfdSettings settings) =>
+        settings.CertificateAuthorities is null && settings.ClientCertificate is null ? "http" : "https";
+
+    private static void RefuseConsulVariables(ConfdSettings settings)
+    {
+        string? set = _unreadConsulVariables.FirstOrDefault(name => settings.Environment.GetValueOrDefault(name) is { Length: > 0 });
+        if (settings.IsForkForm && set is not null)
+        {
+            throw new ConfdException(
+                $"{set} is not supported by this confd: unset it, and use CONSUL_HTTP_TOKEN or the flags for passwords and certificates");
         }
     }
 
@@ -104,6 +144,7 @@ internal static class BackendFactory
 
     private static ImmutableArray<string> DefaultNodes(ConfdSettings settings) => settings.Backend switch
     {
+        "etcd" when settings.IsForkForm => ["http://127.0.0.1:2379"],
         "etcd" => settings.Environment.GetValueOrDefault("ETCDCTL_PEERS") is { Length: > 0 } peers ? [.. peers.Split(',')] : ["http://127.0.0.1:4001"],
         "etcdv3" => ["127.0.0.1:2379"],
         "consul" => ["127.0.0.1:8500"],

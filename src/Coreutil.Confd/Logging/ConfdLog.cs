@@ -107,9 +107,8 @@ public static partial class ConfdLog
     [LoggerMessage(33, LogLevel.Information, "Templates below {Directory} were edited")]
     public static partial void TemplatesEdited(this ILogger log, string directory);
 
-    // Upstream confd accepts such a file without a warning, and scripts may treat each warning as a failure.
-    [LoggerMessage(34, LogLevel.Information, "{Path}: unknown key {Key}")]
-    public static partial void UnknownKey(this ILogger log, string path, string key);
+    [LoggerMessage(34, LogLevel.Warning, "{Message}")]
+    public static partial void Warn(this ILogger log, string message);
 
     [LoggerMessage(35, LogLevel.Debug, "metrics: {Reason}")]
     public static partial void MetricsClientGone(this ILogger log, string reason);
@@ -131,4 +130,10 @@ public static partial class ConfdLog
 
     [LoggerMessage(40, LogLevel.Information, "The reload_cmd of {Path} failed")]
     public static partial void ReloadOfResourceFailed(this ILogger log, string path);
+
+    [LoggerMessage(50, LogLevel.Information, "The reload_cmd of {Path} waits for its min_reload_interval")]
+    public static partial void ReloadPostponed(this ILogger log, string path);
+
+    [LoggerMessage(51, LogLevel.Warning, "Resource {Path} is skipped, because an earlier one failed")]
+    public static partial void ResourceSkipped(this ILogger log, string path);
 }

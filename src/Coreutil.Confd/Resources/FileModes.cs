@@ -20,6 +20,21 @@ internal static class FileModes
             : (UnixFileMode)((int)(uint)value & PermissionBits);
     }
 
+    /// <summary>
+    /// Returns the octal form of a mode that was probably written as for chmod, such as "0600" for "600". Null for any other text, also
+    /// for "420", which is a usual mode only as a decimal number.
+    /// </summary>
+    public static string? LikelyMeaning(string text)
+    {
+        if (text is not { Length: 3 or 4 } || text[0] == '0' || !text.All(digit => digit is >= '0' and <= '7'))
+        {
+            return null;
+        }
+
+        bool isMeantAsDecimal = IsUsual(int.Parse(text, CultureInfo.InvariantCulture)) && !IsUsual(Convert.ToInt32(text, 8));
+        return isMeantAsDecimal ? null : "0" + text;
+    }
+
     /// <summary>Formats the mode like <c>ls -l</c>: <c>-rw-r--r--</c>.</summary>
     public static string Describe(UnixFileMode mode) => "-" + string.Create(9, (int)mode, static (text, bits) =>
     {
@@ -28,6 +43,15 @@ internal static class FileModes
             text[i] = (bits & (0x100 >> i)) != 0 ? "rwx"[i % 3] : '-';
         }
     });
+
+    /// <summary>In a usual mode nobody has more rights than the owner, and whoever has any right may read.</summary>
+    private static bool IsUsual(int mode)
+    {
+        const int Read = 4;
+        var (user, group, other) = (mode >> 6, (mode >> 3) & 7, mode & 7);
+        bool isOrdered = (group & ~user) == 0 && (other & ~group) == 0;
+        return mode <= PermissionBits && isOrdered && user >= Read && group is 0 or >= Read && other is 0 or >= Read;
+    }
 
     private static ConfdException Refused(string text, string why) =>
         new(string.Create(CultureInfo.InvariantCulture, $"strconv.ParseUint: parsing \"{text}\": {why}"));

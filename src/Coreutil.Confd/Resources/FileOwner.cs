@@ -1,4 +1,3 @@
-using Coreutil.Confd.Settings;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 
@@ -8,6 +7,7 @@ namespace Coreutil.Confd.Resources;
 internal readonly record struct FileOwner(uint User, uint Group)
 {
     private const string Own = "-1";
+    private const uint Unchanged = uint.MaxValue;
 
     public static FileOwner Effective => new(LibC.GetUser(), LibC.GetGroup());
 
@@ -17,17 +17,38 @@ internal readonly record struct FileOwner(uint User, uint Group)
     /// <summary>Returns null if the file's properties cannot be read.</summary>
     public static FileOwner? Of(string path) => FileStatus.Of(path) is { } status ? new(status.User, status.Group) : null;
 
-    /// <summary>Fails without the necessary rights. The caller ignores that, because the later comparison shows it.</summary>
-    public bool TryApply(string path) => LibC.ChangeOwner(LibC.WorkingDirectory, path, User, Group, flags: 0) == 0;
+    /// <summary>Sets as much as confd may: without root, a user can still give a file to one of the user's groups.</summary>
+    public void TryApply(string path)
+    {
+        if (LibC.ChangeOwner(LibC.WorkingDirectory, path, User, Group, flags: 0) != 0)
+        {
+            _ = LibC.ChangeOwner(LibC.WorkingDirectory, path, Unchanged, Group, flags: 0);
+        }
+    }
 
     /// <summary>
     /// Converts the settings to numbers. They may be numbers or names from /etc/passwd and /etc/group. A missing value and -1 mean
-    /// confd's own user and group.
+    /// confd's own user and group. So does an unknown name, which is reported to <paramref name="onUnknown"/>.
     /// </summary>
-    public static FileOwner Resolve(string? user, string? group) => new(
-        user is null or Own ? LibC.GetUser() : Identifier(user, "/etc/passwd", "user"),
-        group is null or Own ? LibC.GetGroup() : Identifier(group, "/etc/group", "group"));
+    public static FileOwner Resolve(string? user, string? group, Action<string> onUnknown) => new(
+        Identifier(user, "/etc/passwd", "user", onUnknown) ?? LibC.GetUser(),
+        Identifier(group, "/etc/group", "group", onUnknown) ?? LibC.GetGroup());
 
-    private static uint Identifier(string name, string database, string what) =>
-        UserDatabase.TryFindId(database, name) ?? throw new ConfdException($"unknown {what} {name} (not in {database})");
+    public override string ToString() => $"{User}:{Group}";
+
+    private static uint? Identifier(string? name, string database, string what, Action<string> onUnknown)
+    {
+        if (name is null or Own)
+        {
+            return null;
+        }
+
+        uint? found = UserDatabase.TryFindId(database, name);
+        if (found is null)
+        {
+            onUnknown($"unknown {what} {name} (not in {database})");
+        }
+
+        return found;
+    }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Confd.Backends;
 using Coreutil.Confd.Logging;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.Files;
@@ -7,12 +8,12 @@ using Microsoft.Extensions.Logging;
 namespace Coreutil.Confd.Resources;
 
 /// <summary>The resources in conf.d, and the last valid version of each.</summary>
-internal sealed class ResourceCatalog(ConfdSettings settings, ILogger log)
+internal sealed class ResourceCatalog(ConfdSettings settings, BackendPool backends, ILogger log)
 {
     private ImmutableArray<ResourceFile> _last = [];
 
     /// <summary>Loads all resources. It throws at the first invalid file.</summary>
-    public IEnumerable<ResourceFile> LoadStrictly() => Find().Select(Load).ToArray();
+    public IEnumerable<ResourceFile> LoadStrictly() => Compared([.. Find().Select(Load)]);
 
     /// <summary>
     /// Loads all resources. An invalid file is logged. Its last valid version is used, if there is one. A running confd is never stopped by it.
@@ -33,7 +34,7 @@ internal sealed class ResourceCatalog(ConfdSettings settings, ILogger log)
             }
         }
 
-        return _last = resources.ToImmutable();
+        return _last = Compared(resources.ToImmutable());
     }
 
     /// <summary>Like <see cref="Load()"/>, but keeps all resources if the directory cannot be read.</summary>
@@ -52,13 +53,35 @@ internal sealed class ResourceCatalog(ConfdSettings settings, ILogger log)
 
     private ResourceFile Load(string path)
     {
-        var resource = ResourceFile.Load(path, settings);
-        foreach (string key in resource.UnknownKeys)
+        var (resource, errors, findings) = ResourceReader.Load(path, settings);
+        Warn(findings);
+        if (errors is [var first, ..])
         {
-            log.UnknownKey(path, key);
+            throw first;
         }
 
-        return resource;
+        try
+        {
+            return resource.BackendSettings is { } own ? resource with { OwnBackend = backends.Get(own) } : resource;
+        }
+        catch (ConfdException unusable)
+        {
+            throw ConfdException.InResource(path, $"[backend]: {unusable.Message}", unusable);
+        }
+    }
+
+    private ImmutableArray<ResourceFile> Compared(ImmutableArray<ResourceFile> resources)
+    {
+        Warn(ResourceFile.FindSharedDestinations(resources));
+        return resources;
+    }
+
+    private void Warn(IEnumerable<Finding> findings)
+    {
+        foreach (var finding in findings)
+        {
+            log.Warn(finding.Text);
+        }
     }
 
     private string[] Find()

@@ -1,11 +1,8 @@
-using System.Collections.Frozen;
 using System.Collections.Immutable;
-using System.Globalization;
+using Coreutil.Confd.Backends;
 using Coreutil.Confd.Settings;
 using Coreutil.Confd.Templates;
 using Coreutil.Core.Files;
-using Coreutil.Core.Go;
-using Tomlyn.Model;
 
 namespace Coreutil.Confd.Resources;
 
@@ -14,11 +11,6 @@ namespace Coreutil.Confd.Resources;
 /// </summary>
 internal sealed record ResourceFile
 {
-    private static readonly FrozenSet<string> _knownKeys = FrozenSet.Create(
-        StringComparer.OrdinalIgnoreCase,
-        "src", "dest", "keys", "prefix", "mode", "uid", "gid", "owner", "group", "check_cmd", "reload_cmd",
-        "optional", "wait", "timeout", "create_dest_dirs", "backup", "follow_symlinks", "left_delimiter", "right_delimiter");
-
     public required string Path { get; init; }
 
     public required string TemplatePath { get; init; }
@@ -46,8 +38,23 @@ internal sealed record ResourceFile
     /// <summary>How long changes are collected. Null: use the general settings.</summary>
     public WaitTimes? Wait { get; init; }
 
-    /// <summary>The time limit of the commands. After it, a command and all its processes are killed. Null: use the general settings.</summary>
-    public TimeSpan? CommandTimeout { get; init; }
+    /// <summary>After this time, check_cmd and all its processes are killed. Null: use the general settings.</summary>
+    public TimeSpan? CheckTimeout { get; init; }
+
+    /// <summary>After this time, reload_cmd and all its processes are killed. Null: use the general settings.</summary>
+    public TimeSpan? ReloadTimeout { get; init; }
+
+    /// <summary>The shortest time from one successful reload to the next.</summary>
+    public TimeSpan LeastReloadInterval { get; init; }
+
+    /// <summary>The syntax that the rendered text must have, one of <see cref="OutputFormats.Names"/>. Empty: any.</summary>
+    public string OutputFormat { get; init; } = "";
+
+    /// <summary>The settings of the resource's own backend. Null: it reads the general one.</summary>
+    public ConfdSettings? BackendSettings { get; init; }
+
+    /// <summary>The backend for <see cref="BackendSettings"/>, which <see cref="ResourceCatalog"/> opens.</summary>
+    public IBackend? OwnBackend { get; init; }
 
     public bool CreatesDirectories { get; init; }
 
@@ -58,9 +65,6 @@ internal sealed record ResourceFile
     public bool FollowsLinks { get; init; }
 
     public Delimiters Delimiters { get; init; } = Delimiters.Default;
-
-    /// <summary>Names in the table that confd does not know. They are misspelt, or belong to another program.</summary>
-    public ImmutableArray<string> UnknownKeys { get; init; } = [];
 
     /// <summary>Returns the paths of all resource files below conf.d, in order. A file counts if its name ends in "toml", even without a dot.</summary>
     public static IEnumerable<string> Discover(string configDirectory)
@@ -73,62 +77,11 @@ internal sealed record ResourceFile
                 .Order(StringComparer.Ordinal);
     }
 
-    public static ResourceFile Load(string path, ConfdSettings settings)
-    {
-        try
-        {
-            return Read(path, File.ReadAllText(path), settings);
-        }
-        catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
-        {
-            throw ConfdException.InResource(path, unreadable.Reason(), unreadable);
-        }
-    }
-
-    public static ResourceFile Read(string path, string toml, ConfdSettings settings)
-    {
-        var fields = new TomlFields(path, toml, TomlFields.Table(path, Parse(path, toml), "template"));
-        string source = fields.Text("src");
-        if (source.Length == 0)
-        {
-            throw new ConfdException("empty src template");
-        }
-
-        // A global prefix replaces the resource's prefix. The two are not joined.
-        string prefix = settings.Prefix.Length > 0 ? settings.Prefix : fields.Text("prefix");
-        prefix = prefix.StartsWith('/') ? prefix : "/" + prefix;
-        return new ResourceFile
-        {
-            Path = path,
-            TemplatePath = GoPath.Join(settings.ConfigDirectory, "templates", source),
-            Destination = fields.Text("dest"),
-            Keys = [.. fields.Texts("keys").Select(key => GoPath.Join(prefix, key))],
-            Prefix = prefix,
-            Mode = fields.Text("mode"),
-            Owner = fields.Number("uid")?.ToString(CultureInfo.InvariantCulture) ?? fields.Name("owner"),
-            Group = fields.Number("gid")?.ToString(CultureInfo.InvariantCulture) ?? fields.Name("group"),
-            CheckCommand = fields.Text("check_cmd"),
-            ReloadCommand = fields.Text("reload_cmd"),
-            IsOptional = fields.Flag("optional") ?? false,
-            Wait = fields.Text("wait") is { Length: > 0 } wait ? WaitTimes.Parse(wait) : null,
-            CommandTimeout = fields.Duration("timeout"),
-            CreatesDirectories = fields.Flag("create_dest_dirs") ?? false,
-            Backups = (int)Math.Clamp(fields.Number("backup") ?? 0, 0, 1000),
-            FollowsLinks = fields.Flag("follow_symlinks") ?? false,
-            Delimiters = Delimiters.Create(fields.Text("left_delimiter"), fields.Text("right_delimiter")),
-            UnknownKeys = [.. fields.Names.Where(name => !_knownKeys.Contains(name))],
-        };
-    }
-
-    private static TomlTable Parse(string path, string toml)
-    {
-        try
-        {
-            return TomlFields.Parse(path, toml);
-        }
-        catch (ConfdException malformed)
-        {
-            throw ConfdException.InResource(path, $"toml: {malformed.Message}", malformed);
-        }
-    }
+    /// <summary>Finds resources that write the same file. They undo each other's work, so each pass would replace it and reload.</summary>
+    public static IEnumerable<Finding> FindSharedDestinations(IEnumerable<ResourceFile> resources) =>
+        from resource in resources
+        where resource.Destination.Length > 0 && !resource.Destination.Contains('\0', StringComparison.Ordinal)
+        group resource.Path by System.IO.Path.GetFullPath(resource.Destination) into writers
+        where writers.Count() > 1
+        select new Finding($"{string.Join(" and ", writers)} have the same dest {writers.Key}, so they overwrite each other in each pass");
 }

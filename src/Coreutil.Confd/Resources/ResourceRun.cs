@@ -1,5 +1,5 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using System.Security.Cryptography;
 using Coreutil.Confd.Backends;
 using Coreutil.Confd.Functions;
 using Coreutil.Confd.Logging;
@@ -9,6 +9,7 @@ using Coreutil.Core.Files;
 using Coreutil.Core.Go;
 using Coreutil.Core.Net;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Confd.Resources;
 
@@ -32,6 +33,7 @@ internal enum RunOutcome
 /// <param name="diff">Receives the changes that a dry run would make. Null: do not show them.</param>
 internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILogger log, TimeProvider time, TextWriter? diff = null)
 {
+    private readonly ConcurrentDictionary<string, bool> _warnings = new(StringComparer.Ordinal);
     private object _pass = new();
 
     /// <summary>The resources that follow get no keys that were read before this call.</summary>
@@ -49,8 +51,10 @@ internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILog
         var resource = configured.FollowsLinks ? configured with { Destination = TargetOf(configured.Destination) } : configured;
         var existing = FileOwner.IsFile(resource.Destination) ? File.GetUnixFileMode(resource.Destination) : FileModes.Default;
         var mode = resource.Mode.Length > 0 ? FileModes.Parse(resource.Mode) : existing;
-        var owner = FileOwner.Resolve(resource.Owner, resource.Group);
+        var owner = FileOwner.Resolve(
+            resource.Owner, resource.Group, unknown => WarnOnce($"{resource.Path}: {unknown}, so the file gets that of confd"));
         byte[] content = await RenderAsync(resource, cancel);
+        OutputFormats.Check(resource, content);
         if (resource.CreatesDirectories && !TryMakeDirectory(resource.Destination))
         {
             return await TellPendingAsync(resource, content);
@@ -63,24 +67,20 @@ internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILog
         }
 
         log.Comparing(resource.Destination);
-        bool isSame = IsSame(resource.Destination, content, mode, owner);
+        bool isSame = FileComparison.IsSame(resource.Destination, content, mode, owner, staged, log);
         if (settings.IsDryRun)
         {
             return isSame ? Unchanged(resource, isDryRun: true) : await TellPendingAsync(resource, content);
         }
 
-        if (isSame)
-        {
-            return Unchanged(resource, isDryRun: false);
-        }
-
-        log.OutOfSync(resource.Destination);
-        await ReplaceAsync(resource, staged, mode, owner, onReplacing, cancel);
-        return RunOutcome.Replaced;
+        bool isReplaced = !isSame && await ReplaceAsync(resource, staged, mode, owner, onReplacing, cancel);
+        WarnOfUnsetProperties(resource, mode, owner);
+        return isReplaced ? RunOutcome.Replaced : Unchanged(resource, isDryRun: false);
     }
 
     /// <summary>Runs a reload command and returns its failure, or null.</summary>
-    public Task<string?> ReloadAsync(string command, TimeSpan? timeout, CancellationToken cancel) => ExecuteAsync(command, timeout, cancel);
+    public Task<string?> ReloadAsync(string command, TimeSpan? timeout, CancellationToken cancel) =>
+        ExecuteAsync(command, timeout ?? settings.ReloadTimeout, cancel);
 
     private RunOutcome Unchanged(ResourceFile resource, bool isDryRun)
     {
@@ -103,8 +103,10 @@ internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILog
         if (diff is not null)
         {
             string before = FileOwner.IsFile(resource.Destination) ? await File.ReadAllTextAsync(resource.Destination) : "";
-            await diff.WriteAsync(UnifiedDiff.Create(
-                FileOwner.IsFile(resource.Destination) ? resource.Destination : "/dev/null", before, resource.Destination, System.Text.Encoding.UTF8.GetString(content)));
+            string oldName = FileOwner.IsFile(resource.Destination) ? resource.Destination : "/dev/null";
+            string after = System.Text.Encoding.UTF8.GetString(content);
+            string changes = UnifiedDiff.Create(oldName, before, resource.Destination, after, settings.DiffContext);
+            await diff.WriteAsync(settings.ColorsDiff ? UnifiedDiff.Color(changes) : changes);
         }
 
         return RunOutcome.Pending;
@@ -150,7 +152,7 @@ internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILog
     {
         log.RetrievingKeys();
         log.PrefixSet(resource.Prefix);
-        var pairs = await backend.GetValuesAsync(new KeyRequest(resource.Keys, resource.IsOptional) { Pass = _pass }, cancel);
+        var pairs = await ReadKeysAsync(resource, cancel);
         var keys = KeyMap.Create(pairs, resource.Prefix);
         log.UsingTemplate(resource.TemplatePath);
         if (Directory.Exists(resource.TemplatePath))
@@ -183,73 +185,96 @@ internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILog
         }
     }
 
-    /// <summary>Compares the file with its new content, mode and owner, and logs each difference. A file that cannot be read counts as different.</summary>
-    private bool IsSame(string destination, byte[] content, UnixFileMode mode, FileOwner owner)
+    private async Task<IReadOnlyList<KeyValuePair<string, string>>> ReadKeysAsync(ResourceFile resource, CancellationToken cancel)
     {
-        if (!File.Exists(destination) || FileOwner.Of(destination) is not { } actual)
+        using var late = TimeLimit.Start(settings.BackendTimeout, time);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        try
         {
-            return false;
+            var request = new KeyRequest(resource.Keys, resource.IsOptional) { Pass = _pass };
+            return await (resource.OwnBackend ?? backend).GetValuesAsync(request, limit.Token);
         }
-
-        bool isSame = true;
-        if (actual.User != owner.User)
+        catch (OperationCanceledException) when (late.IsCancellationRequested && !cancel.IsCancellationRequested)
         {
-            log.DifferentUser(destination, actual.User, owner.User);
-            isSame = false;
+            string timeout = GoDuration.Format(settings.BackendTimeout.GetValueOrDefault());
+            throw new ConfdException($"{resource.Path}: the backend did not answer within the backend-timeout {timeout}")
+            {
+                MayPass = true,
+            };
         }
-
-        if (actual.Group != owner.Group)
-        {
-            log.DifferentGroup(destination, actual.Group, owner.Group);
-            isSame = false;
-        }
-
-        var actualMode = File.GetUnixFileMode(destination);
-        if (actualMode != mode)
-        {
-            log.DifferentMode(destination, FileModes.Describe(actualMode), FileModes.Describe(mode));
-            isSame = false;
-        }
-
-        byte[] present = File.ReadAllBytes(destination);
-        if (!present.AsSpan().SequenceEqual(content))
-        {
-            var (found, wanted) = (Sum(present), Sum(content));
-            log.DifferentContent(destination, found, wanted);
-            isSame = false;
-        }
-
-        return isSame;
     }
 
-#pragma warning disable CA5351 // The sum only identifies the content in the log, as in upstream confd. It protects nothing.
-    private static string Sum(byte[] content) => Convert.ToHexStringLower(MD5.HashData(content));
-#pragma warning restore CA5351
-
-    private async Task ReplaceAsync(ResourceFile resource, StagedFile staged, UnixFileMode mode, FileOwner owner, Action onReplacing, CancellationToken cancel)
+    private void WarnOfUnsetProperties(ResourceFile resource, UnixFileMode mode, FileOwner owner)
     {
+        if (FileOwner.Of(resource.Destination) is not { } actual)
+        {
+            return;
+        }
+
+        string subject = $"{resource.Path}: {resource.Destination}";
+        bool lacksUser = resource.Owner is not null && actual.User != owner.User;
+        bool lacksGroup = resource.Group is not null && actual.Group != owner.Group;
+        if (lacksUser || lacksGroup)
+        {
+            WarnOnce($"{subject} belongs to {actual}, because confd may not give it to the owner {owner} (chown needs root)");
+        }
+
+        var actualMode = File.GetUnixFileMode(resource.Destination);
+        if (resource.Mode.Length > 0 && actualMode != mode)
+        {
+            WarnOnce($"{subject} has the mode {FileModes.Describe(actualMode)}, because confd cannot set {FileModes.Describe(mode)}");
+        }
+    }
+
+    /// <summary>A watch may run a resource many times in a minute, and the cause stays the same.</summary>
+    private void WarnOnce(string warning)
+    {
+        if (_warnings.TryAdd(warning, true))
+        {
+            log.Warn(warning);
+        }
+    }
+
+    /// <summary>Returns false if the destination turns out to stay as it is, so that no reload is needed.</summary>
+    private async Task<bool> ReplaceAsync(
+        ResourceFile resource, StagedFile staged, UnixFileMode mode, FileOwner owner, Action onReplacing, CancellationToken cancel)
+    {
+        log.OutOfSync(resource.Destination);
         staged.Complete();
         if (!settings.IsSyncOnly && resource.CheckCommand.Length > 0)
         {
             await CheckAsync(resource, staged, cancel);
+
+            // The command may have edited the file, for example to format it.
+            if (File.Exists(staged.Path) && IsInstalled(resource.Destination, staged, mode, owner))
+            {
+                return false;
+            }
         }
 
         onReplacing();
         log.Overwriting(resource.Destination);
-        if (staged.Replace(mode, owner, resource.Backups))
+        var replacement = staged.Replace(mode, owner, resource.Backups);
+        if (replacement != Replacement.Renamed)
         {
             log.RenameFailed();
         }
+
+        return replacement != Replacement.LeftAsItWas;
     }
+
+    private static bool IsInstalled(string destination, StagedFile staged, UnixFileMode mode, FileOwner owner) =>
+        File.Exists(destination)
+        && FileComparison.IsSame(destination, File.ReadAllBytes(staged.Path), mode, owner, staged, NullLogger.Instance);
 
     /// <summary>Runs the check command. The command itself is a template, where <c>{{.src}}</c> is the staged file.</summary>
     private async Task CheckAsync(ResourceFile resource, StagedFile staged, CancellationToken cancel)
     {
         try
         {
-            var data = new GoMap { ["src"] = GoText.FromUtf16(staged.Path) };
-            byte[] command = Template.Parse("checkcmd", GoText.ToBytes(GoText.FromUtf16(resource.CheckCommand)), []).Execute(Value.Of(data));
-            string? failure = await ExecuteAsync(System.Text.Encoding.UTF8.GetString(command), resource.CommandTimeout, cancel);
+            string? destination = settings.IsForkForm ? resource.Destination : null;
+            string command = CommandTemplate.Fill("checkcmd", resource.CheckCommand, staged.Path, destination);
+            string? failure = await ExecuteAsync(command, resource.CheckTimeout ?? settings.CheckTimeout, cancel);
             if (failure is not null)
             {
                 throw new ConfdException($"Config check failed: {failure}");

@@ -6,6 +6,16 @@ using Coreutil.Core.Linux;
 
 namespace Coreutil.Confd.Resources;
 
+/// <summary>What has happened to the destination of a staged file.</summary>
+internal enum Replacement
+{
+    Renamed,
+    WrittenInPlace,
+
+    /// <summary>A mount point has the right content already, and confd may not set its mode or owner.</summary>
+    LeftAsItWas,
+}
+
 /// <summary>
 /// A rendered file that has not replaced the destination yet. It is in the same directory, so that the rename is atomic. It is completely written to disk
 /// before the rename. A file that replaces nothing does not wait for the disk.
@@ -26,6 +36,12 @@ internal sealed class StagedFile : IDisposable
     }
 
     public string Path { get; }
+
+    /// <summary>The owner that the file really has. It is not the wanted one if confd may not set that.</summary>
+    public FileOwner Owner { get; private set; }
+
+    /// <summary>The mode that the file really has. Some file systems give all files the same.</summary>
+    public UnixFileMode Mode { get; private set; }
 
     /// <summary>Writes the file under a new hidden name. Its mode and owner are those that the destination will have.</summary>
     public static StagedFile Write(string destination, ReadOnlySpan<byte> content, UnixFileMode mode, FileOwner owner, bool isKept)
@@ -75,9 +91,9 @@ internal sealed class StagedFile : IDisposable
 
     /// <summary>
     /// Replaces the destination. A mount point cannot be replaced by a rename. Its content is then overwritten in place, and its mode is set, or every later
-    /// run would find a difference. Returns true in this case.
+    /// run would find a difference.
     /// </summary>
-    public bool Replace(UnixFileMode mode, FileOwner owner, int backups = 0)
+    public Replacement Replace(UnixFileMode mode, FileOwner owner, int backups = 0)
     {
         Complete();
         if (backups > 0 && FileOwner.IsFile(_destination))
@@ -87,7 +103,7 @@ internal sealed class StagedFile : IDisposable
 
         if (LibC.Rename(Path, _destination) == 0)
         {
-            return false;
+            return Replacement.Renamed;
         }
 
         int error = Marshal.GetLastPInvokeError();
@@ -98,28 +114,47 @@ internal sealed class StagedFile : IDisposable
             throw new ConfdException($"rename {Path} {_destination}: {char.ToLowerInvariant(reason[0])}{reason[1..]}");
         }
 
-        WriteInPlace(mode, owner);
-        return true;
+        var before = FileStatus.Of(_destination);
+        bool isWritten = WriteInPlace(mode, owner);
+        return isWritten || FileStatus.Of(_destination) != before ? Replacement.WrittenInPlace : Replacement.LeftAsItWas;
     }
 
-    /// <summary>Overwrites the content, mode and owner of the existing destination.</summary>
-    internal void WriteInPlace(UnixFileMode mode, FileOwner owner)
+    /// <summary>Overwrites the content of the existing destination, and sets its mode and owner as far as confd may.</summary>
+    /// <returns>False if the content was right already.</returns>
+    internal bool WriteInPlace(UnixFileMode mode, FileOwner owner)
     {
+        bool isTruncated = false;
         try
         {
-            using (var target = new FileStream(_destination, FileMode.Truncate, FileAccess.Write))
-            using (var source = File.OpenRead(Path))
+            byte[] content = File.ReadAllBytes(Path);
+            if (!content.AsSpan().SequenceEqual(File.ReadAllBytes(_destination)))
             {
-                source.CopyTo(target);
+                using var target = new FileStream(_destination, FileMode.Truncate, FileAccess.Write);
+                isTruncated = true;
+                target.Write(content);
                 target.Flush(flushToDisk: true);
             }
-
-            owner.TryApply(_destination);
-            File.SetUnixFileMode(_destination, mode);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            throw new ConfdException($"write {_destination}: {failure.Reason()}", failure);
+            throw new ConfdException($"write {_destination}: {failure.Reason()}", failure) { HasChangedDestination = isTruncated };
+        }
+
+        owner.TryApply(_destination);
+        TrySetMode(_destination, mode);
+        return isTruncated;
+    }
+
+    private static void TrySetMode(string path, UnixFileMode mode)
+    {
+        try
+        {
+            File.SetUnixFileMode(path, mode);
+        }
+        catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
+        {
+            // The content is in place. The caller warns of the mode that the file has.
+            return;
         }
     }
 
@@ -138,9 +173,11 @@ internal sealed class StagedFile : IDisposable
         {
             _stream.Write(content);
 
-            // Set the owner first, because changing it may clear bits of the mode. If it is not permitted, the comparison shows the difference.
+            // Set the owner first, because changing it may clear bits of the mode.
             owner.TryApply(Path);
             File.SetUnixFileMode(Path, mode);
+            Owner = FileOwner.Of(Path) ?? owner;
+            Mode = File.GetUnixFileMode(Path);
         }
         catch
         {

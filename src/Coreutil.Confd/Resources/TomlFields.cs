@@ -1,120 +1,129 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using System.Text.RegularExpressions;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.Go;
-using Tomlyn;
 using Tomlyn.Model;
-using Tomlyn.Serialization;
 
 namespace Coreutil.Confd.Resources;
 
 /// <summary>
-/// Reads the fields of a TOML table. The case of names does not matter. For a wrong type, the error has upstream confd's text and the line number.
+/// Reads the fields of a table in a resource file. A wrong value counts as absent and adds an error, so that one reading finds all of
+/// them. For a wrong type, the error has upstream confd's text and the line number.
 /// </summary>
-internal sealed partial class TomlFields(string path, string toml, TomlTable? table)
+internal sealed class TomlFields
 {
-    public IEnumerable<string> Names => table?.Keys ?? Enumerable.Empty<string>();
+    private readonly TomlDocument _document;
+    private readonly string _tableName;
+    private readonly TomlTable? _table;
+    private readonly List<ConfdException> _errors;
+    private readonly HashSet<string> _asked = new(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Parses a file. The error message is one line with the file, the position and the reason.</summary>
-    public static TomlTable Parse(string path, string toml)
+    public TomlFields(TomlDocument document, string tableName, List<ConfdException> errors)
     {
-        try
+        (_document, _tableName, _errors) = (document, tableName, errors);
+        object? found = TomlDocument.Find(document.Root, tableName);
+        _table = found as TomlTable;
+        if (found is not (null or TomlTable))
         {
-            return TomlSerializer.Deserialize(toml, TomlTables.Default.TomlTable) ?? [];
-        }
-        catch (TomlException malformed)
-        {
-            throw new ConfdException(Describe(path, malformed), malformed);
+            Refuse($"toml: (last key \"{tableName}\"): type mismatch: expected table");
         }
     }
 
-    /// <summary>Returns a table of the file, or null if it does not exist.</summary>
-    public static TomlTable? Table(string path, TomlTable file, string name) => Find(file, name) switch
-    {
-        null => null,
-        TomlTable table => table,
-        _ => throw ConfdException.InResource(path, $"toml: (last key \"{name}\"): type mismatch: expected table"),
-    };
+    public bool Exists => _table is not null;
 
-    public static object? Find(TomlTable? table, string name) =>
-        table?.FirstOrDefault(field => field.Key.Equals(name, StringComparison.OrdinalIgnoreCase)).Value;
+    /// <summary>The names that were asked for so far.</summary>
+    public IReadOnlySet<string> Known => _asked;
 
-    public string Text(string name) => Find(table, name) switch
-    {
-        null => "",
-        string text => text,
-        var other => throw WrongType(name, other, "string"),
-    };
+    /// <summary>The fields of the table that nobody has asked for.</summary>
+    public IEnumerable<KeyValuePair<string, object>> Unread => _table?.Where(pair => !_asked.Contains(pair.Key)) ?? [];
+
+    /// <inheritdoc cref="TomlDocument.Subject"/>
+    public string Subject(string name, string? what = null) => _document.Subject(_tableName, name, what);
+
+    public Finding Unknown(string name) => _document.Unknown(_tableName, name, _asked);
+
+    public string Text(string name) => Typed<string>(name, "string") as string ?? "";
 
     /// <summary>Reads the owner of a file, which may be a name or a number.</summary>
-    public string? Name(string name) =>
-        Find(table, name) is long number ? number.ToString(CultureInfo.InvariantCulture) : Text(name) is { Length: > 0 } text ? text : null;
-
-    public long? Number(string name) => Find(table, name) switch
+    public string? Name(string name)
     {
-        null => null,
-        long number => number,
-        var other => throw WrongType(name, other, "integer"),
-    };
-
-    public bool? Flag(string name) => Find(table, name) switch
-    {
-        null => null,
-        bool flag => flag,
-        var other => throw WrongType(name, other, "boolean"),
-    };
-
-    public TimeSpan? Duration(string name) => Text(name) is not { Length: > 0 } text ? null
-        : GoDuration.TryParse(text, out var duration) && duration > TimeSpan.Zero ? duration
-        : throw ConfdException.InResource(path, $"toml: {Line(name)}{name} = \"{text}\" is no duration such as \"30s\"");
-
-    public ImmutableArray<string> Texts(string name) => Find(table, name) switch
-    {
-        null => [],
-        TomlArray array => [.. array.Select(item => item as string ?? throw WrongType(name, item, "string"))],
-        var other => throw WrongType(name, other, "slice"),
-    };
-
-    private ConfdException WrongType(string name, object? value, string wanted)
-    {
-        string found = value switch { string => "string", long => "int64", bool => "bool", double => "float64", TomlArray => "array", _ => "table" };
-        return ConfdException.InResource(
-            path, $"toml: {Line(name)}(last key \"template.{name}\"): incompatible types: TOML value has type {found}; destination has type {wanted}");
-    }
-
-    /// <summary>Finds the line of a field by its name, because the library does not keep the positions of values.</summary>
-    private string Line(string name)
-    {
-        string[] lines = toml.Split('\n');
-        int found = Array.FindIndex(lines, line => KeyOfLine().Match(line) is { Success: true } key && key.Groups[1].Value.Equals(name, StringComparison.OrdinalIgnoreCase));
-        return found < 0 ? "" : string.Create(CultureInfo.InvariantCulture, $"line {found + 1} ");
-    }
-
-    /// <summary>Describes a syntax error. The library nests several exceptions, and the innermost one has the position and the reason.</summary>
-    private static string Describe(string path, TomlException malformed)
-    {
-        var inner = malformed;
-        while (inner.InnerException is TomlException deeper)
+        if (Ask(name) is long number)
         {
-            inner = deeper;
+            return number.ToString(CultureInfo.InvariantCulture);
         }
 
-        string text = inner.Message;
-        if (PlaceAndReason().Matches(text) is [var first, ..])
-        {
-            return $"{path}:{first.Groups[1].Value}:{first.Groups[2].Value}: {first.Groups[3].Value.TrimEnd('.')}";
-        }
-
-        return $"{path}: {text.Split('\n')[0]}";
+        return Text(name) is { Length: > 0 } text ? text : null;
     }
 
-    [GeneratedRegex("""^\s*"?([A-Za-z0-9_-]+)"?\s*=""")]
-    private static partial Regex KeyOfLine();
+    public long? Number(string name) => Typed<long>(name, "integer") as long?;
 
-    [GeneratedRegex(@"\((\d+),(\d+)\) : error : (?!Exception while)([^\n]*)")]
-    private static partial Regex PlaceAndReason();
+    public bool? Flag(string name) => Typed<bool>(name, "boolean") as bool?;
+
+    public TimeSpan? Duration(string name, bool mayBeZero = false)
+    {
+        string text = Text(name);
+        if (text.Length == 0)
+        {
+            return null;
+        }
+
+        if (GoDuration.TryParse(text, out var duration) && (duration > TimeSpan.Zero || (mayBeZero && duration == TimeSpan.Zero)))
+        {
+            return duration;
+        }
+
+        Refuse($"toml: {Line(name)}{name} = \"{text}\" is no duration such as \"30s\"");
+        return null;
+    }
+
+    public ImmutableArray<string> Texts(string name)
+    {
+        var items = Typed<TomlArray>(name, "slice") as TomlArray ?? [];
+        if (items.FirstOrDefault(item => item is not string) is { } other)
+        {
+            RefuseType(name, other, "string");
+        }
+
+        return [.. items.OfType<string>()];
+    }
+
+    /// <summary>Adds an error about a field whose type is right.</summary>
+    public void RefuseValue(string name, string reason) => Refuse(Line(name) + reason);
+
+    private object? Ask(string name)
+    {
+        _asked.Add(name);
+        return TomlDocument.Find(_table, name);
+    }
+
+    private object? Typed<T>(string name, string wanted)
+    {
+        object? value = Ask(name);
+        if (value is null or T)
+        {
+            return value;
+        }
+
+        RefuseType(name, value, wanted);
+        return null;
+    }
+
+    private void RefuseType(string name, object value, string wanted)
+    {
+        string found = value switch
+        {
+            string => "string",
+            long => "int64",
+            bool => "bool",
+            double => "float64",
+            TomlArray => "array",
+            _ => "table",
+        };
+        string mismatch = $"incompatible types: TOML value has type {found}; destination has type {wanted}";
+        Refuse($"toml: {Line(name)}(last key \"{_tableName}.{name}\"): {mismatch}");
+    }
+
+    private void Refuse(string reason) => _errors.Add(ConfdException.InResource(_document.Path, reason));
+
+    private string Line(string name) => _document.LineOf(_tableName, name) is { } line ? $"line {line} " : "";
 }
-
-[TomlSerializable(typeof(TomlTable))]
-internal sealed partial class TomlTables : TomlSerializerContext;

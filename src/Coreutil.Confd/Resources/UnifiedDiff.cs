@@ -6,8 +6,6 @@ namespace Coreutil.Confd.Resources;
 /// <summary>Creates the output of <c>diff -u</c> for two texts, with Myers' greedy algorithm.</summary>
 internal static class UnifiedDiff
 {
-    private const int ContextLines = 3;
-
     /// <summary>The maximum number of different lines. Beyond it the texts have little in common, and the search would be slow.</summary>
     private const int MostSteps = 500;
 
@@ -19,7 +17,7 @@ internal static class UnifiedDiff
     }
 
     /// <summary>Returns the diff, or an empty text if the texts are equal.</summary>
-    public static string Create(string oldName, string oldText, string newName, string newText)
+    public static string Create(string oldName, string oldText, string newName, string newText, int contextLines = 3)
     {
         string[] before = Lines(oldText);
         string[] after = Lines(newText);
@@ -30,13 +28,21 @@ internal static class UnifiedDiff
         }
 
         var text = new StringBuilder().Append("--- ").Append(oldName).Append("\n+++ ").Append(newName).Append('\n');
-        foreach (var (from, to) in Hunks(edits))
+        foreach (var (from, to) in Hunks(edits, contextLines))
         {
             AppendHunk(text, edits, from, to);
         }
 
         return text.ToString();
     }
+
+    /// <summary>Shows the removed lines of a diff in red, and the added ones in green.</summary>
+    public static string Color(string diff) => string.Join('\n', diff.Split('\n').Select(line => line switch
+    {
+        ['-', ..] => $"\e[31m{line}\e[0m",
+        ['+', ..] => $"\e[32m{line}\e[0m",
+        _ => line,
+    }));
 
     /// <summary>Splits the text into lines. Each line includes its newline, so that a missing newline at the end of the text is a difference.</summary>
     private static string[] Lines(string text)
@@ -111,7 +117,7 @@ internal static class UnifiedDiff
     }
 
     /// <summary>Returns the ranges of edits with their context. Adjacent ranges are merged.</summary>
-    private static List<(int From, int To)> Hunks(List<(Edit Kind, string Line)> edits)
+    private static List<(int From, int To)> Hunks(List<(Edit Kind, string Line)> edits, int contextLines)
     {
         var hunks = new List<(int From, int To)>();
         for (int i = 0; i < edits.Count; i++)
@@ -121,8 +127,8 @@ internal static class UnifiedDiff
                 continue;
             }
 
-            int from = Math.Max(0, i - ContextLines);
-            int to = Math.Min(edits.Count, i + 1 + ContextLines);
+            int from = Math.Max(0, i - contextLines);
+            int to = i + 1 + Math.Min(edits.Count - i - 1, contextLines);
             if (hunks.Count > 0 && from <= hunks[^1].To)
             {
                 hunks[^1] = (hunks[^1].From, to);

@@ -7,7 +7,10 @@ public sealed class ConfdException(string message, Exception? inner = null) : Ex
     public bool MayPass { get; init; }
 
     /// <summary>True if the message names the resource file.</summary>
-    public bool NamesResource { get; private init; }
+    public bool NamesResource { get; init; }
+
+    /// <summary>True if the destination of a resource was changed before the error, so that its reload stays due.</summary>
+    public bool HasChangedDestination { get; init; }
 
     /// <summary>An error in a resource file, in the words of upstream confd.</summary>
     public static ConfdException InResource(string path, string reason, Exception? inner = null) =>

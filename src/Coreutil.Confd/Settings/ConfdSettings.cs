@@ -23,7 +23,7 @@ public sealed record ConfdSettings
     /// <summary>The directory that contains <c>conf.d</c> and <c>templates</c>.</summary>
     public string ConfigDirectory { get; init; } = "/etc/confd";
 
-    /// <summary>If not empty, it replaces the prefix of every resource.</summary>
+    /// <summary>If not empty, it replaces the prefix of every resource. In the fork's form it stands before that.</summary>
     public string Prefix { get; init; } = "";
 
     public bool IsOneTime { get; init; }
@@ -48,6 +48,26 @@ public sealed record ConfdSettings
     /// The time limit of check_cmd and reload_cmd. After it, the command and all its processes are killed. Null: no limit, as in upstream confd.
     /// </summary>
     public TimeSpan? CommandTimeout { get; init; }
+
+    /// <summary>The time limit of check_cmd. Null: <see cref="CommandTimeout"/>.</summary>
+    public TimeSpan? CheckTimeout { get; init; }
+
+    /// <summary>The time limit of reload_cmd. Null: <see cref="CommandTimeout"/>.</summary>
+    public TimeSpan? ReloadTimeout { get; init; }
+
+    /// <summary>The time limit for reading all keys of a resource. Null: only the backend's own limits.</summary>
+    public TimeSpan? BackendTimeout { get; init; }
+
+    /// <summary>A pass ends at its first failed resource. A watch has no passes.</summary>
+    public bool FailsFast { get; init; }
+
+    /// <summary>The unchanged lines around each change of a diff.</summary>
+    public int DiffContext { get; init; } = 3;
+
+    public bool ColorsDiff { get; init; }
+
+    /// <summary>The pause between two signs of life for the service manager. Zero: none are sent.</summary>
+    public TimeSpan WatchdogInterval { get; init; }
 
     /// <summary>
     /// The time in which a resource of a single pass may fail because of missing keys or an unreachable backend. After it, the resource counts as failed.

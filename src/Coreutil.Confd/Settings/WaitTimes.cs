@@ -29,6 +29,9 @@ public sealed record WaitTimes(TimeSpan Quiet, TimeSpan Longest)
         return new WaitTimes(quiet, longest);
     }
 
+    /// <summary>Returns the times for a minimum alone.</summary>
+    public static WaitTimes AfterQuiet(TimeSpan quiet) => new(quiet, quiet * UsualFactor);
+
     /// <summary>Returns the longer times, for resources that share a run.</summary>
     public static WaitTimes? Longer(WaitTimes? one, WaitTimes? other) => (one, other) switch
     {

@@ -65,9 +65,9 @@ internal sealed class WatchSession
         }
 
         var prefixes = _groups.SelectMany(group => group.Resources.SelectMany(resource => PrefixesOf(resource.Keys).Select(prefix => new Reader(prefix, group, resource))))
-            .GroupBy(reader => reader.Prefix, StringComparer.Ordinal);
-        await Task.WhenAll(
-            [.. prefixes.Select(prefix => PumpAsync(prefix.Key, [.. prefix], stopping)), .. _groups.Select(group => FollowAsync(group, stopping, cancel))]);
+            .GroupBy(reader => (Backend: reader.Resource.OwnBackend ?? _backend, reader.Prefix));
+        var pumps = prefixes.Select(readers => PumpAsync(readers.Key.Backend, readers.Key.Prefix, [.. readers], stopping));
+        await Task.WhenAll([.. pumps, .. _groups.Select(group => FollowAsync(group, stopping, cancel))]);
         cancel.ThrowIfCancellationRequested();
     }
 
@@ -102,13 +102,13 @@ internal sealed class WatchSession
     private static TimeSpan Longer(TimeSpan pause) =>
         pause == TimeSpan.Zero ? _firstPause : pause + pause < _longestPause ? pause + pause : _longestPause;
 
-    private async Task PumpAsync(string prefix, Reader[] readers, CancellationToken stopping)
+    private async Task PumpAsync(IBackend backend, string prefix, Reader[] readers, CancellationToken stopping)
     {
         for (var pause = _firstPause; !stopping.IsCancellationRequested; pause = Longer(pause))
         {
             try
             {
-                await foreach (var change in _backend.WatchAsync(prefix, stopping))
+                await foreach (var change in backend.WatchAsync(prefix, stopping))
                 {
                     if (change.Failure is { } failure)
                     {
@@ -148,13 +148,16 @@ internal sealed class WatchSession
             while (!stopping.IsCancellationRequested)
             {
                 // Try failed resources again even without a change, because the cause may have disappeared.
-                await group.WaitAsync(failed.IsEmpty ? Timeout.InfiniteTimeSpan : pause, stopping);
+                var untilReload = _batch.DelayOfReload(group.Resources);
+                await group.WaitAsync(failed.IsEmpty ? untilReload ?? Timeout.InfiniteTimeSpan : pause, stopping);
                 if (!isFirst)
                 {
                     await GatherAsync(group, stopping);
                 }
 
-                var result = await _batch.RunAsync(group.Take(failed), cancel);
+                // A resource with a min_reload_interval takes part in each run, because it limits the reload of its whole group.
+                var limiting = group.Resources.Where(resource => resource.LeastReloadInterval > TimeSpan.Zero);
+                var result = await _batch.RunAsync(group.Take(failed.Concat(limiting)), cancel);
                 failed = [.. result.Failures.Select(failure => failure.Resource).Distinct()];
                 pause = failed.IsEmpty ? TimeSpan.Zero : Longer(pause);
                 if (isFirst && Interlocked.Decrement(ref _unready) == 0)

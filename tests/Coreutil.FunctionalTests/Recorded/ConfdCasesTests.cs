@@ -8,6 +8,17 @@ namespace Coreutil.FunctionalTests.Recorded;
 /// <summary>Runs confd on the same files as upstream confd, and compares the exit code, the logged warnings and errors, and the resulting files.</summary>
 public sealed partial class ConfdCasesTests
 {
+    private const string ReplacedPrefix = @"^WARNING .*: prefix in line \d+ is replaced by the general prefix /dev.*";
+
+    /// <summary>Patterns of what coreutil adds to the log of some cases (docs/differences.md). The rest must be equal.</summary>
+    private static readonly Dictionary<string, string> _additions = new()
+    {
+        ["mode-no-leading-zero-decimal"] = @"^WARNING .* is a decimal number .* did you mean ""0644""\?",
+        ["no-template-table"] = @"^(WARNING .* move it below \[template\]\n){3}|: @DIR@\S+ has no table \[template\]$",
+        ["prefix-flag-overrides"] = ReplacedPrefix,
+        ["e-prefix-flag"] = ReplacedPrefix,
+    };
+
     [Fact]
     public Task Confd_renders_and_logs_as_recorded() => Assert.AllAsync(RecordedCases.Read<ConfdCase>("confd.json"), recorded => ReplayAsync(recorded, []));
 
@@ -83,6 +94,13 @@ public sealed partial class ConfdCasesTests
         using var confd = new CapturedProcess(Published.Link("confd"), arguments, environment, "", directory.Path);
         var observed = new JsonObject { ["exitCode"] = await confd.EndAsync() };
         var log = Messages(confd.Error + confd.Output, directory.Path, backend);
+        if (_additions.TryGetValue(recorded.Name, out string? addition))
+        {
+            string whole = string.Join('\n', log);
+            Assert.Matches(addition, whole);
+            log = [.. Regex.Replace(whole, addition, "").Split('\n', StringSplitOptions.RemoveEmptyEntries)];
+        }
+
         if (recorded.Expect.ContainsKey("log"))
         {
             observed["log"] = new JsonArray([.. log]);

@@ -30,16 +30,19 @@ public sealed class ResourceTests
 
     // -1 is upstream confd's default for both. Some configurations contain it explicitly.
     [Fact]
-    public void Minus_one_is_the_owner_of_the_confd_process() => Assert.Equal(FileOwner.Effective, FileOwner.Resolve("-1", "-1"));
+    public void Minus_one_is_the_owner_of_the_confd_process() =>
+        Assert.Equal(FileOwner.Effective, FileOwner.Resolve("-1", "-1", Assert.Fail));
 
     [Fact]
     public void An_owner_is_a_number_or_a_name_from_passwd_or_group()
     {
         uint terminals = uint.Parse(File.ReadLines("/etc/group").First(line => line.StartsWith("tty:", StringComparison.Ordinal)).Split(':')[2], CultureInfo.InvariantCulture);
 
-        Assert.Equal(new FileOwner(0, terminals), FileOwner.Resolve("root", "tty"));
-        Assert.Equal(new FileOwner(12, 13), FileOwner.Resolve("12", "13"));
-        Assert.Equal("unknown user tty (not in /etc/passwd)", Assert.Throws<ConfdException>(() => FileOwner.Resolve("tty", null)).Message);
+        Assert.Equal(new FileOwner(0, terminals), FileOwner.Resolve("root", "tty", Assert.Fail));
+        Assert.Equal(new FileOwner(12, 13), FileOwner.Resolve("12", "13", Assert.Fail));
+        List<string> unknown = [];
+        Assert.Equal(FileOwner.Effective with { Group = terminals }, FileOwner.Resolve("tty", "tty", unknown.Add));
+        Assert.Equal(["unknown user tty (not in /etc/passwd)"], unknown);
     }
 
     // confd.md §5: a global prefix replaces the prefix of the resource.
@@ -49,7 +52,8 @@ public sealed class ResourceTests
     [InlineData("/prod", "/dev", "/dev/key")]
     public void The_prefix_is_joined_before_the_keys(string own, string global, string expected)
     {
-        var resource = ResourceFile.Read("t.toml", $"[template]\nsrc = \"t\"\ndest = \"/d\"\nkeys = [\"/key\"]\nprefix = \"{own}\"\n", _settings with { Prefix = global });
+        var resource = Read(
+            $"[template]\nsrc = \"t\"\ndest = \"/d\"\nkeys = [\"/key\"]\nprefix = \"{own}\"\n", _settings with { Prefix = global });
 
         Assert.Equal([expected], resource.Keys);
     }
@@ -60,7 +64,7 @@ public sealed class ResourceTests
     [InlineData("[template]\nkeys = [ \"a\",\ndest = \"x\"", "t.toml:3:1: Unexpected token `dest` while parsing a value")]
     public void A_TOML_fault_is_one_line_with_its_place(string toml, string expected)
     {
-        string message = Assert.Throws<ConfdException>(() => ResourceFile.Read("t.toml", toml, _settings)).Message;
+        string message = Assert.Throws<ConfdException>(() => Read(toml, _settings)).Message;
 
         Assert.StartsWith("Cannot process template resource t.toml - toml: " + expected, message, StringComparison.Ordinal);
         Assert.DoesNotContain("Exception", message, StringComparison.Ordinal);
@@ -72,7 +76,7 @@ public sealed class ResourceTests
     [InlineData("[[template]]\nsrc = \"t\"\n")]
     public void The_template_is_a_table(string toml) => Assert.EndsWith(
         "toml: (last key \"template\"): type mismatch: expected table",
-        Assert.Throws<ConfdException>(() => ResourceFile.Read("t.toml", toml, _settings)).Message,
+        Assert.Throws<ConfdException>(() => Read(toml, _settings)).Message,
         StringComparison.Ordinal);
 
     [Theory]
@@ -84,12 +88,12 @@ public sealed class ResourceTests
     [InlineData("src = \"t\"\ntimeout = \"soon\"", "line 3 timeout = \"soon\" is no duration such as \"30s\"")]
     public void A_value_of_a_wrong_type_is_reported_with_its_line(string lines, string complaint) => Assert.Equal(
         "Cannot process template resource t.toml - toml: " + complaint,
-        Assert.Throws<ConfdException>(() => ResourceFile.Read("t.toml", "[template]\n" + lines + "\n", _settings)).Message);
+        Assert.Throws<ConfdException>(() => Read("[template]\n" + lines + "\n", _settings)).Message);
 
     // Upstream confd's TOML reader matches names to the fields of a Go structure, and ignores the case.
     [Fact]
     public void Names_are_read_without_regard_to_case() =>
-        Assert.Equal("/d", ResourceFile.Read("t.toml", "[Template]\nSRC = \"t\"\nDest = \"/d\"\n", _settings).Destination);
+        Assert.Equal("/d", Read("[Template]\nSRC = \"t\"\nDest = \"/d\"\n", _settings).Destination);
 
     [Fact]
     public void Partials_are_the_files_except_hidden_and_backup_files_of_editors()
@@ -114,11 +118,17 @@ public sealed class ResourceTests
     [Fact]
     public void Coreutils_own_settings_are_read_and_unknown_ones_are_reported()
     {
-        var resource = ResourceFile.Read(
+        var (resource, _, findings) = ResourceReader.Read(
             "t.toml", "[template]\nsrc = \"t\"\noptional = true\nwait = \"1s:2s\"\nbackup = 3\nleft_delimiter = \"<<\"\nownr = \"x\"\n", _settings);
 
         Assert.Equal((true, 3, "<<", "}}"), (resource.IsOptional, resource.Backups, resource.Delimiters.Left, resource.Delimiters.Right));
         Assert.Equal(new WaitTimes(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2)), resource.Wait);
-        Assert.Equal(["ownr"], resource.UnknownKeys);
+        Assert.Equal([new Finding("t.toml: unknown key ownr in line 7, did you mean owner?")], findings);
+    }
+
+    private static ResourceFile Read(string toml, ConfdSettings settings)
+    {
+        var reading = ResourceReader.Read("t.toml", toml, settings);
+        return reading.Errors is [var first, ..] ? throw first : reading.Resource;
     }
 }

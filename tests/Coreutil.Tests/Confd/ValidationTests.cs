@@ -43,10 +43,10 @@ public sealed class ValidationTests : IDisposable
 
         Assert.Equal(
             [
-                $"{_workshop["confd.toml"]}: unknown key nods",
+                $"{_workshop["confd.toml"]}: unknown key nods in line 1, did you mean nodes?",
                 $"{_workshop["conf.d/a.toml"]}: Unable to process template {_workshop["templates/a.tmpl"]}, template: a.tmpl:1: function \"nope\" not defined",
                 $"{_workshop["conf.d/b.toml"]}: strconv.ParseUint: parsing \"rw\": invalid syntax",
-                $"{_workshop["conf.d/c.toml"]}: unknown key ownr",
+                $"{_workshop["conf.d/c.toml"]}: unknown key ownr in line 6, did you mean owner?",
                 $"{_workshop["conf.d/c.toml"]}: template: checkcmd:1: unclosed action",
                 $"{_workshop["conf.d/d.toml"]}: unknown user nobody at all (not in /etc/passwd)",
                 $"{_workshop["conf.d/e.toml"]}: no dest",
@@ -55,6 +55,22 @@ public sealed class ValidationTests : IDisposable
                 "partial p: template: p:1: function \"nope\" not defined",
             ],
             _workshop.Log);
+    }
+
+    [Fact]
+    public void All_mistakes_of_one_resource_are_reported()
+    {
+        File.WriteAllText(_workshop["templates/a"], "{{if}}");
+        File.WriteAllText(
+            _workshop["conf.d/a.toml"],
+            "[template]\nsrc = 'a'\nkeys = '/'\nbackup = true\nwait = 'x'\nmode = 'rw'\nowner = 'u?'\ngroup = 'g?'\ncheck_cmd = '{{'");
+
+        Assert.Equal(1, Run(""));
+
+        string[] mistakes =
+            ["template.keys", "wait \"x\"", "template.backup", "no dest", "\"rw\"", "user u?", "group g?", "value for if", "checkcmd"];
+        Assert.Equal(mistakes.Length, _workshop.Log.Count);
+        Assert.All(mistakes.Zip(_workshop.Log), pair => Assert.Contains(pair.First, pair.Second, StringComparison.Ordinal));
     }
 
     private int Run(string toml)

@@ -23,8 +23,11 @@ internal sealed class Workshop : IDisposable, ILogger
     public ConfdSettings Settings => new()
     {
         ConfigDirectory = _root,
+        IsForkForm = IsForkForm,
         Environment = ImmutableDictionary<string, string>.Empty.Add("PATH", "/bin:/usr/bin"),
     };
+
+    public bool IsForkForm { get; init; }
 
     public IReadOnlyCollection<string> Log => _log;
 
@@ -38,14 +41,17 @@ internal sealed class Workshop : IDisposable, ILogger
     {
         File.WriteAllText(this[$"templates/{name}.tmpl"], template);
         File.WriteAllText(this[$"conf.d/{name}.toml"], $"[template]\nsrc = \"{name}.tmpl\"\ndest = \"{this[name]}\"\nkeys = [\"/\"]\n{lines}\n");
-        return ResourceFile.Load(this[$"conf.d/{name}.toml"], Settings);
+        var reading = ResourceReader.Load(this[$"conf.d/{name}.toml"], Settings);
+        Assert.Empty(reading.Errors);
+        return reading.Resource;
     }
 
-    public Batch Batch(IBackend backend, ConfdSettings? settings = null, TextWriter? diff = null)
+    public Batch Batch(IBackend backend, ConfdSettings? settings = null, TextWriter? diff = null, TimeProvider? time = null)
     {
         var used = settings ?? Settings;
-        return new Batch(
-            new ResourceRun(used, backend, this, TimeProvider.System, diff), used, this, new StatusBoard(used.Backend, used.StatusFile, this, TimeProvider.System));
+        var clock = time ?? TimeProvider.System;
+        var status = new StatusBoard(used.Backend, used.StatusFile, this, clock);
+        return new Batch(new ResourceRun(used, backend, this, clock, diff), used, this, status, clock);
     }
 
     public string Read(string name) => File.Exists(this[name]) ? File.ReadAllText(this[name]) : "";

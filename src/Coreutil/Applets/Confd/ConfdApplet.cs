@@ -15,7 +15,7 @@ internal static class ConfdApplet
         Summary = "render configuration files from templates and the keys of a store",
         ManSection = 1,
         CreateCommand = CreateCommand,
-        Style = GoUsageStyle.Instance,
+        Style = new ConfdStyle(),
         IsInstalled = true,
     };
 
@@ -30,6 +30,7 @@ internal static class ConfdApplet
             root.Options.Add(option);
         }
 
+        root.Arguments.Add(flags.Words);
         root.SetAction((parsed, cancel) => ConfdCommand.RunAsync(context, flags, parsed, cancel));
         return root;
     }

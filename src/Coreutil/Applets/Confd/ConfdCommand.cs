@@ -1,6 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Runtime.InteropServices;
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
 using Coreutil.Confd;
 using Coreutil.Confd.Logging;
 using Coreutil.Confd.Settings;
@@ -25,20 +28,43 @@ internal static class ConfdCommand
         using var early = LineLoggerProvider.CreateFactory(context.Error, LineFormatOf(context), LogLevel.Information, context.Time);
         try
         {
-            var toml = ConfdToml.Load(flags.ConfigFile(parsed));
+            var toml = ConfdToml.Load(flags.ConfigFile(parsed), flags.IsForkForm(parsed));
             var settings = flags.Settings(parsed, toml, context);
-            using var logs = LineLoggerProvider.CreateFactory(
-                context.Error, LineFormatOf(context), LevelOf(flags.LogLevel(parsed, toml)), context.Time);
+            var format = settings.IsForkForm && flags.OfFork.LogsJson(parsed, toml) ? JsonLine : LineFormatOf(context);
+            using var logs = LineLoggerProvider.CreateFactory(context.Error, format, LevelOf(flags.LogLevel(parsed, toml)), context.Time);
             var log = logs.CreateLogger("confd");
             CheckKeyring(flags.SecretKeyring(parsed, toml), log);
-            return flags.AsksForValidation(parsed)
-                ? new Validation(settings, toml, log).Run()
-                : await ProcessAsync(settings, flags.AsksForDiff(parsed) ? context.Out : null, log, context.Time, cancel);
+            Warn(flags.Warnings(parsed, settings, context), log);
+            if (flags.AsksForValidation(parsed))
+            {
+                return new Validation(settings, toml, log).Run(flags.OfFork.Resource(parsed));
+            }
+
+            if (flags.OfFork.Resource(parsed) is not null)
+            {
+                throw new ConfdException("--resource needs --validate or --check-config, because a run handles all resources");
+            }
+
+            Warn(toml.Findings.Select(finding => finding.Text), log);
+            if (toml.Refusals.ToArray() is [_, ..] refusals)
+            {
+                throw new ConfdException(string.Join("; ", refusals));
+            }
+
+            return await ProcessAsync(settings, flags.AsksForDiff(parsed) ? context.Out : null, log, context.Time, cancel);
         }
         catch (ConfdException fault)
         {
             early.CreateLogger("confd").Fatal(fault.Message);
             return ExitCode.Failure;
+        }
+    }
+
+    private static void Warn(IEnumerable<string> warnings, ILogger log)
+    {
+        foreach (string warning in warnings)
+        {
+            log.Warn(warning);
         }
     }
 
@@ -71,6 +97,19 @@ internal static class ConfdCommand
     {
         string source = $"{System.Environment.MachineName} {context.InvokedAs}[{System.Environment.ProcessId}]";
         return (now, level, _, message) => $"{Rfc3339(now)} {source}: {NameOf(level)} {message}";
+    }
+
+    /// <summary>A line with the fields and levels of Go's log/slog, which the fork uses.</summary>
+    private static string JsonLine(DateTimeOffset now, LogLevel level, string category, string message)
+    {
+        string name = level switch
+        {
+            LogLevel.Critical => "ERROR",
+            LogLevel.Warning => "WARN",
+            _ => NameOf(level),
+        };
+        var text = JsonEncodedText.Encode(Encoding.UTF8.GetBytes(message), JavaScriptEncoder.UnsafeRelaxedJsonEscaping);
+        return $$"""{"time":"{{Rfc3339(now)}}","level":"{{name}}","msg":"{{text}}"}""";
     }
 
     private static string Rfc3339(DateTimeOffset now) => now.Offset == TimeSpan.Zero

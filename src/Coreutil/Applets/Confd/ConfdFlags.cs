@@ -12,7 +12,7 @@ namespace Coreutil.Applets.Confd;
 internal sealed class ConfdFlags
 {
     private readonly Option<string> _backend = Text("backend", "backend to use", "etcd");
-    private readonly Option<string[]> _node = List("node", "list of backend nodes");
+    private readonly Option<string[]> _node = List("node", "list of backend nodes", "-n");
     private readonly Option<string> _configDirectory = Text("confdir", "confd conf directory", "/etc/confd");
     private readonly Option<string> _configFile = Text("config-file", "the confd config file", "/etc/confd/confd.toml");
     private readonly Option<bool> _oneTime = Flag("onetime", "run once and exit");
@@ -58,16 +58,41 @@ internal sealed class ConfdFlags
     /// <summary>The keyring is checked like in upstream confd. Templates that call decrypting functions fail with an explanation.</summary>
     private readonly Option<string> _secretKeyring = Text("secret-keyring", description: null);
 
+    public ForkFlags OfFork { get; } = new();
+
+    public Argument<string[]> Words { get; } = new("BACKEND") { HelpName = "[BACKEND]", Arity = ArgumentArity.ZeroOrMore };
+
     public IEnumerable<Option> All =>
     [
         _backend, _node, _configDirectory, _configFile, _oneTime, _interval, _watch, _dryRun, _prefix, _logLevel, _syncOnly, _keepStageFile, _version,
         _certificate, _key, _authorities, _basicAuth, _username, _password, _file, _filter, _debug, _quiet, _verbose, _secretKeyring,
         _scheme, _serviceDomain, _serviceRecord, _separator, _etcdApi, _wait, _commandTimeout, _waitForKeys, _validate, _diff, _statusFile, _metricsAddress, .. _unused,
+        .. OfFork.All,
     ];
 
     public bool AsksForVersion(ParseResult parsed) => parsed.GetValue(_version);
 
-    public bool AsksForValidation(ParseResult parsed) => parsed.GetValue(_validate);
+    public bool AsksForValidation(ParseResult parsed) => parsed.GetValue(_validate) || OfFork.AsksForValidation(parsed);
+
+    public bool IsForkForm(ParseResult parsed) => CallWords.BackendOf(WordsOf(parsed)) is not null;
+
+    /// <summary>Names the arguments and variables that have no effect in this call.</summary>
+    public IEnumerable<string> Warnings(ParseResult parsed, ConfdSettings settings, AppletContext context)
+    {
+        if (settings.IsForkForm)
+        {
+            return AsksForDiff(parsed) && !settings.IsDryRun ? ["--diff has no effect without --noop in this form of the call"] : [];
+        }
+
+        // Start scripts often pass such a variable on as a flag, and upstream confd reads those of the certificates too.
+        var unread = ForkFlags.Variables(context).Where(set => !set.Flag.StartsWith("client-", StringComparison.Ordinal)
+            && !All.Any(option => option.Name == "--" + set.Flag && IsGiven(parsed, option)));
+        return
+        [
+            .. WordsOf(parsed).Select(word => $"{CallWords.Describe(word)}, so it has no effect"),
+            .. unread.Select(set => ForkRules.NotRead($"the variable {set.Variable}")),
+        ];
+    }
 
     public bool AsksForDiff(ParseResult parsed) => parsed.GetValue(_diff);
 
@@ -78,10 +103,13 @@ internal sealed class ConfdFlags
     /// <summary>Returns the settings. The order of priority is flags, confd.toml, environment, defaults (as documented, see docs/differences.md).</summary>
     public ConfdSettings Settings(ParseResult parsed, ConfdToml toml, AppletContext context)
     {
-        string backend = Pick(parsed, _backend, toml.Text("backend"));
+        bool isForkForm = IsForkForm(parsed);
+        string backend = CallWords.BackendOf(WordsOf(parsed)) ?? Pick(parsed, _backend, toml.Text("backend"));
         bool usesBasicAuth = Pick(parsed, _basicAuth, toml.Flag("basic_auth"));
-        return new ConfdSettings
+        bool usesPassword = usesBasicAuth || (isForkForm && backend == "redis");
+        var settings = new ConfdSettings
         {
+            IsForkForm = isForkForm,
             RuntimeDirectory = Environment.IsPrivilegedProcess ? "/run/confd" : context.Variable("XDG_RUNTIME_DIR") is { Length: > 0 } own ? Path.Combine(own, "confd") : null,
             Backend = backend,
             EtcdApi = EtcdApi(parsed, toml, context),
@@ -91,11 +119,11 @@ internal sealed class ConfdFlags
             IsOneTime = Pick(parsed, _oneTime, toml.Flag("onetime")),
             IsWatching = Pick(parsed, _watch, toml.Flag("watch")),
             Interval = TimeSpan.FromSeconds(IsGiven(parsed, _interval) ? parsed.GetValue(_interval) : toml.Number("interval") ?? parsed.GetValue(_interval)),
-            IsDryRun = AsksForDiff(parsed) || Pick(parsed, _dryRun, toml.Flag("noop")),
+            IsDryRun = (AsksForDiff(parsed) && !isForkForm) || Pick(parsed, _dryRun, toml.Flag("noop")),
             IsSyncOnly = Pick(parsed, _syncOnly, toml.Flag("sync-only")),
             KeepsStagedFiles = Pick(parsed, _keepStageFile, toml.Flag("keepstagefile")),
             Username = usesBasicAuth ? Pick(parsed, _username, toml.Text("username")) : null,
-            Password = usesBasicAuth ? Pick(parsed, _password, toml.Text("password")) : null,
+            Password = usesPassword ? Pick(parsed, _password, toml.Text("password")) : null,
             ClientCertificate = Filled(Pick(parsed, _certificate, toml.Text("client_cert"))) ?? context.Variable("CONFD_CLIENT_CERT"),
             ClientKey = Filled(Pick(parsed, _key, toml.Text("client_key"))) ?? context.Variable("CONFD_CLIENT_KEY"),
             CertificateAuthorities = Filled(Pick(parsed, _authorities, toml.Text("client_cakeys"))) ?? context.Variable("CONFD_CLIENT_CAKEYS"),
@@ -111,12 +139,15 @@ internal sealed class ConfdFlags
             MetricsAddress = Filled(Pick(parsed, _metricsAddress, toml.Text("metrics_address"))),
             Environment = context.Environment,
         };
+        return isForkForm ? OfFork.Apply(settings, parsed, toml) : settings;
     }
 
     /// <summary>Returns the name of the log level. confd 0.6 had three switches instead.</summary>
     public string LogLevel(ParseResult parsed, ConfdToml toml) =>
         Filled(Pick(parsed, _logLevel, toml.Text("log-level")))
         ?? (Pick(parsed, _debug, toml.Flag("debug")) ? "debug" : Pick(parsed, _quiet, toml.Flag("quiet")) ? "error" : "info");
+
+    private string[] WordsOf(ParseResult parsed) => parsed.GetValue(Words) ?? [];
 
     private ApiVersion EtcdApi(ParseResult parsed, ConfdToml toml, AppletContext context)
     {
@@ -129,11 +160,11 @@ internal sealed class ConfdFlags
         Filled(Pick(parsed, _serviceRecord, toml.Text("srv_record")))
         ?? (Filled(Pick(parsed, _serviceDomain, toml.Text("srv_domain"))) is { } domain ? $"_{backend}._tcp.{domain}." : "");
 
-    private static TimeSpan? Duration(string name, string text) => text.Length == 0 ? null
+    public static TimeSpan? Duration(string name, string text) => text.Length == 0 ? null
         : GoDuration.TryParse(text, out var duration) && duration >= TimeSpan.Zero ? duration
         : throw new ConfdException($"{name}: \"{text}\" is no duration such as \"30s\"");
 
-    private static bool IsGiven(ParseResult parsed, Option option) => parsed.GetResult(option) is { Implicit: false };
+    public static bool IsGiven(ParseResult parsed, Option option) => parsed.GetResult(option) is { Implicit: false };
 
     private static string Pick(ParseResult parsed, Option<string> option, string? fallback) =>
         IsGiven(parsed, option) || fallback is null ? parsed.GetRequiredValue(option) : fallback;
@@ -148,8 +179,8 @@ internal sealed class ConfdFlags
 
     private static Option<bool> Flag(string name, string description) => new("--" + name) { Description = description };
 
-    private static Option<string[]> List(string name, string description) =>
-        new("--" + name) { Description = description, DefaultValueFactory = _ => [] };
+    private static Option<string[]> List(string name, string description, params string[] aliases) =>
+        new("--" + name, aliases) { Description = description, DefaultValueFactory = _ => [] };
 
     private static Option<bool> Hidden(Option<bool> option)
     {

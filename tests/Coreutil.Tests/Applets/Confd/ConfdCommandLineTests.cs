@@ -87,7 +87,7 @@ public sealed class ConfdCommandLineTests : IDisposable
         var (exitCode, _, error) = await RunAsync("-onetime");
 
         Assert.Equal(1, exitCode);
-        Assert.EndsWith($"FATAL {this["confd.toml"]}: {complaint}\n", error, StringComparison.Ordinal);
+        Assert.EndsWith($"FATAL {this["confd.toml"]}:1: {complaint}\n", error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using Coreutil.Confd.Backends;
 using Coreutil.Confd.Resources;
 using Coreutil.Confd.Settings;
 
@@ -7,11 +8,20 @@ namespace Coreutil.Tests.Confd.Resources;
 public sealed class ResourceCatalogTests : IDisposable
 {
     private readonly Workshop _workshop = new();
+    private readonly BackendPool _backends;
     private readonly ResourceCatalog _catalog;
 
-    public ResourceCatalogTests() => _catalog = new ResourceCatalog(_workshop.Settings, _workshop);
+    public ResourceCatalogTests()
+    {
+        _backends = new BackendPool(_workshop, TimeProvider.System);
+        _catalog = new ResourceCatalog(_workshop.Settings, _backends, _workshop);
+    }
 
-    public void Dispose() => _workshop.Dispose();
+    public void Dispose()
+    {
+        _backends.Dispose();
+        _workshop.Dispose();
+    }
 
     [Fact]
     public void A_resource_that_became_invalid_keeps_its_last_valid_content()
@@ -34,7 +44,7 @@ public sealed class ResourceCatalogTests : IDisposable
         _workshop.Resource("b", "");
 
         Assert.Equal([_workshop["conf.d/b.toml"]], _catalog.Load().Select(resource => resource.Path));
-        Assert.Contains($"{_workshop["conf.d/a.toml"]}: empty src template", _workshop.Log);
+        Assert.Contains($"empty src template: {_workshop["conf.d/a.toml"]} has no table [template]", _workshop.Log);
         Assert.Throws<ConfdException>(() => _catalog.LoadStrictly());
     }
 

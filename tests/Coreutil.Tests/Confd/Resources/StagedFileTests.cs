@@ -19,7 +19,7 @@ public sealed class StagedFileTests : IDisposable
         using (var staged = Stage("new"))
         {
             Assert.Equal(_directory, Path.GetDirectoryName(staged.Path));
-            Assert.False(staged.Replace(FileModes.Default, FileOwner.Effective));
+            Assert.Equal(Replacement.Renamed, staged.Replace(FileModes.Default, FileOwner.Effective));
         }
 
         Assert.Equal([Destination], Directory.GetFiles(_directory));

@@ -1,0 +1,146 @@
+using System.Text.RegularExpressions;
+using Coreutil.Confd.Settings;
+using Coreutil.Core.CommandLine;
+using Tomlyn;
+using Tomlyn.Model;
+using Tomlyn.Serialization;
+
+namespace Coreutil.Confd.Resources;
+
+/// <summary>A parsed TOML file that knows the lines of its keys, for messages. The case of names does not matter.</summary>
+internal sealed partial class TomlDocument
+{
+    /// <summary>The name of the keys above the first table.</summary>
+    public const string Top = "";
+
+    /// <summary>What a byte that is no UTF-8 has become.</summary>
+    private const char LostCharacter = '\uFFFD';
+
+    /// <summary>The library does not keep the positions of values, so the lines are found in the text.</summary>
+    private readonly Dictionary<string, int> _lines = new(StringComparer.OrdinalIgnoreCase);
+    private readonly List<Finding> _repetitions = [];
+
+    /// <exception cref="ConfdException">The text is no TOML. The message is one line with the file, position and reason.</exception>
+    public TomlDocument(string path, string text)
+    {
+        Path = path;
+        Root = Parse(path, text);
+        FindLines(text);
+    }
+
+    public string Path { get; }
+
+    public TomlTable Root { get; }
+
+    /// <summary>The keys that occur twice in a table, so that one of their values is lost.</summary>
+    public IReadOnlyList<Finding> Repetitions => _repetitions;
+
+    /// <inheritdoc cref="TomlDocument(string, string)"/>
+    public static TomlTable Parse(string path, string text)
+    {
+        try
+        {
+            // The library refuses this character even in a comment.
+            return TomlSerializer.Deserialize(text.Replace(LostCharacter, '?'), TomlTables.Default.TomlTable) ?? [];
+        }
+        catch (TomlException malformed)
+        {
+            throw new ConfdException(Describe(path, malformed), malformed);
+        }
+    }
+
+    public static object? Find(TomlTable? table, string key) =>
+        table?.FirstOrDefault(field => field.Key.Equals(key, StringComparison.OrdinalIgnoreCase)).Value;
+
+    /// <summary>False for the values that switch a setting off.</summary>
+    public static bool IsOn(object? value) => value is not (null or false or "" or 0L);
+
+    /// <summary>Returns null for a key that has no line of its own, as in an inline table.</summary>
+    public int? LineOf(string table, string key) => _lines.TryGetValue($"{table}\n{key}", out int line) ? line : null;
+
+    /// <summary>Returns "FILE: WHAT in line N", where WHAT is the key unless it is given.</summary>
+    public string Subject(string table, string key, string? what = null) =>
+        LineOf(table, key) is { } line ? $"{Path}: {what ?? key} in line {line}" : $"{Path}: {what ?? key}";
+
+    /// <summary>Names a key that confd does not know, with the known key that it resembles.</summary>
+    public Finding Unknown(string table, string key, IEnumerable<string> known)
+    {
+        string guess = Spelling.Nearest(key, known) is { } meant ? $", did you mean {meant}?" : "";
+        return new Finding(Subject(table, key, $"unknown key {key}") + guess);
+    }
+
+    /// <summary>Describes a syntax error. The library nests several exceptions, and the innermost has the position and reason.</summary>
+    private static string Describe(string path, TomlException malformed)
+    {
+        var inner = malformed;
+        while (inner.InnerException is TomlException deeper)
+        {
+            inner = deeper;
+        }
+
+        string text = inner.Message;
+        if (PlaceAndReason().Matches(text) is [var first, ..])
+        {
+            return $"{path}:{first.Groups[1].Value}:{first.Groups[2].Value}: {first.Groups[3].Value.TrimEnd('.')}";
+        }
+
+        return $"{path}: {text.Split('\n')[0]}";
+    }
+
+    /// <summary>The text is valid TOML, so outside of strings and comments a line begins with a header, a key or an item.</summary>
+    private void FindLines(string text)
+    {
+        string bare = StringOrComment().Replace(text, found => WithoutContent(found, text));
+        string table = Top;
+        int number = 0;
+        foreach (string line in bare.Split('\n'))
+        {
+            number++;
+            if (HeaderOfLine().Match(line) is { Success: true } header)
+            {
+                table = header.Groups[1].Value;
+                _lines.TryAdd($"{Top}\n{table}", number);
+            }
+            else if (KeyOfLine().Match(line) is { Success: true } assignment)
+            {
+                AddKey(table, assignment.Groups[1].Value, number);
+            }
+        }
+    }
+
+    /// <summary>Keeps only the line ends of a string or comment. A string with a lost character would be a wrong value.</summary>
+    private string WithoutContent(Match found, string text)
+    {
+        if (found.ValueSpan[0] != '#' && found.ValueSpan.IndexOf(LostCharacter) is >= 0 and var lost)
+        {
+            int line = text.AsSpan(0, found.Index + lost).Count('\n') + 1;
+            throw new ConfdException($"{Path}:{line}: this value is not UTF-8: save the file as UTF-8");
+        }
+
+        return found.Groups["quotedKey"].Success ? found.Value : new string('\n', found.ValueSpan.Count('\n'));
+    }
+
+    private void AddKey(string table, string key, int line)
+    {
+        if (!_lines.TryAdd($"{table}\n{key}", line))
+        {
+            _repetitions.Add(new Finding($"{Subject(table, key)} occurs again in line {line}, and only one value counts"));
+        }
+    }
+
+    [GeneratedRegex(""""(?<quotedKey>["'][\w-]+["'][ \t]*=)|"""(?>\\.|[^\\])*?"{3,5}|'''.*?'{3,5}|"(?>\\.|[^"\\])*"|'[^']*'|#[^\n]*"""",
+        RegexOptions.Singleline)]
+    private static partial Regex StringOrComment();
+
+    [GeneratedRegex(@"^\s*\[+\s*([\w.-]+)\s*\]+\s*$")]
+    private static partial Regex HeaderOfLine();
+
+    [GeneratedRegex("""^\s*["']?([\w-]+)["']?\s*=""")]
+    private static partial Regex KeyOfLine();
+
+    [GeneratedRegex(@"\((\d+),(\d+)\) : error : (?!Exception while)([^\n]*)")]
+    private static partial Regex PlaceAndReason();
+}
+
+[TomlSerializable(typeof(TomlTable))]
+internal sealed partial class TomlTables : TomlSerializerContext;
