@@ -34,20 +34,27 @@ internal static class BackendFactory
             throw new ConfdException(BackendNames.Refusal(settings.Backend));
         }
 
+        WarnOfCertificates(settings, log, time);
+        var nodes = await NodesAsync(settings, log, time, cancel);
+        return new OpenedBackend(Create(settings, nodes, log, time), nodes);
+    }
+
+    /// <summary>Creates the backend of one resource, which has no SRV record.</summary>
+    public static IBackend Open(ConfdSettings settings, ILogger log, TimeProvider time)
+    {
+        WarnOfCertificates(settings, log, time);
+        return Create(settings, settings.Nodes.IsEmpty ? DefaultNodes(settings) : settings.Nodes, log, time);
+    }
+
+    private static void WarnOfCertificates(ConfdSettings settings, ILogger log, TimeProvider time)
+    {
         var now = time.GetUtcNow();
         var ofClient = CertificateCheck.OfClient(settings.ClientCertificate, now);
         foreach (string warning in ofClient.Concat(CertificateCheck.OfAuthorities(settings.CertificateAuthorities, now)))
         {
             log.CertificateIsFaulty(warning);
         }
-
-        var nodes = await NodesAsync(settings, log, time, cancel);
-        return new OpenedBackend(Create(settings, nodes, log, time), nodes);
     }
-
-    /// <summary>Creates the backend of one resource, which has no SRV record.</summary>
-    public static IBackend Open(ConfdSettings settings, ILogger log, TimeProvider time) =>
-        Create(settings, settings.Nodes.IsEmpty ? DefaultNodes(settings) : settings.Nodes, log, time);
 
     private static IBackend Create(ConfdSettings settings, ImmutableArray<string> nodes, ILogger log, TimeProvider time)
     {

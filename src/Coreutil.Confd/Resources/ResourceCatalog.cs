@@ -3,6 +3,7 @@ using Coreutil.Confd.Backends;
 using Coreutil.Confd.Logging;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.Files;
+using Coreutil.Core.Tls;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Confd.Resources;
@@ -64,7 +65,7 @@ internal sealed class ResourceCatalog(ConfdSettings settings, BackendPool backen
         {
             return resource.BackendSettings is { } own ? resource with { OwnBackend = backends.Get(own) } : resource;
         }
-        catch (ConfdException unusable)
+        catch (Exception unusable) when (unusable is ConfdException or TlsFilesException)
         {
             throw ConfdException.InResource(path, $"[backend]: {unusable.Message}", unusable);
         }
