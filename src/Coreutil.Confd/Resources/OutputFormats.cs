@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.Files;
-using YamlDotNet.Core;
+using Coreutil.Yaml;
 
 namespace Coreutil.Confd.Resources;
 
@@ -11,6 +11,7 @@ internal static class OutputFormats
 {
     /// <summary>The limit of Go's JSON decoder.</summary>
     private const int DeepestJson = 10_000;
+    private const int MostYamlValues = 1_000_000;
 
     public static ImmutableArray<string> Names { get; } = ["json", "yaml", "yml", "toml"];
 
@@ -32,9 +33,9 @@ internal static class OutputFormats
                     break;
             }
         }
-        catch (Exception malformed) when (malformed is JsonException or YamlException or InvalidOperationException or ConfdException)
+        catch (Exception malformed) when (malformed is JsonException or ConfdException)
         {
-            string reason = malformed is YamlException yaml ? $"line {yaml.Start.Line}: {yaml.Message}" : malformed.Message;
+            string reason = malformed.Message;
             throw new ConfdException($"{resource.Path}: the rendered text is no valid {resource.OutputFormat}: {reason}", malformed);
         }
     }
@@ -50,7 +51,9 @@ internal static class OutputFormats
 
     private static void CheckYaml(string text)
     {
-        var parser = new Parser(new StringReader(text));
-        parser.SkipThisAndNestedEvents();
+        if (YamlDocuments.Parse(text, MostYamlValues).Fault is { } fault)
+        {
+            throw new ConfdException($"line {fault.Place.Line}: {fault.Message}");
+        }
     }
 }
