@@ -8,7 +8,7 @@ public sealed class CloudConfigReaderTests
     [Fact]
     public void The_settings_of_etcd_become_variables_of_its_service()
     {
-        var config = ReadSoundly("""
+        var (config, findings) = CloudConfigs.Read("""
             coreos:
               etcd:
                 name: node001
@@ -18,6 +18,8 @@ public sealed class CloudConfigReaderTests
                 metadata: say="hello",path=C:\x
             """);
 
+        // fleetd warns about the quotes, which must reach it all the same.
+        Assert.True(Assert.Single(findings) is { IsError: false, Line: 7 });
         Assert.Equal(["etcd.service", "fleet.service"], config.Units.Select(unit => unit.Name));
         Assert.All(config.Units, unit => Assert.True(unit.IsRuntime));
         Assert.Equal(
