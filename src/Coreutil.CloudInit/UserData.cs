@@ -93,7 +93,18 @@ public sealed record UserData
             return new() { IsIgnition = true };
         }
 
-        return text.Length == 0 ? new() : Refuse("must be \"#cloud-config\" or begin with \"#!\"");
+        return text.Length == 0 ? new() : Refuse($"must be \"#cloud-config\" or begin with \"#!\"{HintAtHeader(text)}");
+    }
+
+    private static string HintAtHeader(string text)
+    {
+        if (text.StartsWith("#cloud-config\r", StringComparison.Ordinal))
+        {
+            return ": a CR alone does not end this line, so save the file with LF";
+        }
+
+        int header = text.IndexOf("#cloud-config", StringComparison.Ordinal);
+        return header > 0 ? $": remove all before \"#cloud-config\" in line {text.AsSpan(0, header).Count('\n') + 1}" : "";
     }
 
     private static UserData ReadCloudConfig(string text, int? firstForeignLine, Daemons daemons, MachineAddresses addresses)

@@ -3,8 +3,20 @@ namespace Coreutil.Yaml;
 /// <summary>Finds the likely mistake in a text that both parsers refuse.</summary>
 internal static class SyntaxFault
 {
-    /// <summary>The parser that came further has the better answer, because the other may have stopped at a form that is allowed.</summary>
     public static YamlFault Explain(string text, YamlSyntaxException strict, YamlSyntaxException lenient)
+    {
+        var fault = Choose(text, strict, lenient);
+
+        // A text that was copied from a web page can have this character, which looks like a blank and is none for YAML.
+        int foreign = text.IndexOf('\u00A0', StringComparison.Ordinal);
+        int line = text.AsSpan(0, Math.Max(foreign, 0)).Count('\n') + 1;
+        return foreign >= 0 && line <= fault.Place.Line
+            ? fault with { Message = $"{fault.Message.TrimEnd('.')}. Line {line} has a no-break space (U+00A0), which is no blank" }
+            : fault;
+    }
+
+    /// <summary>The parser that came further has the better answer, because the other may have stopped at a form that is allowed.</summary>
+    private static YamlFault Choose(string text, YamlSyntaxException strict, YamlSyntaxException lenient)
     {
         bool isLenientFurther = lenient.Stop.Line > strict.Stop.Line;
         bool isStrictFurther = strict.Stop.Line > lenient.Stop.Line;

@@ -16,8 +16,8 @@ public sealed record YamlDocuments(ImmutableArray<YamlNode> Roots, YamlFault? Fa
     public const int MostRepeatedValues = 1_000_000;
 
     /// <summary>
-    /// Reads a text by the rules of YAML 1.2 or, if it breaks these, by the rules of the upstream programs. Neither includes the other: only
-    /// YAML 1.2 has <c>?</c> in a URL inside brackets, and only the upstream programs take a quoted text that is wrapped without indentation.
+    /// Reads a text by the rules of YAML 1.2 or, if it breaks these, by the rules of the upstream programs. Neither includes the other:
+    /// only YAML 1.2 has <c>?</c> in a URL inside brackets, and only upstream takes a quoted text that is wrapped without indentation.
     /// </summary>
     /// <param name="mostValues">The most keys and values that the text may write out. Each takes about 100 bytes of memory.</param>
     public static YamlDocuments Parse(string text, int mostValues)

@@ -33,7 +33,7 @@ public abstract class YamlNode
 
     public sealed class Mapping(YamlPlace place, YamlNode[] keysAndValues) : YamlNode(place)
     {
-        /// <summary>The entries as they are written, with repeated keys and merge keys, because each program has its own rules for these.</summary>
+        /// <summary>The entries as written, with repeated keys and merge keys, because each program has its own rules for them.</summary>
         public IEnumerable<(YamlNode Key, YamlNode Value)> Entries => keysAndValues.Chunk(2).Select(pair => (pair[0], pair[1]));
 
         internal override YamlNode[] Children => keysAndValues;

@@ -66,6 +66,12 @@ public sealed class CloudInitCommandTests : IDisposable
         Assert.DoesNotContain(run.Error.Split('\n'), line => line.StartsWith("coreos-", StringComparison.Ordinal) && line[^4..] != "done");
     }
 
+    [Theory]
+    [InlineData("---\n#cloud-config\n", "remove all before \"#cloud-config\" in line 2")]
+    [InlineData("#cloud-config\rhostname: a\r", "save the file with LF")]
+    public async Task A_header_that_does_not_count_is_explained(string text, string hint) =>
+        Assert.Contains(hint, (await ApplyAsync(Encoding.UTF8.GetBytes(text), "--validate")).Error, StringComparison.Ordinal);
+
     [Fact]
     public async Task Validation_accepts_addresses_and_an_empty_last_document()
     {

@@ -57,6 +57,7 @@ public sealed class YamlDocumentsTests
     [Theory]
     [InlineData(Wrapped + "b: c: d\n", 4, "not allowed")]
     [InlineData("a: \"open\nb: 1\nc: \"x\"\n", 3, "look at line 1")]
+    [InlineData("a:\u00A01\nb: 2\n", 2, "Line 1 has a no-break space")]
     [InlineData("a: 1\nb: *.conf\n", 2, "unknown anchor '.conf'")]
     [InlineData("a: 1\nb: x\0y\n", 2, "zero byte")]
     [InlineData("a: &x [*x]\n", 1, "deeper than 200 levels")]
