@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Coreutil.Core.Files;
 
 namespace Coreutil.Core.Tls;
 
@@ -36,7 +37,7 @@ public static class CertificateCheck
         try
         {
             var chain = new X509Certificate2Collection();
-            chain.ImportFromPem(string.IsNullOrEmpty(file) ? "" : File.ReadAllText(file));
+            chain.ImportFromPem(string.IsNullOrEmpty(file) ? "" : TextFile.Read(file).Text);
             return chain.Count == 0 ? [] : findFaults(chain).Select(fault => $"the certificate {file} {fault}");
         }
         catch (Exception unreadable) when (unreadable is CryptographicException or IOException or UnauthorizedAccessException)

@@ -127,9 +127,9 @@ public sealed class TlsFiles
         {
             ImmutableArray<string> texts =
             [
-                _settings.IsEmpty ? "" : File.ReadAllText(_settings.CertificateFile),
-                _settings.IsEmpty ? "" : File.ReadAllText(_settings.KeyFile),
-                _settings.TrustedCaFile.Length == 0 ? "" : File.ReadAllText(_settings.TrustedCaFile),
+                _settings.IsEmpty ? "" : TextFile.Read(_settings.CertificateFile).Text,
+                _settings.IsEmpty ? "" : TextFile.Read(_settings.KeyFile).Text,
+                _settings.TrustedCaFile.Length == 0 ? "" : TextFile.Read(_settings.TrustedCaFile).Text,
             ];
             return identity is not null && texts.SequenceEqual(before, StringComparer.Ordinal)
                 ? (before, identity)

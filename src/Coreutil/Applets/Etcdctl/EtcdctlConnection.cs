@@ -213,7 +213,9 @@ internal sealed class EtcdctlConnection(EtcdctlSession session, ParseResult pars
     }
 
     private static string? NoPem(string path, string what) =>
-        System.IO.File.ReadAllText(path).Contains("-----BEGIN ", StringComparison.Ordinal) ? null : $"tls: failed to find any PEM data in {what} input";
+        TextFile.Read(path).Text.Contains("-----BEGIN ", StringComparison.Ordinal)
+            ? null
+            : $"tls: failed to find any PEM data in {what} input";
 
     private string? Flag(string name) =>
         _options.All.OfType<Option<string>>().Where(option => option.Name == "--" + name).Select(option => parsed.GetValue(option)).FirstOrDefault() is { Length: > 0 } value
