@@ -425,7 +425,11 @@ internal sealed class FleetWorld
         Note($"{machine.Id} stops {unit}");
         bool isPurge = !machine.HasFleetd;
         bool isWanted = _wanted.TryGetValue(unit, out var wanted) && wanted.Target == TargetState.Launched;
-        if (isWanted && _plan is { HasFence: false, HasOperations: false } && !isPurge && !_excused.Contains((machine.Id, unit)) && !_unwanted.Contains((machine.Id, unit)))
+        bool isExcused = _excused.Contains((machine.Id, unit)) || _unwanted.Contains((machine.Id, unit));
+
+        // A registry that has lost its data cannot know which of two copies had been given up, so it may keep either.
+        bool isSecondCopy = _plan.LosesStore && _machines.Any(other => other != machine && other.Host.IsRunning(unit));
+        if (isWanted && _plan is { HasFence: false, HasOperations: false } && !isPurge && !isExcused && !isSecondCopy)
         {
             Fail("disturbed", $"{machine.Id} stops {unit}, which the user wants");
         }
