@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using Coreutil.Core.Files;
+using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Peers;
@@ -25,6 +26,7 @@ public sealed partial class EtcdProxy : IAsyncDisposable
     private readonly Listeners _listeners;
     private readonly ProxyEndpoints _endpoints;
     private readonly HttpMessageInvoker _http;
+    private readonly StuckEndpoints _stuck;
     private readonly RemotePeers _remote;
     private ImmutableArray<string> _peerUrls;
     private Task _refreshing = Task.CompletedTask;
@@ -35,6 +37,7 @@ public sealed partial class EtcdProxy : IAsyncDisposable
         _listeners = new Listeners(logger, time, ConnectionLimit.OfProcess(logger, descriptorsEach: 2), PortKind.Client);
         _endpoints = new ProxyEndpoints(config.Proxy.FailureWait, time, new Random());
         _http = new HttpMessageInvoker(PeerHttp.CreateHandler(config.PeerTls, config.Proxy.DialTimeout));
+        _stuck = new StuckEndpoints(_http, time, logger);
         _remote = new RemotePeers(config.PeerTls, config.Proxy.DialTimeout + config.Proxy.WriteTimeout);
     }
 
@@ -68,8 +71,8 @@ public sealed partial class EtcdProxy : IAsyncDisposable
         try
         {
             await proxy.RefreshAsync(cancel);
-            proxy._refreshing = proxy.KeepRefreshedAsync();
-            var handler = new ReverseProxy(config, proxy._endpoints, proxy._http, new ProxyMetrics(), time, logger);
+            proxy._refreshing = Task.WhenAll(proxy.KeepRefreshedAsync(), proxy.KeepCheckedAsync().EndAsync());
+            var handler = new ReverseProxy(config, proxy._endpoints, proxy._stuck, proxy._http, new ProxyMetrics(), time, logger);
             await proxy._listeners.ListenAsync(
                 config.ListenClientUrls, config.InheritedClientSockets, config.ClientTls, "client requests (proxy)", handler.HandleAsync, cancel);
             return proxy;
@@ -106,6 +109,15 @@ public sealed partial class EtcdProxy : IAsyncDisposable
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
         {
             // The proxy is stopping.
+        }
+    }
+
+    private async Task KeepCheckedAsync()
+    {
+        for (; ; )
+        {
+            await Task.Delay(StuckEndpoints.Period, _time, _stopping.Token);
+            await _stuck.CheckAsync(_endpoints.Available, _stopping.Token);
         }
     }
 

@@ -17,7 +17,8 @@ namespace Coreutil.Etcd.Server.Proxy;
 /// part of an answer is forwarded as soon as it arrives, so watches work too.
 /// </summary>
 internal sealed partial class ReverseProxy(
-    EtcdConfig config, ProxyEndpoints endpoints, HttpMessageInvoker http, ProxyMetrics metrics, TimeProvider time, ILogger logger)
+    EtcdConfig config, ProxyEndpoints endpoints, StuckEndpoints stuck, HttpMessageInvoker http, ProxyMetrics metrics, TimeProvider time,
+    ILogger logger)
 {
     private static readonly HashSet<string> _singleHop = new(StringComparer.OrdinalIgnoreCase)
     {
@@ -153,8 +154,10 @@ internal sealed partial class ReverseProxy(
             return null;
         }
 
-        foreach (string endpoint in available)
+        foreach (string endpoint in stuck.Rank(available))
         {
+            var visit = stuck.Enter(endpoint, context.Abort);
+            context.Response.RegisterForDispose(visit);
             try
             {
                 using var request = Redirect(context, endpoint, target, body);
@@ -168,6 +171,7 @@ internal sealed partial class ReverseProxy(
                 if (answer.StatusCode == HttpStatusCode.LoopDetected)
                 {
                     answer.Dispose();
+                    visit.Dispose();
                     Pass(context, endpoint, "the request came back to this proxy: a member advertises an address that leads to this machine instead of its own (--advertise-client-urls)");
                     continue;
                 }
@@ -178,6 +182,7 @@ internal sealed partial class ReverseProxy(
             }
             catch (Exception failure) when (failure is HttpRequestException or IOException or OperationCanceledException)
             {
+                visit.Dispose();
                 unwanted.ThrowIfCancellationRequested();
                 Pass(context, endpoint, failure.GetBaseException().Message);
             }

@@ -85,7 +85,7 @@ public sealed class EtcdProxyTests : IAsyncLifetime
     {
         int before = Volatile.Read(ref _requests);
         await _time.PassAsync(TimeSpan.FromSeconds(seconds));
-        await Eventually.IsTrueAsync(() => _time.Awaited.Length > 0, "the proxy has ended");
+        await Eventually.IsTrueAsync(() => _time.Awaited.Length == 2, "a loop of the proxy has ended");
         Assert.Equal(before + 1, Volatile.Read(ref _requests));
     }
 

@@ -160,7 +160,8 @@ public sealed class ReverseProxyTests : IAsyncLifetime
         Assert.DoesNotContain("ONE", written.ToString(), StringComparison.Ordinal);
     }
 
-    private ReverseProxy Create(EtcdConfig? config = null) => new(config ?? new(), _endpoints, _http, _metrics, _time, NullLogger.Instance);
+    private ReverseProxy Create(EtcdConfig? config = null) =>
+        new(config ?? new(), _endpoints, new(_http, _time, NullLogger.Instance), _http, _metrics, _time, NullLogger.Instance);
 
     private Task<Answer> SendAsync(
         string method, string target, string body = "", EtcdConfig? config = null, ReverseProxy? proxy = null, HeaderDictionary? headers = null)
