@@ -124,12 +124,12 @@ public sealed class Validation(ConfdSettings settings, ConfdToml toml, ILogger l
         return TemplateFile.Parse(resource.TemplatePath, Functions(), resource.Delimiters, settings);
     }
 
-    private static IEnumerable<string> FaultsOf(TemplateSource partial)
+    private IEnumerable<string> FaultsOf(TemplateSource partial)
     {
         string? fault = null;
         try
         {
-            Template.Parse(partial.Name, partial.Bytes, Functions());
+            Template.Parse(partial.Name, partial.Bytes, Functions(), version: TemplateFile.VersionOf(settings));
         }
         catch (TemplateException bad)
         {

@@ -17,13 +17,16 @@ internal static class TemplateFile
         var files = new IncludedFiles(name => FindIncluded(directory, name), ComeFirst: settings.IsForkForm);
         try
         {
-            return Template.Parse(Path.GetFileName(path), Read(path), functions, delimiters, Partials(settings.ConfigDirectory), files);
+            var partials = Partials(settings.ConfigDirectory);
+            return Template.Parse(Path.GetFileName(path), Read(path), functions, delimiters, partials, files, VersionOf(settings));
         }
         catch (TemplateException bad)
         {
             throw new ConfdException($"Unable to process template {path}, {bad.Message}", bad);
         }
     }
+
+    public static GoVersion VersionOf(ConfdSettings settings) => settings.IsForkForm ? GoVersion.OfFork : GoVersion.OfUpstream;
 
     /// <summary>Returns the files in CONFDIR/partials, in order of their paths.</summary>
     public static IEnumerable<TemplateSource> Partials(string configDirectory)

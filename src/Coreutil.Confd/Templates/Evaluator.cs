@@ -152,14 +152,18 @@ internal sealed class Evaluator(Template main, long mostSteps)
     private IEnumerable<(Value Index, Value Element)> Items(Value value, int variables) => value.Data switch
     {
         null => [],
-        long or byte or GoNamedInteger when variables > 1 =>
-            throw Fail($"can't use {GoFormat.Sprint(value.Data)} to iterate over more than one variable"),
-        long count => CountTo(count, number => number),
-        byte count => CountTo(count, number => (byte)number),
-        GoNamedInteger count => CountTo(count.Number, number => new GoNamedInteger(count.TypeName, number)),
+        long or byte or GoNamedInteger when _template.Version == GoVersion.OfFork => Numbers(value.Data, variables),
         GoSlice slice => Enumerable.Range(0, slice.Length).Select(i => (Value.Of((long)i), slice[i])),
         GoMap map => map.Entries.Select(entry => (Value.Of(entry.Key), Value.Interface(entry.Value))).ToArray(),
         _ => throw Fail($"range can't iterate over {GoFormat.Sprint(value.Data)}"),
+    };
+
+    private IEnumerable<(Value Index, Value Element)> Numbers(object limit, int variables) => limit switch
+    {
+        _ when variables > 1 => throw Fail($"can't use {GoFormat.Sprint(limit)} to iterate over more than one variable"),
+        byte count => CountTo(count, number => (byte)number),
+        GoNamedInteger count => CountTo(count.Number, number => new GoNamedInteger(count.TypeName, number)),
+        _ => CountTo((long)limit, number => number),
     };
 
     private static IEnumerable<(Value Index, Value Element)> CountTo(long count, Func<long, object> typed)

@@ -12,6 +12,7 @@ internal sealed class Parser
     private const int DeepestNesting = 1000;
 
     private readonly string _name;
+    private readonly GoVersion _version;
     private readonly IReadOnlyList<Token> _tokens;
     private readonly ICollection<string> _functions;
     private readonly Dictionary<string, ImmutableArray<Node>> _definitions = new(StringComparer.Ordinal);
@@ -22,17 +23,19 @@ internal sealed class Parser
     private int _nesting;
     private int _actionLine;
 
-    private Parser(string name, IReadOnlyList<Token> tokens, ICollection<string> functions)
+    private Parser(string name, IReadOnlyList<Token> tokens, ICollection<string> functions, GoVersion version)
     {
         _name = name;
+        _version = version;
         _tokens = tokens;
         _functions = functions;
     }
 
     /// <summary>Parses a file. Returns all its templates by name: the file itself, and those that it defines.</summary>
-    public static Dictionary<string, ImmutableArray<Node>> Parse(string name, string text, Delimiters delimiters, ICollection<string> functions)
+    public static Dictionary<string, ImmutableArray<Node>> Parse(
+        string name, string text, Delimiters delimiters, ICollection<string> functions, GoVersion version)
     {
-        var parser = new Parser(name, Lexer.Tokenize(text, delimiters), functions);
+        var parser = new Parser(name, Lexer.Tokenize(text, delimiters), functions, version);
         parser.ParseFile();
         return parser._definitions;
     }
@@ -186,9 +189,12 @@ internal sealed class Parser
     }
 
     /// <summary>Parses an else. After "else if" and "else with", the second word is left for <see cref="ParseBranch"/>.</summary>
-    private Node.Else ParseElse() => PeekNonSpace() is { Kind: TokenKind.If or TokenKind.With } following
-        ? new(following.Position)
-        : new(Expect(TokenKind.RightDelimiter, "else").Position);
+    private Node.Else ParseElse()
+    {
+        var following = PeekNonSpace();
+        bool isChain = following.Kind == TokenKind.If || (following.Kind == TokenKind.With && _version == GoVersion.OfFork);
+        return new(isChain ? following.Position : Expect(TokenKind.RightDelimiter, "else").Position);
+    }
 
     private Node.Branch ParseBranch(string context)
     {

@@ -19,9 +19,11 @@ internal sealed class Template
     private readonly Dictionary<string, Template?> _included;
 
     private Template(
-        TemplateSource source, Dictionary<string, TemplateFunction> functions, Delimiters delimiters, IncludedFiles? files, Template? main)
+        TemplateSource source, Dictionary<string, TemplateFunction> functions, Delimiters delimiters, IncludedFiles? files,
+        GoVersion version, Template? main)
     {
         Name = GoText.FromUtf16(source.Name);
+        Version = version;
         _functions = functions;
         _delimiters = delimiters;
         _files = files;
@@ -33,6 +35,8 @@ internal sealed class Template
     /// <summary>The file's base name, which error messages contain.</summary>
     public string Name { get; }
 
+    public GoVersion Version { get; }
+
     /// <summary>Parses a template. Throws <see cref="TemplateException"/> with Go's text if it is invalid. Builtins are always available.</summary>
     /// <param name="name">The file's base name.</param>
     /// <param name="bytes">The file.</param>
@@ -40,9 +44,11 @@ internal sealed class Template
     /// <param name="delimiters">The delimiters of actions. Null: the default ones.</param>
     /// <param name="partials">Files whose templates can be called. An invalid partial is an error only if it is called.</param>
     /// <param name="files">Further files for <c>include</c>, which are read when it names them.</param>
+    /// <param name="version">The language of all these files.</param>
     public static Template Parse(
         string name, ReadOnlySpan<byte> bytes, IEnumerable<TemplateFunction> functions,
-        Delimiters? delimiters = null, IEnumerable<TemplateSource>? partials = null, IncludedFiles? files = null)
+        Delimiters? delimiters = null, IEnumerable<TemplateSource>? partials = null, IncludedFiles? files = null,
+        GoVersion version = GoVersion.OfUpstream)
     {
         var byName = new Dictionary<string, TemplateFunction>(StringComparer.Ordinal);
         foreach (var function in Builtins.All.Concat(functions))
@@ -50,7 +56,8 @@ internal sealed class Template
             byName[function.Name] = function;
         }
 
-        var template = new Template(new TemplateSource(name, bytes.ToArray()), byName, delimiters ?? Delimiters.Default, files, main: null);
+        var source = new TemplateSource(name, bytes.ToArray());
+        var template = new Template(source, byName, delimiters ?? Delimiters.Default, files, version, main: null);
         foreach (var partial in partials ?? [])
         {
             template.AddPartial(partial);
@@ -128,7 +135,7 @@ internal sealed class Template
     {
         try
         {
-            return new Template(source, _functions, _delimiters, _files, _main);
+            return new Template(source, _functions, _delimiters, _files, Version, _main);
         }
         catch (TemplateException bad)
         {
@@ -141,7 +148,7 @@ internal sealed class Template
     {
         string file = GoText.FromUtf16(source.Name);
         string text = GoText.FromBytes(source.Bytes);
-        foreach (var (name, body) in Parser.Parse(file, text, _delimiters, _functions.Keys))
+        foreach (var (name, body) in Parser.Parse(file, text, _delimiters, _functions.Keys, Version))
         {
             _definitions.TryAdd(name, new Definition(file, text, body));
         }

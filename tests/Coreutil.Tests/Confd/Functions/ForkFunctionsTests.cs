@@ -72,6 +72,7 @@ public sealed class ForkFunctionsTests
     {
         var keys = KeyMap.Create([new("/a", "1"), new("/bb", "2")], "/");
         var functions = FunctionSet.Create(keys, new HostView(_ => null, TimeProvider.System), isForkForm);
-        return Encoding.UTF8.GetString(Template.Parse("t", Encoding.UTF8.GetBytes(template), functions).Execute(Value.Missing, mostSteps));
+        var parsed = Template.Parse("t", Encoding.UTF8.GetBytes(template), functions, version: GoVersion.OfFork);
+        return Encoding.UTF8.GetString(parsed.Execute(Value.Missing, mostSteps));
     }
 }

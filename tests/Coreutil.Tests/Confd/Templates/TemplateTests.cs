@@ -23,7 +23,7 @@ public sealed class TemplateTests
     [InlineData("{{$x : 1}}", "template: t:1: undefined variable \"$x\"")]
     [InlineData("\n{{nope}}", "template: t:2: function \"nope\" not defined")]
     [InlineData("{{if true}}a", "template: t:1: unexpected EOF")]
-    [InlineData("{{if \"\"}}a{{else with \"x\"}}b{{end}}", "template: t:1: unexpected <with> in input")]
+    [InlineData("{{with \"\"}}a{{else with \"x\"}}b{{end}}", "template: t:1: unexpected <with> in else")]
     [InlineData("{{1 | 2}}", "template: t:1: non executable command in pipeline stage 2")]
     [InlineData("{{break}}", "template: t:1: {{break}} outside {{range}}")]
     [InlineData("{{define \"T\"}}a{{end}}{{define \"T\"}}b{{end}}", "template: t:1: template: multiple definition of template \"T\"")]
@@ -70,9 +70,7 @@ public sealed class TemplateTests
     [InlineData("{{$d := json \"{\\\"a\\\":1}\"}}{{add $d.a 1}}", "template: t:1:34: executing \"t\" at <$d.a>: wrong type for value; expected int; got float64")]
     [InlineData("{{template \"T\"}}{{toUpper 5}}{{define \"T\"}}{{end}}", "template: t:1:26: executing \"t\" at <5>: expected string; found 5")]
     [InlineData("{{template \"T\"}}{{define \"T\"}}{{template \"U\"}}{{toUpper 5}}{{end}}{{define \"U\"}}{{end}}", "template: t:1:56: executing \"T\" at <5>: expected string; found 5")]
-    [InlineData("{{range 2.5}}{{end}}", "template: t:1:8: executing \"t\" at <2.5>: range can't iterate over 2.5")]
-    [InlineData(
-        "{{range $i, $e := 3}}{{end}}", "template: t:1:18: executing \"t\" at <3>: can't use 3 to iterate over more than one variable")]
+    [InlineData("{{range 3}}{{end}}", "template: t:1:8: executing \"t\" at <3>: range can't iterate over 3")]
     [InlineData("{{template \"T\"}}{{define \"T\"}}{{template \"T\"}}{{end}}", "template: t:1:41: executing \"T\" at <{{template \"T\"}}>: exceeded maximum template depth (100000)")]
     public void An_error_points_at_the_node_visited_last(string template, string expected) =>
         Assert.Equal(expected, Assert.Throws<TemplateException>(() => Render(template)).Message);
@@ -114,11 +112,20 @@ public sealed class TemplateTests
     [InlineData("{{range 0}}a{{else}}b{{end}}{{range -1}}a{{else}}b{{end}}", "bb")]
     [InlineData("{{with 0}}a{{else with ``}}b{{else with `x`}}{{.}}{{else}}c{{end}}", "x")]
     [InlineData("{{with 0}}a{{else with 0}}b{{else}}c{{end}}", "c")]
-    public void Range_counts_and_with_has_a_chain(string template, string expected) => Assert.Equal(expected, Render(template));
+    public void Range_counts_and_with_has_a_chain(string template, string expected) =>
+        Assert.Equal(expected, Render(template, GoVersion.OfFork));
 
-    private static string Render(string template)
+    [Theory]
+    [InlineData("{{if 0}}a{{else with 1}}b{{end}}", "unexpected <with> in input")]
+    [InlineData("{{range $i, $e := 3}}{{end}}", "can't use 3 to iterate over more than one variable")]
+    public void The_later_forms_have_the_errors_of_Go(string template, string error) =>
+        Assert.EndsWith(
+            error, Assert.Throws<TemplateException>(() => Render(template, GoVersion.OfFork)).Message, StringComparison.Ordinal);
+
+    private static string Render(string template, GoVersion version = GoVersion.OfUpstream)
     {
         var functions = FunctionSet.Create(Coreutil.Confd.Functions.KeyMap.Create([], "/"), new HostView(_ => null, TimeProvider.System));
-        return Encoding.UTF8.GetString(Template.Parse("t", Encoding.UTF8.GetBytes(template), functions).Execute(Value.Missing));
+        var parsed = Template.Parse("t", Encoding.UTF8.GetBytes(template), functions, version: version);
+        return Encoding.UTF8.GetString(parsed.Execute(Value.Missing));
     }
 }
