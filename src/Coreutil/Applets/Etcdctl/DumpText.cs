@@ -5,7 +5,7 @@ using Coreutil.Core.Files;
 
 namespace Coreutil.Applets.Etcdctl;
 
-/// <summary>Reads a dump line by line, in the encodings of <see cref="TextFile"/>. A dump has no limit, so it is never read whole.</summary>
+/// <summary>Reads a dump line by line, in the encodings of <see cref="TextFile"/>. It is never read whole, as it has no limit.</summary>
 internal sealed class DumpText(Stream source)
 {
     /// <summary>The limit of a line or a value. It fits the largest value of etcd's default, even if JSON escapes each byte.</summary>

@@ -18,7 +18,8 @@ public sealed class TextFileTests : IDisposable
         for (ulong seed = 1; seed <= 50; seed++)
         {
             var random = new SeededRandom(seed);
-            var middle = Enumerable.Range(0, random.Next(20)).Select(_ => random.Of("", " ", "\t# größe", "k = 日本 🙂", "a \\", "x\ry"));
+            var middle = Enumerable.Range(0, random.Next(20))
+                .Select(_ => random.Of("", " ", "\t# größe", "k = 日本 🙂", "a \\", "x\ry"));
             string[] lines = ["[first]", .. middle, "last"];
             foreach (var (name, bytes) in SavedText.VariantsOf(string.Concat(lines.Select(line => line + "\n"))))
             {
