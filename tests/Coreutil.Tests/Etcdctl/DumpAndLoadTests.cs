@@ -7,6 +7,7 @@ using Coreutil.Applets.Etcdctl.Commands;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Tests.Etcd.Client;
+using Coreutil.Tests.Etcd.Server;
 using Coreutil.Tests.Fleet.Registry;
 using Coreutil.Tests.Shared;
 
@@ -43,17 +44,17 @@ public sealed class DumpAndLoadTests
             {"key":"/d/k","value":"2","ttl":5}
             """);
 
-        Assert.Equal(["set /a=1", "set /d= dir ttl=60 prevExist=False", "set /d/k=2 ttl=5"], keys.Asked);
+        Assert.Equal(["set /a=1", "set /d= dir ttl=60", "set /d/k=2 ttl=5"], keys.Asked);
     }
 
     [Fact]
     public async Task An_existing_directory_gets_the_TTL()
     {
-        var keys = new ScriptedKeys().Fail(new EtcdException(new EtcdError(EtcdErrorCode.NodeExist, "/d", 1))).Answer("set", "/d", 2);
+        var keys = new ScriptedKeys().Fail(new EtcdException(new EtcdError(EtcdErrorCode.NotFile, "/d", 1))).Answer("set", "/d", 2);
 
         await LoadAsync(keys, """{"key":"/d","dir":true,"ttl":60}""");
 
-        Assert.Equal(["set /d= dir ttl=60 prevExist=False", "set /d= dir ttl=60 prevExist=True"], keys.Asked);
+        Assert.Equal(["set /d= dir ttl=60", "set /d= dir ttl=60 prevExist=True"], keys.Asked);
     }
 
     [Fact]
@@ -126,6 +127,31 @@ public sealed class DumpAndLoadTests
         Assert.Equal("etcdctl: line 2 is not UTF-8: save the dump as UTF-8; nothing was loaded\n", foreign.Message);
     }
 
+    [Fact]
+    public async Task A_directory_replaces_a_key_of_a_real_store_and_keeps_the_content_of_a_directory()
+    {
+        await using var member = new LoneMember();
+        await member.StartAsync();
+        await member.SetAsync("/key");
+        await member.SetAsync("/directory/kept");
+
+        await LoadAsync(member.Keys, "{\"key\":\"/key\",\"dir\":true}\n{\"key\":\"/directory\",\"dir\":true}");
+
+        var root = await member.Keys.GetAsync("/", new(IsRecursive: true), TestContext.Current.CancellationToken);
+        var records = TreeRecord.Of(root.Node).Select(record => (record.Key, record.IsDirectory));
+        Assert.Equal([("/directory/kept", false), ("/key", true)], records.Order());
+    }
+
+    [Fact]
+    public async Task A_misspelt_field_is_named()
+    {
+        using var input = new DumpReader(PipeOf("\n{\"key\":\"/a\",\"value\":\"1\",\"tll\":5}"u8.ToArray()));
+
+        var dump = await DumpCheck.OfAsync(input, TestContext.Current.CancellationToken);
+
+        Assert.StartsWith("line 2 has the field \"tll\", which has no effect", dump.Warning, StringComparison.Ordinal);
+    }
+
     // The first write is the slowest, so it would win if the writes ran at the same time.
     [Fact]
     public async Task The_last_line_for_a_key_wins_however_the_key_is_spelt()
@@ -162,7 +188,7 @@ public sealed class DumpAndLoadTests
             {"key":"/e","value":"by a clock that is ahead","ttl":7,"expiration":"2026-01-03T00:00:00Z"}
             """);
 
-        Assert.Equal(["set /d= dir ttl=30 prevExist=False", "set /d/k=permanent", "set /e=by a clock that is ahead ttl=7"], keys.Asked);
+        Assert.Equal(["set /d= dir ttl=30", "set /d/k=permanent", "set /e=by a clock that is ahead ttl=7"], keys.Asked);
         Assert.Equal(["/gone", "/gone/deep/k", "/lock"], writer.Expired.Order(StringComparer.Ordinal));
     }
 

@@ -68,7 +68,7 @@ public sealed class TreeRecordTests
     public async Task A_load_creates_a_directory_before_the_keys_after_it_and_sets_the_TTL_of_an_existing_one()
     {
         _keys.Answer("set", "/a", 1)
-            .Fail(new EtcdException(new(EtcdErrorCode.NodeExist, "/t", 2)))
+            .Fail(new EtcdException(new(EtcdErrorCode.NotFile, "/t", 2)))
             .Answer("update", "/t", 3, isDirectory: true)
             .Answer("set", "/t/y", 4);
         using var input = new DumpReader(new MemoryStream("""
@@ -82,7 +82,7 @@ public sealed class TreeRecordTests
         await LoadCommand.LoadAsync(writer, input, progress: null, CancellationToken.None);
 
         Assert.Equal(3, writer.Written);
-        Assert.Equal(["set /a=1", "set /t= dir ttl=90 prevExist=False", "set /t= dir ttl=90 prevExist=True", "set /t/y= ttl=5"], _keys.Asked);
+        Assert.Equal(["set /a=1", "set /t= dir ttl=90", "set /t= dir ttl=90 prevExist=True", "set /t/y= ttl=5"], _keys.Asked);
     }
 
     private static KeyNode Leaf(string key, string value) => new() { Key = key, Value = value };

@@ -1,14 +1,18 @@
+using Coreutil.Core.Go;
+
 namespace Coreutil.Applets.Etcdctl;
 
 /// <summary>The result of reading a whole dump before anything is written. The input may be several dumps, one after the other.</summary>
 /// <param name="IsProtected">Authentication was on in a source.</param>
-internal sealed record DumpCheck(long Records, bool IsProtected)
+/// <param name="Warning">Names the first field that has no effect.</param>
+internal sealed record DumpCheck(long Records, bool IsProtected, string? Warning)
 {
     /// <exception cref="FormatException">A line is invalid, or lines are missing between the marks.</exception>
     public static async Task<DumpCheck> OfAsync(DumpReader input, CancellationToken cancel)
     {
         long records = 0;
         bool isProtected = false;
+        string? warning = null;
         // The first mark of the dump that is being read, with the number of records before it.
         (long Line, long Records)? open = null;
         while (await input.ReadAsync(cancel) is { } line)
@@ -24,14 +28,15 @@ internal sealed record DumpCheck(long Records, bool IsProtected)
                     CheckEnd(end, input.LineNumber, found: records - open?.Records);
                     open = null;
                     break;
-                default:
+                case TreeRecord record:
+                    warning ??= DescribeUnknownField(record, input.LineNumber);
                     records++;
                     break;
             }
         }
 
         ThrowIfOpen();
-        return new DumpCheck(records, isProtected);
+        return new DumpCheck(records, isProtected, warning);
 
         void ThrowIfOpen()
         {
@@ -41,6 +46,10 @@ internal sealed record DumpCheck(long Records, bool IsProtected)
             }
         }
     }
+
+    private static string? DescribeUnknownField(TreeRecord record, long lineNumber) => record.UnknownField is { } name
+        ? $"line {lineNumber} has the field {GoQuote.Quote(name)}, which has no effect: the fields are key, value, dir, ttl and expiration"
+        : null;
 
     private static void CheckEnd(DumpMark.End end, long lineNumber, long? found)
     {

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Coreutil.Etcd.Api;
@@ -17,7 +16,12 @@ internal sealed record TreeRecord(string Key, string? Value, TimeSpan? Ttl) : Du
     /// <summary>No dump has a longer TTL, because etcd counts a lifetime in nanoseconds.</summary>
     private const long MaxTtlSeconds = long.MaxValue / 1_000_000_000;
 
+    private static readonly string[] _fields = ["key", "key" + Base64, "value", "value" + Base64, "dir", "ttl", "expiration"];
+
     public bool IsDirectory => Value is null;
+
+    /// <summary>The first field of the line that means nothing, such as a misspelt "ttl".</summary>
+    public string? UnknownField { get; init; }
 
     /// <summary>The deadline by the clock of the source. Only <c>dump --checked</c> writes it.</summary>
     public DateTimeOffset? Expiration { get; init; }
@@ -96,19 +100,28 @@ internal sealed record TreeRecord(string Key, string? Value, TimeSpan? Ttl) : Du
             string? value = ReadText(record, "value");
             if (isDirectory == value is not null)
             {
-                throw new FormatException($"line {lineNumber} must have either a value or \"dir\":true");
+                throw new FormatException($"line {lineNumber} must have either a value or \"dir\":true, and a value is a text in quotes");
             }
 
             long seconds = 0;
             if (record.TryGetProperty("ttl"u8, out var ttl) && !TryReadTtl(ttl, out seconds))
             {
-                throw new FormatException(string.Create(CultureInfo.InvariantCulture, $"line {lineNumber} has a ttl that is not a number of seconds"));
+                throw new FormatException($"line {lineNumber} has a ttl that is not a number of seconds above 0");
             }
 
             var expiration = ReadExpiration(record, hasTtl: seconds > 0, lineNumber);
-            return new TreeRecord(key, value, seconds == 0 ? null : TimeSpan.FromSeconds(seconds)) { Expiration = expiration };
+            return new TreeRecord(key, value, seconds == 0 ? null : TimeSpan.FromSeconds(seconds))
+            {
+                Expiration = expiration,
+                UnknownField = record.EnumerateObject().Select(field => field.Name).FirstOrDefault(name => !_fields.Contains(name)),
+            };
         }
-        catch (Exception malformed) when (malformed is JsonException or InvalidOperationException)
+        catch (JsonException malformed)
+        {
+            string place = $"byte {malformed.BytePositionInLine + 1}";
+            throw new FormatException($"line {lineNumber} is no JSON: it is cut off, or has a mistake at {place}", malformed);
+        }
+        catch (InvalidOperationException malformed)
         {
             throw new FormatException($"line {lineNumber} is no JSON: {malformed.Message}", malformed);
         }

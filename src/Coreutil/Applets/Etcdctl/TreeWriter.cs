@@ -103,16 +103,16 @@ internal sealed class TreeWriter(IKeysApi keys, TimeProvider time)
         return keys.SetAsync(record.Key, record.Value, new SetOptions(ttl), cancel);
     }
 
-    /// <summary>Creates a directory. If it exists, it gets the new TTL and keeps its content.</summary>
+    /// <summary>Creates a directory, also in place of a key. If it exists, it gets the new TTL and keeps its content.</summary>
     private async Task SetDirectoryAsync(TreeRecord record, TimeSpan? ttl, CancellationToken cancel)
     {
         // The server applies the TTL of its own directory. Only a passed deadline still concerns the keys below it.
         Remember(record with { Ttl = null });
         try
         {
-            await keys.SetAsync(record.Key, null, new SetOptions(ttl, PrevExist: false, IsDirectory: true), cancel);
+            await keys.SetAsync(record.Key, null, new SetOptions(ttl, IsDirectory: true), cancel);
         }
-        catch (EtcdException refused) when (refused.Error.Code == EtcdErrorCode.NodeExist)
+        catch (EtcdException refused) when (refused.Error.Code == EtcdErrorCode.NotFile)
         {
             await keys.SetAsync(record.Key, null, new SetOptions(ttl, PrevExist: true, IsDirectory: true), cancel);
         }

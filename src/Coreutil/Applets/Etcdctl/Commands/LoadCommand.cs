@@ -61,6 +61,11 @@ internal static class LoadCommand
             await ReportAsync(writer, context.Error);
         }
 
+        if (dump.Warning is { } warning)
+        {
+            await context.Error.WriteLineAsync($"etcdctl: warning: {warning}");
+        }
+
         if (dump.Records == 0)
         {
             await context.Error.WriteLineAsync("etcdctl: warning: the dump has no keys");
@@ -87,12 +92,13 @@ internal static class LoadCommand
     {
         foreach (string key in writer.Expired.Order(StringComparer.Ordinal))
         {
-            await error.WriteLineAsync($"etcdctl: {key} has expired since the dump, and is not loaded");
+            await error.WriteLineAsync($"etcdctl: the line of {key} has expired since the dump, and is not loaded");
         }
 
         if (writer.FailedKey is { } failed)
         {
-            await error.WriteLineAsync($"etcdctl: the load stopped at {failed}, after {writer.Written} records. It can be repeated");
+            await error.WriteLineAsync(
+                $"etcdctl: the load stopped at {failed}. Records written: {writer.Written}. Remove the cause, and load the dump again");
         }
     }
 
