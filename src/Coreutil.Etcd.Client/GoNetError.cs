@@ -35,11 +35,20 @@ public static class GoNetError
             SocketError.NetworkUnreachable => $"dial tcp {address}: connect: network is unreachable",
             SocketError.TimedOut => $"dial tcp {address}: i/o timeout",
             SocketError.ConnectionReset => $"read tcp {address}: connection reset by peer",
-            null when failure is HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded } or HttpIOException => "unexpected EOF",
+            null when failure is HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded } => DescribeNoAnswer(endpoint),
+            null when failure is HttpIOException => "unexpected EOF",
             // Use the innermost message, because the outer ones only say "see inner exception".
             _ => failure.GetBaseException() is AuthenticationException untrusted ? $"tls: {untrusted.Message}" : failure.GetBaseException().Message,
         };
     }
+
+    /// <summary>A server that refuses a TLS handshake closes the connection without a reason.</summary>
+    private static string DescribeNoAnswer(Uri endpoint) => endpoint.Scheme switch
+    {
+        "https" => "unexpected EOF (if this repeats, the server may need a client certificate that it trusts: see its log)",
+        "http" => "unexpected EOF (if this repeats, the port may need https)",
+        _ => "unexpected EOF",
+    };
 
     private static SocketError? Socket(Exception? failure) => failure switch
     {

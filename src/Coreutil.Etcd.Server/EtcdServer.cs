@@ -197,6 +197,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
                 $"{_config.EffectiveDataDirectory} is a backup and belongs to no cluster: start it with --force-new-cluster to make a new cluster with its keys");
         }
 
+        LogPlace.Note(_data.SnapshotPath, _data.WalPath);
         foreach (string remark in files.Remarks)
         {
             LogDamage(_log, remark);

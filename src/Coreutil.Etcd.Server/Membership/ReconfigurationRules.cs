@@ -6,6 +6,8 @@ namespace Coreutil.Etcd.Server.Membership;
 /// <summary>Refuses membership changes after which the reachable members would be no quorum.</summary>
 internal static class ReconfigurationRules
 {
+    public const string OnlyVoter = "it is the only member that votes; add another one first, or stop it to end the cluster";
+
     /// <summary>Why a member cannot be added, or null. A new member on another machine must be able to reach a present member.</summary>
     public static string? RefuseAdding(ImmutableArray<Member> members, ImmutableArray<string> peerUrls)
     {
@@ -30,7 +32,7 @@ internal static class ReconfigurationRules
         ImmutableArray<Member> left = [.. members.Where(member => member.Id != id && !member.IsLearner)];
         if (left.IsEmpty)
         {
-            return "it is the only member that votes";
+            return OnlyVoter;
         }
 
         int available = left.Count(isAvailable);

@@ -18,12 +18,13 @@ internal sealed class DataDirectory : IDisposable
 
     /// <summary>Whether a member has written here before. If so, the flags that create a member have no effect.</summary>
     public static bool HasMember(EtcdConfig config) =>
-        HasLog(WalPathOf(config)) || HasFile(SnapshotPathOf(config), SnapshotFile.Extension);
+        HasLog(WalPathOf(config)) || HasFile(SnapshotPathOf(config), SnapshotFile.Extension)
+        || LogPlace.Find(SnapshotPathOf(config)) is not null;
 
     /// <summary>Suffix of the path at which <see cref="ForcedCluster"/> writes the new log.</summary>
     public const string Staged = ".new";
 
-    private static bool HasLog(string path) => HasFile(path, LogReader.Extension);
+    public static bool HasLog(string path) => HasFile(path, LogReader.Extension);
 
     private static bool HasFile(string path, string extension) =>
         Directory.Exists(path) && Directory.EnumerateFiles(path, "*" + extension).Any();

@@ -14,8 +14,9 @@ public static class DataDirectoryBackup
 {
     private const int Attempts = 3;
 
+    /// <summary>Returns the warnings that a start on the source would log.</summary>
     /// <exception cref="EtcdStartException">The directory cannot be copied. The message says why.</exception>
-    public static void Copy(string dataDirectory, string walDirectory, string backupDirectory, string backupWalDirectory)
+    public static string[] Copy(string dataDirectory, string walDirectory, string backupDirectory, string backupWalDirectory)
     {
         string snapshots = Path.Combine(dataDirectory, "member", "snap");
         string segments = WalOf(dataDirectory, walDirectory);
@@ -29,6 +30,7 @@ public static class DataDirectoryBackup
             {
                 var log = CopySnapshot(segments, snapshots, snapshotsCopy);
                 WriteLog(segmentsCopy, log.After, log.State, log.Entries);
+                return [.. log.Remarks.Select(remark => Path.Join(segments, remark))];
             }
             catch (IOException)
             {

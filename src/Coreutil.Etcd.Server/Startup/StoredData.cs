@@ -14,6 +14,9 @@ namespace Coreutil.Etcd.Server.Startup;
 internal sealed record StoredData(
     StoreSnapshot Snapshot, ImmutableArray<string> DamagedSnapshots, string LogPath, LogReader Log, bool IsSnapshotOfFormat2)
 {
+    /// <inheritdoc cref="LogPlace.Find"/>
+    private string? LastLogPlace { get; init; }
+
     /// <summary>Why a start from these files could lose acknowledged writes or a vote. Null if they are complete.</summary>
     public string? Fault =>
         FindLogFault() is { } fault ? string.Join(", and ", [fault, .. DamagedSnapshots.Select(DescribeSnapshot)]) : null;
@@ -32,7 +35,7 @@ internal sealed record StoredData(
         var snapshot = newest ?? StoreSnapshot.Empty;
         bool isSnapshotOfFormat2 = false;
         var log = LogReader.Read(logDirectory, snapshot.Position, CheckEntry);
-        return new(snapshot, damaged, logDirectory.Location, log, isSnapshotOfFormat2);
+        return new(snapshot, damaged, logDirectory.Location, log, isSnapshotOfFormat2) { LastLogPlace = LogPlace.Find(snapshotDirectory) };
 
         void CheckEntry(string segment, Entry entry)
         {
@@ -59,6 +62,13 @@ internal sealed record StoredData(
 
     private string? FindLogFault()
     {
+        if (Log.Segments.Count == 0 && LastLogPlace is { } place)
+        {
+            return place == Path.GetFullPath(LogPath)
+                ? $"{LogPath} holds no log, although the member has written one there"
+                : $"{LogPath} holds no log, because the member has written it to {place}: correct --wal-dir, or move the files of the log";
+        }
+
         if (Log.Segments.Count == 0)
         {
             bool isNew = Snapshot.Position.Index == 0 && DamagedSnapshots.IsEmpty;

@@ -236,13 +236,20 @@ internal sealed class LogReader
                 + "replace that part. Check the disk");
         }
 
+        // The next write after a full segment begins another one, so a full last segment is rare unless that other one is lost.
+        if (End is { Offset: >= WriteAheadLog.SegmentSize })
+        {
+            _remarks.Add($"{_segments[^1].Name} is full, and no file follows it. If one was deleted, {LostEnd}");
+        }
+
         // The log keeps a sector of zeros after its last batch. A file without one has lost its end, unless a crash interrupted its growth.
         if (End is { Bytes: var bytes } && (bytes.Length < WalBatch.Sector || bytes.AsSpan(^WalBatch.Sector..).ContainsAnyExcept((byte)0)))
         {
             string sign = bytes.Length == 0 ? "is empty" : $"ends at byte {bytes.Length} without its reserve of zeros";
-            _remarks.Add(
-                $"{_segments[^1].Name} {sign}. If it was cut, for example by an incomplete copy, the writes after entry {Last.Index} are "
-                + "lost: restore a backup if you need them. In a larger cluster, remove this member and add it again");
+            _remarks.Add($"{_segments[^1].Name} {sign}. If it was cut, for example by an incomplete copy, {LostEnd}");
         }
     }
+
+    private string LostEnd => $"the writes after entry {Last.Index} are lost: restore a backup if you need them. "
+        + "In a larger cluster, remove this member and add it again";
 }

@@ -108,6 +108,49 @@ public sealed partial class RecoveryTests : IAsyncLifetime
         Assert.Equal(8, await CountKeysAsync());
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_member_without_a_snapshot_does_not_start_empty_in_another_wal_dir(bool isOfEarlierRelease)
+    {
+        File.Delete(Snapshot);
+        if (isOfEarlierRelease)
+        {
+            File.Delete($"{_member.Data}/member/snap/log-place");
+        }
+
+        var moved = _member.Config with { WalDirectory = $"{_member.Root}/fast" };
+        Assert.Contains($"has written it to {Segments}", await RefusalAsync(moved), StringComparison.Ordinal);
+
+        File.Move(Segment, $"{moved.WalDirectory}/{Path.GetFileName(Segment)}");
+        await _member.StartAsync(moved);
+        Assert.Equal(Written, await CountKeysAsync());
+        await _member.StopAsync();
+        Assert.Contains($"has written it to {moved.WalDirectory}", await RefusalAsync(_member.Config), StringComparison.Ordinal);
+
+        Directory.Delete(moved.WalDirectory, recursive: true);
+        Assert.Contains("although the member has written one there", await RefusalAsync(moved), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_lost_last_segment_is_reported_by_a_backup_and_by_a_start()
+    {
+        await _member.StartAsync();
+        for (int number = 0; Directory.GetFiles(Segments, "*.wal").Length == 1; number++)
+        {
+            await _member.Keys.SetAsync($"/large{number}", new string('x', 3 << 20), new(), Cancel);
+        }
+
+        await _member.StopAsync();
+        File.Delete(Directory.GetFiles(Segments, "*.wal").Max(StringComparer.Ordinal)!);
+
+        string warning = Assert.Single(DataDirectoryBackup.Copy(_member.Data, "", $"{_member.Root}/backup", ""));
+        await _member.StartAsync();
+
+        Assert.Contains("is full, and no file follows it", warning, StringComparison.Ordinal);
+        Assert.Equal(1, _member.Log.Count(warning));
+    }
+
     [Fact]
     public async Task An_empty_snapshot_and_a_foreign_file_are_named()
     {

@@ -39,7 +39,7 @@ public sealed class ServerReasonTests
 
         Assert.Equal(1, run.Code);
         Assert.StartsWith("client: etcd answered with an error\n", run.Error, StringComparison.Ordinal);
-        Assert.EndsWith($"cannot remove member {id}: it is the only member that votes\n", run.Error, StringComparison.Ordinal);
+        Assert.Contains($"cannot remove member {id}: it is the only member that votes; add", run.Error, StringComparison.Ordinal);
     }
 
     private static async Task<string> ErrorOfAsync(string command, int status, string body)

@@ -191,7 +191,7 @@ internal sealed partial class MembersHandler(LocalMember member, AccessCheck acc
     {
         MembershipRefusal.IdRemoved => Reply.MessageAsync(context, StatusCodes.Status410Gone, $"Member permanently removed: {id}"),
         MembershipRefusal.IdNotFound => NoSuchMemberAsync(context, id),
-        MembershipRefusal.LastMember => FailAsync(context, $"cannot remove member {id}: it is the only member that votes"),
+        MembershipRefusal.LastMember => FailAsync(context, $"cannot remove member {id}: {ReconfigurationRules.OnlyVoter}"),
         MembershipRefusal.IdExists => Reply.MessageAsync(context, StatusCodes.Status409Conflict, "etcdserver: ID exists"),
         _ => Reply.MessageAsync(context, StatusCodes.Status409Conflict, "etcdserver: peerURL exists"),
     };

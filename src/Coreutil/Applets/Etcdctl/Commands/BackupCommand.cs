@@ -35,7 +35,10 @@ internal static class BackupCommand
         try
         {
             using var step = session.Context.Progress?.Begin(() => $"Copying {data}");
-            DataDirectoryBackup.Copy(data, wal, backup, backupWal);
+            foreach (string warning in DataDirectoryBackup.Copy(data, wal, backup, backupWal))
+            {
+                session.Context.Error.WriteLine($"etcdctl: warning: {warning}");
+            }
         }
         catch (EtcdStartException failure)
         {
