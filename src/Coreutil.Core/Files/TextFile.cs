@@ -13,10 +13,7 @@ public sealed class TextFile
     /// <summary>The limit of a file of settings, a password or a certificate.</summary>
     public const int SettingsLimit = 4 << 20;
 
-    private readonly string _name;
-    private readonly int? _invalidLine;
-
-    private TextFile(string name, string text, int? invalidLine) => (_name, WithOwnLineEnds, _invalidLine) = (name, text, invalidLine);
+    private TextFile(string text) => WithOwnLineEnds = text;
 
     /// <summary>The text with the line ends of the file, for a reader whose results depend on them.</summary>
     public string WithOwnLineEnds { get; }
@@ -27,10 +24,11 @@ public sealed class TextFile
     /// <summary>The lines without their ends.</summary>
     public string[] Lines => Text.Split('\n') is var lines && lines[^1].Length == 0 ? lines[..^1] : lines;
 
-    /// <summary>Names the first line with bytes that are no UTF-8, which the text has as U+FFFD. Null if there is none.</summary>
-    public string? Warning => _invalidLine is { } line
-        ? $"{_name}:{line}: this line is not UTF-8, so a character is lost: save the file as UTF-8"
-        : null;
+    /// <summary>Names the first line with bytes that are no character, which the text has as U+FFFD. Null if there is none.</summary>
+    public string? Warning { get; private init; }
+
+    /// <summary>The file is in UTF-16, and has half a character. No editor saves that, so the file was cut off or damaged.</summary>
+    public bool IsDamaged { get; private init; }
 
     /// <inheritdoc cref="InputBytes.Read"/>
     public static TextFile Read(string path, int limit = SettingsLimit) => Decode(InputBytes.Read(path, limit), path);
@@ -41,7 +39,21 @@ public sealed class TextFile
     {
         var (encoding, markLength) = Detect(bytes);
         var content = bytes[markLength..];
-        return new(name, encoding.GetString(content), encoding is UTF8Encoding ? FindInvalidLine(content) : null);
+        string text = encoding.GetString(content);
+        if (encoding is UTF8Encoding)
+        {
+            const string Advice = "this line is not UTF-8, so a character is lost: save the file as UTF-8";
+            return new(text) { Warning = FindInvalidLine(content) is { } invalid ? $"{name}:{invalid}: {Advice}" : null };
+        }
+
+        int replaced = text.IndexOf('\uFFFD', StringComparison.Ordinal);
+        if (replaced < 0 || content.SequenceEqual(encoding.GetBytes(text)))
+        {
+            return new(text);
+        }
+
+        int line = text.AsSpan(0, replaced).Count('\n') + 1;
+        return new(text) { IsDamaged = true, Warning = $"{name}:{line}: this line is cut off or damaged UTF-16: copy the file again" };
     }
 
     /// <summary>Returns the encoding that the first four bytes show, and the length of its byte order mark.</summary>

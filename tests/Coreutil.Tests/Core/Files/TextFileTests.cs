@@ -42,6 +42,15 @@ public sealed class TextFileTests : IDisposable
     }
 
     [Fact]
+    public void Half_a_character_of_UTF_16_is_damage()
+    {
+        byte[] whole = Encoding.Unicode.GetBytes("a=\uFFFD\nb=2");
+
+        Assert.False(TextFile.Decode(whole, "f").IsDamaged);
+        Assert.True(TextFile.Decode(whole.AsSpan(..^1), "f").IsDamaged);
+    }
+
+    [Fact]
     public void A_file_may_be_as_long_as_its_limit_and_no_longer()
     {
         File.WriteAllBytes(_path, new byte[2048]);
