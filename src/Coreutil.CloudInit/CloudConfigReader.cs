@@ -28,8 +28,14 @@ internal static class CloudConfigReader
 
         if (roots.Skip(1).FirstOrDefault(root => !Section.IsNothing(root)) is { } second)
         {
-            const string Message = "a second document begins here, and only the first is applied: remove the line \"---\" above";
-            findings.Add(new(second.Place.Line, second.Place.Column, IsError: true, Message));
+            string markers = NameMarkers(text, roots[0].Place.Line, second.Place.Line);
+            string message = $"a second document begins here, and only the first is applied: remove {markers} above";
+            findings.Add(new(second.Place.Line, second.Place.Column, IsError: true, message));
+        }
+
+        if (!roots.IsEmpty && LostText.FindForeignBytes(text, roots[0]) is { } foreign)
+        {
+            findings.Add(foreign);
         }
 
         try
@@ -57,6 +63,28 @@ internal static class CloudConfigReader
 
         static bool IsLabel(string label) =>
             label is [not '-', ..] and [.., not '-'] && label.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '-');
+    }
+
+    /// <summary>Names the lines that divide two documents.</summary>
+    private static string NameMarkers(string text, int firstLine, int secondLine)
+    {
+        bool hasEnd = false;
+        bool hasStart = false;
+        int line = 0;
+        foreach (var range in text.AsSpan().Split('\n'))
+        {
+            line++;
+            bool isBetween = line > firstLine && line <= secondLine;
+            hasEnd |= isBetween && text.AsSpan(range).StartsWith("...");
+            hasStart |= isBetween && text.AsSpan(range).StartsWith("---");
+        }
+
+        if (!hasEnd)
+        {
+            return "the line \"---\"";
+        }
+
+        return hasStart ? "the lines \"...\" and \"---\"" : "the line \"...\"";
     }
 
     private static CloudConfig ReadConfig(Section root, Daemons daemons)
@@ -173,7 +201,7 @@ internal static class CloudConfigReader
             IsMasked = section.IsTrue("mask"),
             IsEnabled = section.IsTrue("enable"),
             IsRuntime = section.IsTrue("runtime"),
-            Content = section.Text("content"),
+            Content = LostText.ReadUnitContent(section),
             Command = section.Choice("command", _commands),
             DropIns = [.. section.ReadEach("drop_ins", ReadDropIn).Select(dropIn => dropIn.ToValueTuple())],
         };
@@ -198,7 +226,7 @@ internal static class CloudConfigReader
     private static Tuple<string, string>? ReadDropIn(Section dropIn)
     {
         string name = dropIn.Text("name");
-        string content = dropIn.Text("content");
+        string content = LostText.ReadUnitContent(dropIn);
         return IsFileName(name) && name.EndsWith(".conf", StringComparison.Ordinal)
             ? Tuple.Create(name, content)
             : dropIn.LeaveOut<Tuple<string, string>>("a drop-in needs a name that ends in .conf");

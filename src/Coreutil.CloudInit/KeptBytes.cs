@@ -13,35 +13,46 @@ internal static class KeptBytes
 {
     private const int FirstSurrogate = 0xDC00;
 
-    /// <summary>Returns the text of <see cref="TextFile"/> with such bytes kept, and the line of the first one.</summary>
-    public static (string Text, int? FirstLine) DecodeFile(ReadOnlySpan<byte> bytes)
+    /// <summary>Returns the text of <see cref="TextFile"/> with such bytes kept.</summary>
+    public static string DecodeFile(ReadOnlySpan<byte> bytes)
     {
         var (encoding, markLength) = TextFile.Detect(bytes);
         if (encoding is not UTF8Encoding || Utf8.IsValid(bytes))
         {
-            return (TextFile.Decode(bytes, name: "").Text, null);
+            return TextFile.Decode(bytes, name: "").Text;
         }
 
-        var (text, first) = Decode(bytes[markLength..]);
-        return (text.Replace("\r\n", "\n", StringComparison.Ordinal), text.AsSpan(0, first ?? 0).Count('\n') + 1);
+        return Decode(bytes[markLength..]).Replace("\r\n", "\n", StringComparison.Ordinal);
     }
 
-    /// <summary>Returns the text, and the index of the first kept byte in it.</summary>
-    public static (string Text, int? First) Decode(ReadOnlySpan<byte> bytes)
+    public static bool AreIn(ReadOnlySpan<char> text)
+    {
+        while (text.IndexOfAnyInRange('\uDC80', '\uDCFF') is >= 0 and var index)
+        {
+            if (index == 0 || !char.IsHighSurrogate(text[index - 1]))
+            {
+                return true;
+            }
+
+            text = text[(index + 1)..];
+        }
+
+        return false;
+    }
+
+    public static string Decode(ReadOnlySpan<byte> bytes)
     {
         char[] text = new char[bytes.Length];
         int length = 0;
-        int? first = null;
         while (true)
         {
             var status = Utf8.ToUtf16(bytes, text.AsSpan(length), out int read, out int written, replaceInvalidSequences: false);
             length += written;
             if (status == OperationStatus.Done)
             {
-                return (new string(text, 0, length), first);
+                return new string(text, 0, length);
             }
 
-            first ??= length;
             text[length++] = (char)(FirstSurrogate + bytes[read]);
             bytes = bytes[(read + 1)..];
         }

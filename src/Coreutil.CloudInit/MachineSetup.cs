@@ -109,7 +109,7 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
     {
         try
         {
-            using var shown = progress?.Begin(() => step);
+            using var shown = progress?.Begin(() => PlainText.Of(step));
             await take();
             log($"{step}: done");
         }
@@ -201,7 +201,7 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
     {
         string? source = new[] { path, origin }.Select(files.Resolve).FirstOrDefault(File.Exists);
         byte[] before = source is null ? [] : InputBytes.Read(source, TextFile.SettingsLimit);
-        byte[] after = KeptBytes.Encode(VariableLines.Set(KeptBytes.DecodeFile(before).Text, values));
+        byte[] after = KeptBytes.Encode(VariableLines.Set(KeptBytes.DecodeFile(before), values));
         bool isUnchanged = source == files.Resolve(path) && before.AsSpan().SequenceEqual(after);
         return isUnchanged ? Task.CompletedTask : Write(path, after, Readable);
     }

@@ -11,8 +11,9 @@ internal sealed class Section
 {
     private const string BinaryTag = "tag:yaml.org,2002:binary";
     private const string MergeTag = "tag:yaml.org,2002:merge";
+    private const int MostUnknownKeys = 50;
 
-    private readonly Dictionary<string, (YamlPlace Place, List<YamlNode> Values)> _keys = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (YamlPlace Place, YamlPlace LastPlace, List<YamlNode> Values)> _keys = new(StringComparer.Ordinal);
 
     /// <summary>The names that the reader has asked for. All others are unknown.</summary>
     private readonly List<string> _known = [];
@@ -50,6 +51,9 @@ internal sealed class Section
 
     /// <summary>Returns the place of the last value of a key, or null if it has none.</summary>
     public YamlPlace? Find(string name) => Values(name) is [.., var last] ? last.Place : null;
+
+    /// <summary>Returns the place of the last key with this name, or null.</summary>
+    public YamlPlace? FindKey(string name) => _keys.TryGetValue(name, out var key) ? key.LastPlace : null;
 
     public YamlNode.Scalar? Scalar(string name)
     {
@@ -102,7 +106,9 @@ internal sealed class Section
     public List<string> Texts(string name)
     {
         var texts = new List<string>();
-        foreach (var item in OfKind<YamlNode.Scalar>(Items(name), name, "a text").Where(item => item.Value.Length > 0 && !IsNothing(item)))
+        var items = OfKind<YamlNode.Scalar>(Items(name), name, "a text");
+        items.ForEach(item => LostText.WarnOfTag(this, item));
+        foreach (var item in items.Where(item => item.Value.Length > 0 && !IsNothing(item)))
         {
             Budget.AddValue(item.Value, item.Place.Line);
             texts.Add(Decode(item));
@@ -155,10 +161,16 @@ internal sealed class Section
     private T ReadWith<T>(Func<Section, T> read)
     {
         var result = read(this);
-        foreach (var (name, (place, _)) in _keys.Where(key => !_known.Contains(key.Key)))
+        string[] unknown = [.. _keys.Keys.Where(name => !_known.Contains(name))];
+        foreach (string name in unknown.Take(MostUnknownKeys))
         {
             string hint = Spelling.Nearest(name, _known) is { } meant ? $", did you mean \"{meant}\"?" : "";
-            Warn(place, $"unrecognized key \"{name}\"{hint}");
+            Warn(_keys[name].Place, $"unrecognized key \"{name}\"{hint}");
+        }
+
+        if (unknown.Length > MostUnknownKeys)
+        {
+            Warn(_keys[unknown[MostUnknownKeys]].Place, $"and {unknown.Length - MostUnknownKeys} more unrecognized keys");
         }
 
         return result;
@@ -204,6 +216,7 @@ internal sealed class Section
                     Warn(key.Place, $"\"{name}\" is in line {own[name].Line} too, so {EffectOfRepeating(value)}: write it once");
                 }
 
+                LostText.WarnOfTag(this, value);
                 Assign(name, key.Place, value);
             }
         }
@@ -215,9 +228,10 @@ internal sealed class Section
     {
         if (!_keys.TryGetValue(name, out var key))
         {
-            _keys[name] = key = (place, []);
+            key = (place, place, []);
         }
 
+        _keys[name] = (key.Place, place, key.Values);
         if (IsNothing(value))
         {
             key.Values.Clear();
@@ -300,7 +314,7 @@ internal sealed class Section
     {
         try
         {
-            return IsBinary(scalar) ? KeptBytes.Decode(Convert.FromBase64String(scalar.Value)).Text : scalar.Value;
+            return IsBinary(scalar) ? KeptBytes.Decode(Convert.FromBase64String(scalar.Value)) : scalar.Value;
         }
         catch (FormatException)
         {

@@ -76,7 +76,13 @@ public sealed record UserData
             return Refuse($"the text is larger than the limit of {InputBytes.Describe(LongestText)}: let a unit download large files");
         }
 
-        var (text, firstForeignLine) = KeptBytes.DecodeFile(content.Span);
+        string text = KeptBytes.DecodeFile(content.Span);
+        if (text.IndexOf('\uFFFD', StringComparison.Ordinal) is >= 0 and var lost && TextFile.Decode(content.Span, name: "").IsDamaged)
+        {
+            const string Message = "this line is cut off or damaged UTF-16: copy the file again";
+            return new() { Findings = [Finding.At(text, lost, isError: true, Message)] };
+        }
+
         if (text.StartsWith("#!", StringComparison.Ordinal))
         {
             // No interpreter starts a script in UTF-16, so only this one cannot keep its bytes.
@@ -85,7 +91,7 @@ public sealed record UserData
 
         if (IsCloudConfig(text))
         {
-            return ReadCloudConfig(text, firstForeignLine, daemons, addresses);
+            return ReadCloudConfig(text, daemons, addresses);
         }
 
         if (text.AsSpan().TrimStart().StartsWith("{") && text.Contains("\"ignition\"", StringComparison.Ordinal))
@@ -103,20 +109,19 @@ public sealed record UserData
             return ": a CR alone does not end this line, so save the file with LF";
         }
 
+        if (text.StartsWith('#') && text.AsSpan(1).TrimStart(" \t").StartsWith("cloud-config", StringComparison.OrdinalIgnoreCase))
+        {
+            return ": write exactly that in the first line, without a blank in it or a comment after it";
+        }
+
         int header = text.IndexOf("#cloud-config", StringComparison.Ordinal);
         return header > 0 ? $": remove all before \"#cloud-config\" in line {text.AsSpan(0, header).Count('\n') + 1}" : "";
     }
 
-    private static UserData ReadCloudConfig(string text, int? firstForeignLine, Daemons daemons, MachineAddresses addresses)
+    private static UserData ReadCloudConfig(string text, Daemons daemons, MachineAddresses addresses)
     {
         var (inserted, _, unknownAddresses) = addresses.Insert(text);
         var (config, findings) = CloudConfigReader.Read(inserted, daemons);
-        if (firstForeignLine is { } line)
-        {
-            const string Message = "this line is not UTF-8. Files keep such bytes, and other values lose them: save the text as UTF-8";
-            findings = findings.Add(new(line, 1, IsError: false, Message));
-        }
-
         return new() { Config = config, Findings = [.. unknownAddresses, .. findings] };
     }
 

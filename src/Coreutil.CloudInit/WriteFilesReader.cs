@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
 using Coreutil.Core.Go;
@@ -14,17 +15,28 @@ internal static class WriteFilesReader
     private const int LongestPath = 4095;
     private const int AllModeBits = 0xfff;
 
+    /// <summary>0777 is missing, because its decimal form 511 is a sensible mode too.</summary>
+    private static readonly string[] _usualModes =
+        ["400", "440", "444", "500", "555", "600", "640", "644", "660", "664", "666", "700", "744", "750", "755", "775"];
+
     public static List<ConfigFile> Read(Section root)
     {
         var files = new List<ConfigFile>();
         var paths = new HashSet<string>(StringComparer.Ordinal);
         var directories = new HashSet<string>(StringComparer.Ordinal);
+        var lines = new Dictionary<string, int>(StringComparer.Ordinal);
         foreach (var (file, packed, place) in root.ReadEach("write_files", ReadEntry))
         {
-            if (Claim(GoPath.Join("/", file.Path), paths, directories) is { } both)
+            string path = GoPath.Join("/", file.Path);
+            if (Claim(path, paths, directories) is { } both)
             {
                 root.Fail(place, $"{file.Path} cannot be written, because write_files has {both} as a file and as a directory");
                 continue;
+            }
+
+            if (!lines.TryAdd(path, place.Line))
+            {
+                root.Warn(place, $"{file.Path} is in line {lines[path]} too, so this entry replaces that one: write the path once");
             }
 
             files.Add(packed is null ? file : file with { Content = ImmutableCollectionsMarshal.AsImmutableArray(packed.Unpack()) });
@@ -67,6 +79,16 @@ internal static class WriteFilesReader
         string encoding = section.Text("encoding");
         var content = section.Scalar("content");
         var file = new ConfigFile { Path = path, Owner = owner.Length > 0 ? FileOwner.Parse(owner) : null };
+        if (encoding.Length == 0)
+        {
+            LostText.WarnOfMissingBar(section, content);
+        }
+
+        if (GuessOctal(permissions) is { } meant)
+        {
+            string message = $"permissions are octal, and {permissions} is the decimal form of 0{meant}: write \"0{meant}\"";
+            section.Warn(section.Find("permissions") ?? section.Place, message);
+        }
 
         // A file must not get the default in place of permissions that are written as a list or a map.
         if (permissions.Length > 0 || (section.Find("permissions") is not null && section.Scalar("permissions") is null))
@@ -106,6 +128,10 @@ internal static class WriteFilesReader
             return section.LeaveOut<Entry>($"the content of {path} cannot be decoded as \"{encoding}\": {undecodable.Message}");
         }
     }
+
+    /// <summary>A program that converts YAML to JSON and back writes 0644 as 420.</summary>
+    private static string? GuessOctal(string permissions) =>
+        Array.Find(_usualModes, mode => Convert.ToInt32(mode, 8).ToString(CultureInfo.InvariantCulture) == permissions);
 
     private static string? RefusePath(string path)
     {

@@ -58,7 +58,10 @@ internal static class LenientParser
         // SharpYaml adds a zero character to a block whose last line has no newline. A block has no escapes, so it has no other zero.
         bool isBlock = scalar.Style is ScalarStyle.Literal or ScalarStyle.Folded;
         string value = isBlock ? scalar.Value.TrimEnd('\0') : scalar.Value;
-        return new(place, value, scalar.Style == ScalarStyle.Plain, string.IsNullOrEmpty(scalar.Tag) ? null : scalar.Tag);
+        return new(place, value, scalar.Style == ScalarStyle.Plain, string.IsNullOrEmpty(scalar.Tag) ? null : scalar.Tag)
+        {
+            SpansLines = scalar.End.Line > scalar.Start.Line,
+        };
     }
 
     /// <summary>The messages begin with <c>(START) - (END): </c>.</summary>

@@ -56,7 +56,10 @@ internal static class StrictParser
     }
 
     private static YamlNode.Scalar ToNode(Scalar scalar, YamlPlace place) =>
-        new(place, scalar.Value, scalar.Style == ScalarStyle.Plain, scalar.Tag.IsEmpty ? null : scalar.Tag.Value);
+        new(place, scalar.Value, scalar.Style == ScalarStyle.Plain, scalar.Tag.IsEmpty ? null : scalar.Tag.Value)
+        {
+            SpansLines = scalar.End.Line > scalar.Start.Line,
+        };
 
     private static YamlPlace PlaceOf(Mark mark) => new((int)mark.Line, (int)mark.Column);
 }

@@ -22,6 +22,9 @@ public abstract class YamlNode
 
         /// <summary>The tag in its long form, such as <c>tag:yaml.org,2002:binary</c>. Null if none is written.</summary>
         public string? Tag => tag;
+
+        /// <summary>True if it ends in a later line than it begins in.</summary>
+        public bool SpansLines { get; init; }
     }
 
     public sealed class Sequence(YamlPlace place, YamlNode[] items) : YamlNode(place)

@@ -200,6 +200,65 @@ public sealed class CloudInitCommandTests : IDisposable
         Assert.Contains(message, run.Error, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("#!/bin/sh\necho hi")]
+    [InlineData("#cloud-config\nhostname: n12")]
+    public async Task Cut_UTF16_is_refused(string text)
+    {
+        var (code, error) = await ApplyAsync(Encoding.Unicode.GetBytes(text)[..^1]);
+
+        Assert.Equal((1, false, false), (code, File.Exists(Root + Script), File.Exists(Root + "/etc/hostname")));
+        Assert.StartsWith("line 2: error: this line is cut off", error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Many_warnings_are_counted_and_hide_no_error()
+    {
+        string keys = string.Concat(Enumerable.Range(0, 300).Select(number => $"k{number}: !a\n"));
+
+        var (_, error) = await ApplyAsync(Encoding.UTF8.GetBytes($"#cloud-config\n{keys}hostname: a_b\n"), "--validate");
+
+        Assert.Equal(102, error.Count(letter => letter == '\n'));
+        Assert.Contains("line 302: error:", error, StringComparison.Ordinal);
+        Assert.EndsWith("\nand 251 more\n", error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("write_files:\n- path: /a\n  content:\n    a\n    b", "line 4: warning: without |")]
+    [InlineData("write_files:\n- path: /a\n  content:\n    #!/bin/sh\n    a", "line 4: warning: without |")]
+    [InlineData("write_files:\n- path: /a\n  content: !a.sh", "line 4: warning: YAML takes a word that begins with !")]
+    [InlineData("coreos:\n units:\n - name: a.service\n   content: >\n    [Unit]\n    After=b", "line 5: warning: a section and its")]
+    [InlineData("write_files:\n- path: /a\n- path: //a", "line 4: warning: //a is in line 3 too")]
+    [InlineData("write_files:\n- path: /a\n  permissions: 420", "line 4: warning: permissions are octal, and 420 is")]
+    [InlineData("write_files:\n- path: /a\n  permissions: 484", "write \"0744\"")]
+    [InlineData("hostname: a\n...\nusers: []", "remove the line \"...\" above")]
+    [InlineData("# é\nwrite_files:\n- path: /a\n  content: |\n    # é", "line 6: warning: this line is not UTF-8")]
+    public async Task Text_that_does_not_arrive_as_written_is_named(string text, string finding)
+    {
+        var (code, error) = await ApplyAsync(Encoding.Latin1.GetBytes($"#cloud-config\n{text}\n"), "--validate");
+
+        Assert.Equal(1, code);
+        Assert.Contains(finding, error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("# é\nhostname: a # é")]
+    [InlineData("write_files:\n- content: a long\n    text\n  path: /a\n  permissions: '0420'")]
+    [InlineData("write_files:\n- content:\n    one line\n  path: /a\n  permissions: 644")]
+    [InlineData("write_files:\n- path: /a\n  encoding: b64\n  content:\n    YWJj\n    YWJj")]
+    [InlineData("write_files:\n- {path: /a, content: !!str 1}\n- {path: /b, content: ! '1'}\n- {path: /c, content: '!a'}")]
+    [InlineData("coreos:\n units:\n - name: a.service\n   content: >\n    [Unit]\n\n    After=b")]
+    [InlineData("coreos: {etcd: {verbose: true, very_verbose: true, very-very-verbose: true, trace: '*', graphite_host: a}}")]
+    [InlineData("coreos: {etcd: {http_read_timeout: 1.5, http_write_timeout: 2}}")]
+    public async Task A_correct_text_passes_the_validation(string text) =>
+        Assert.Equal((0, ""), await ApplyAsync(Encoding.Latin1.GetBytes($"#cloud-config\n{text}\n"), "--validate"));
+
+    [Theory]
+    [InlineData("# cloud-config\n")]
+    [InlineData("#cloud-config # x\n")]
+    public async Task A_header_that_is_almost_right_gets_a_hint(string text) =>
+        Assert.Contains("write exactly that", (await ApplyAsync(Encoding.UTF8.GetBytes(text))).Error, StringComparison.Ordinal);
+
     private byte[] ReadBytes(string path) => File.ReadAllBytes(Root + path);
 
     private string Read(string path) => Encoding.UTF8.GetString(ReadBytes(path));

@@ -43,7 +43,7 @@ public sealed class SectionTests
     [Theory]
     [InlineData("{<<: *secret, path: /b}", "/b", 0)]
     [InlineData("{<<: [*secret, {permissions: '0666', path: /c}], path: /b}", "/b", 0)]
-    [InlineData("{path: /b, <<: *secret}", "/a", 1)]
+    [InlineData("{path: /b, <<: *secret}", "/a", 2)]
     public void A_merge_key_assigns_its_entries_at_its_place(string entry, string path, int warnings)
     {
         var (config, findings) = CloudConfigs.Read($"write_files:\n- &secret {{path: /a, permissions: '0600', owner: core}}\n- {entry}");

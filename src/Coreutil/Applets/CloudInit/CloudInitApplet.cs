@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Coreutil.CloudInit;
 using Coreutil.Core.CommandLine;
+using Coreutil.Output;
 
 namespace Coreutil.Applets.CloudInit;
 
@@ -15,7 +16,7 @@ internal static class CloudInitApplet
         Name = "coreos-cloudinit",
         Summary = "set up this machine from a cloud-config file or a script",
         ManSection = 8,
-        CreateCommand = CreateCommand,
+        CreateCommand = context => CreateCommand(PlainWriter.Guard(context)),
         Style = GoUsageStyle.Instance,
         IsInstalled = true,
     };

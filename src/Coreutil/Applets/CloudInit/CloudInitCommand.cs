@@ -10,6 +10,8 @@ namespace Coreutil.Applets.CloudInit;
 /// <summary>Reads the user-data, reports its errors, and applies it.</summary>
 internal static class CloudInitCommand
 {
+    private const int MostFindings = 100;
+
     public static async Task<int> RunAsync(AppletContext context, CloudInitRequest request, CancellationToken cancel)
     {
         try
@@ -79,11 +81,18 @@ internal static class CloudInitCommand
         }
     }
 
+    /// <summary>Errors and warnings are counted apart, so that many warnings hide no error.</summary>
     private static void Tell(AppletContext context, ImmutableArray<Finding> findings)
     {
-        foreach (var finding in findings)
+        var told = findings.GroupBy(finding => finding.IsError).SelectMany(kind => kind.Take(MostFindings)).ToHashSet();
+        foreach (var finding in findings.Where(told.Contains))
         {
             context.Error.WriteLine(finding);
+        }
+
+        if (findings.Count(finding => !told.Contains(finding)) is > 0 and var untold)
+        {
+            context.Error.WriteLine($"and {untold} more");
         }
     }
 }

@@ -10,15 +10,25 @@ internal static class DaemonChecks
 {
     private static readonly Dictionary<string, string> _noFlags = [];
 
+    /// <summary>Settings of etcd 0.4 in upstream's <c>coreos.etcd</c> for which etcd has no flag. They have no effect.</summary>
+    private static readonly string[] _etcdWithoutFlag =
+    [
+        "ETCD_VERBOSE", "ETCD_VERY_VERBOSE", "ETCD_VERY_VERY_VERBOSE", "ETCD_TRACE", "ETCD_GRAPHITE_HOST", "ETCD_HTTP_READ_TIMEOUT",
+        "ETCD_HTTP_WRITE_TIMEOUT",
+    ];
+
     public static Daemons All { get; } = new(
-        Etcd: new("etcd", "ETCD_", [.. EtcdFlags.All.Select(flag => flag.Variable)], RefuseEtcdValue, RefuseEtcd, (_, _) => []),
+        Etcd: new(
+            "etcd", "ETCD_", [.. EtcdFlags.All.Select(flag => flag.Variable), .. _etcdWithoutFlag],
+            RefuseEtcdValue, RefuseEtcd, (_, _) => []),
         Fleet: new(
             "fleetd", "FLEET_", [.. FleetConfigReader.Options.Select(FleetVariable)], RefuseFleetValue, RefuseFleet, FindFleetWarnings));
 
     private static string FleetVariable(string option) => $"FLEET_{option.ToUpperInvariant()}";
 
     private static string? RefuseEtcdValue(string variable, string value) =>
-        EtcdFlagValues.Refuse(EtcdFlags.All.First(flag => flag.Variable == variable).Name, value) is { } reason
+        !_etcdWithoutFlag.Contains(variable)
+        && EtcdFlagValues.Refuse(EtcdFlags.All.First(flag => flag.Variable == variable).Name, value) is { } reason
             ? $"invalid value {GoQuote.Quote(value)} for {variable}: {reason}"
             : null;
 
