@@ -171,7 +171,8 @@ internal sealed partial class XFleetValueWarnings(string unit, UnitOption rule)
 
             bool hasDot = word.Contains('.', StringComparison.Ordinal);
             string? type = hasDot ? Spelling.Nearest(UnitName.Suffix(word), UnitName.AgentTypes) : null;
-            string stem = type is null ? word.TrimEnd('.') : UnitName.WithoutSuffix(word);
+            bool isAnyType = word.EndsWith("@.*", StringComparison.Ordinal);
+            string stem = type is null && !isAnyType ? word.TrimEnd('.') : UnitName.WithoutSuffix(word);
             return $"{stem}{(stem.EndsWith('@') ? instance : "")}.{type ?? "service"}";
         }
     }
@@ -215,7 +216,7 @@ internal sealed partial class XFleetValueWarnings(string unit, UnitOption rule)
 
     // A sign that no ID has, a hexadecimal ID of another length than 8 or 32, capitals, or the dashes of a UUID.
     [GeneratedRegex(
-        @"[^\w.%:@-]|\.\.|^([0-9a-f]{5,7}|[0-9a-f]{9,31}|[0-9a-f]{33,}|(?=.*[A-F])[0-9a-fA-F]{8,}|[0-9a-f]{8}(-[0-9a-f]+){4})$")]
+        @"[^\w.%:@-]|\.\.|^([0-9a-f]{4,7}|[0-9a-f]{9,31}|[0-9a-f]{33,}|(?=.*[A-F])[0-9a-fA-F]{8,}|[0-9a-f]{8}(-[0-9a-f]+){4})$")]
     private static partial Regex DamagedId();
 
     [GeneratedRegex("[0-9a-fA-F]{8}")]

@@ -4,6 +4,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Go;
 using Coreutil.Core.Net;
 using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Settings;
@@ -166,7 +167,12 @@ public static class FleetConfigReader
         /// <summary>True if the file has the value in quotes, which <see cref="Value"/> lacks.</summary>
         public bool IsQuoted { get; init; }
 
-        public FleetStartException Refuse(string expected) => new($"{Source}: {GoQuote.Quote(Value)} is not {expected}");
+        public FleetStartException Refuse(string expected)
+        {
+            bool hasComment = Line > 0 && !IsQuoted && TypedValue.BeforeComment(Value) is not null;
+            string hint = hasComment ? $": {TypedValue.CommentIsValue}" : "";
+            return new($"{Source}: {GoQuote.Quote(Value)} is not {expected}{hint}");
+        }
 
         public string? Optional() => Value.Length == 0 ? null : Value;
 

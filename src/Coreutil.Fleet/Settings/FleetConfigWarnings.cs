@@ -50,6 +50,11 @@ public static partial class FleetConfigWarnings
         {
             // In "name: value=", the text before the equals sign has a part of a value, which may be secret.
             string name = line.Option.Split(':')[0];
+            if (FleetConfigReader.Options.Contains(name.TrimEnd()))
+            {
+                return $"{fileName}:{line.Line}: a colon sets no option, so this line has no effect: write {name.TrimEnd()}=";
+            }
+
             string advice = GuessOption(name) is { } meant ? $"write {meant}=" : "see fleetd(8)";
             return $"{fileName}:{line.Line}: unknown option {GoQuote.Quote(name)} has no effect: {advice}";
         }
@@ -104,6 +109,8 @@ public static partial class FleetConfigWarnings
             "etcd_servers" or "listen" => FindInList(setting),
             _ when TypedValue.HasQuotes(value) => $"the quotes are a part of the value: {Advise(setting, TypedValue.WithoutQuotes(value))}",
             "public_ip" when !IsHost(value) => $"{GoQuote.Quote(value)} is no address: write one IP address, without a prefix length",
+            "public_ip" when IPEndPoint.TryParse(value, out var endpoint) && endpoint.Port > 0 =>
+                $"the port is a part of the address that the machine publishes: {Advise(setting, endpoint.Address.ToString())}",
             "machine_id" when value.Any(letter => char.IsWhiteSpace(letter) || letter is '/' or '#') =>
                 $"all of {GoQuote.Quote(value)} is the machine's ID: write one word",
             _ => null,
@@ -114,7 +121,7 @@ public static partial class FleetConfigWarnings
     {
         string[] pairs = [.. setting.Value.Split(',').Where(pair => !string.IsNullOrWhiteSpace(pair))
             .Select(pair => string.Join('=', pair.Split('=', 2, StringSplitOptions.TrimEntries)))];
-        if (Array.Find(pairs, pair => !TypedValue.IsPlainPair(pair)) is { } wrong)
+        if (Array.Find(pairs, pair => !TypedValue.IsPlainPair(UrlQuery().Replace(pair, "$1"))) is { } wrong)
         {
             string effect = wrong.Split('=', 2) is [var key, var value]
                 ? $"the machine gets the key {GoQuote.Quote(key)} with the value {GoQuote.Quote(value)}"
@@ -142,6 +149,10 @@ public static partial class FleetConfigWarnings
     private static string Advise(Setting setting, string value) => value.Contains('@', StringComparison.Ordinal)
         ? "write the value alone"
         : $"write {(setting.Line > 0 ? setting.Option : setting.Source)}={value}";
+
+    // The query of a URL has its own equals signs and question mark.
+    [GeneratedRegex(@"^([^=]+=\w+://[^\s?]+)\?[^\s;""']*\z")]
+    private static partial Regex UrlQuery();
 
     // What stands before the name of an option in a script, a variable or a flag.
     [GeneratedRegex(@"^(export\s+)?(-+|FLEETD?_)?", RegexOptions.IgnoreCase)]

@@ -34,6 +34,8 @@ public static class EnvironmentText
                 reader.Remark("the line is ignored: a name has only letters, digits and _, and begins with no digit");
             }
         }
+
+        reader.RemarkOnRest();
     }
 
     /// <summary>True for a valid variable name: letters, digits and underscores, not starting with a digit.</summary>
@@ -54,14 +56,32 @@ public static class EnvironmentText
 /// </summary>
 internal sealed class EnvironmentFileReader(string text, Action<int, string>? remark)
 {
+    private const int MostRemarks = 100;
+
     private int _position;
+    private int _remarks;
 
     // Where the present assignment or comment begins.
     private int _start;
     private int _line = 1;
 
     /// <summary>Reports a problem of the present assignment or comment.</summary>
-    public void Remark(string what) => remark?.Invoke(_line, what);
+    public void Remark(string what)
+    {
+        if (++_remarks <= MostRemarks)
+        {
+            remark?.Invoke(_line, what);
+        }
+    }
+
+    /// <summary>Reports the number of the problems that were too many to name.</summary>
+    public void RemarkOnRest()
+    {
+        if (_remarks > MostRemarks)
+        {
+            remark?.Invoke(_line, $"and {_remarks - MostRemarks} more problems up to this line");
+        }
+    }
 
     public bool TryRead(out KeyValuePair<string, string> assignment)
     {
@@ -141,13 +161,9 @@ internal sealed class EnvironmentFileReader(string text, Action<int, string>? re
                 break;
             }
 
-            if (current == '\'')
+            if (current is '\'' or '"')
             {
-                ReadSingleQuoted(value);
-            }
-            else if (current == '"')
-            {
-                ReadDoubleQuoted(value);
+                ReadQuoted(current, value);
             }
             else if (!IsBlank(current))
             {
@@ -159,6 +175,30 @@ internal sealed class EnvironmentFileReader(string text, Action<int, string>? re
 
         return value.ToString();
     }
+
+    private void ReadQuoted(char quote, StringBuilder value)
+    {
+        int start = _position;
+        if (quote == '"')
+        {
+            ReadDoubleQuoted(value);
+        }
+        else
+        {
+            ReadSingleQuoted(value);
+        }
+
+        // After a forgotten quote, the value ends at the quote that should open a later value.
+        var quoted = text.AsSpan(start, _position - start);
+        bool endsAtAssignment = quoted.LastIndexOf('\n') is >= 0 and var newline && BeginsWithAssignment(quoted[(newline + 1)..]);
+        if (endsAtAssignment && quoted is [.., '=', _] && _position < text.Length && !IsNewline(text[_position]))
+        {
+            Remark("the quote is not closed in its line, so later assignments are a part of this value: close it");
+        }
+    }
+
+    private static bool BeginsWithAssignment(ReadOnlySpan<char> line) =>
+        line.IndexOfAny('=', '\n') is > 0 and var end && line[end] == '=' && EnvironmentText.IsName(line[..end]);
 
     /// <summary>Reads to the end of the line. Trailing spaces are removed unless they are escaped.</summary>
     private void ReadUnquoted(StringBuilder value)
@@ -176,6 +216,12 @@ internal sealed class EnvironmentFileReader(string text, Action<int, string>? re
                 value.Append(current);
                 kept = IsBlank(current) ? kept : value.Length;
                 continue;
+            }
+
+            // A blank before the backslash shows a list that is continued on purpose.
+            if (text.AsSpan(_position) is ['\n', .. var next] && !IsBlank(text[_position - 2]) && BeginsWithAssignment(next))
+            {
+                Remark("the backslash makes the next assignment a part of this value: put the value in single quotes");
             }
 
             if (_position < text.Length && text[_position++] is var escaped && !IsNewline(escaped))

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Coreutil.Core.Files;
 
 namespace Coreutil.Units.Files;
 
@@ -11,11 +12,42 @@ public static partial class TypedUnitFile
     /// <summary>The limit of a unit file in bytes. No request to fleetd can be larger.</summary>
     public const int Largest = 16 << 20;
 
+    private const int MostLines = 100_000;
+
+    /// <summary>systemd has the same limit.</summary>
+    private const int LongestLine = 1 << 20;
+
     private const string BlankAfterBackslash =
         "a blank follows the backslash, which continues a line only as its last character: remove the blank";
 
     private const string CommentedLine =
         "fleet drops this line, because the comment above ends with a backslash: remove the backslash, or begin this line with #";
+
+    /// <summary>Reads a file, and refuses it before any parser takes memory for each of its lines.</summary>
+    /// <exception cref="IOException">The file cannot be read, or is past a limit.</exception>
+    public static TextFile Read(string path)
+    {
+        var file = TextFile.Read(path, Largest);
+        var rest = file.WithOwnLineEnds.AsSpan();
+        for (int line = 1; !rest.IsEmpty; line++)
+        {
+            if (line > MostLines)
+            {
+                throw new IOException($"{path} has more than the limit of {MostLines} lines");
+            }
+
+            int length = rest.IndexOfAny('\r', '\n') is >= 0 and var end ? end : rest.Length;
+            if (length > LongestLine)
+            {
+                throw new IOException($"{path}:{line}: this line is longer than the limit of {LongestLine} characters");
+            }
+
+            int endLength = rest[length..].StartsWith("\r\n") ? 2 : 1;
+            rest = rest[Math.Min(length + endLength, rest.Length)..];
+        }
+
+        return file;
+    }
 
     /// <summary>Parses a text with any line ends. They become newlines only if upstream fleet refuses the text as it is.</summary>
     public static UnitFileResult Parse(string text)
@@ -28,16 +60,17 @@ public static partial class TypedUnitFile
 
         string clean = UnitFileReader.WithNewlines(text);
         result = clean == text ? result : UnitFileParser.Parse(clean);
-        if (result is UnitFileResult.Refused { Failure: var failure } && FindBlanksAfterBackslash(clean).Contains(failure.Line - 1))
+        if (result is UnitFileResult.Refused { Failure: var failure } && FindCauseAbove(clean, failure.Line) is { } advice)
         {
-            return new UnitFileResult.Refused(failure with { Advice = $"in line {failure.Line - 1} {BlankAfterBackslash}" });
+            return new UnitFileResult.Refused(failure with { Advice = advice });
         }
 
         return result;
     }
 
-    /// <summary>Returns the text as its author means it: with newlines, and without blanks after a backslash. All lines stay.</summary>
-    public static string Tidy(string text) => BackslashAndBlanks().Replace(UnitFileReader.WithNewlines(text), "\\");
+    /// <summary>Returns the text as its author means it: with newlines, without blanks after a backslash. All lines stay.</summary>
+    /// <remarks>Further byte order marks go too, because fleet skips all before the first section.</remarks>
+    public static string Tidy(string text) => BackslashAndBlanks().Replace(UnitFileReader.WithNewlines(text.TrimStart('\uFEFF')), "\\");
 
     /// <summary>Returns the lines that fleet drops or joins in another way than they seem to say.</summary>
     public static IEnumerable<ParseFailure> FindRemarks(string text)
@@ -57,10 +90,47 @@ public static partial class TypedUnitFile
             yield return new(line, 1, CommentedLine);
         }
 
+        foreach (var swallowed in meant.File.Options.Zip(meant.Lines, FindSwallowed).OfType<ParseFailure>())
+        {
+            yield return swallowed;
+        }
+
         if (text.Contains('\r', StringComparison.Ordinal) && FindFirstChange(text, meant) is { } changed)
         {
             yield return new(changed, 1, "fleet misreads this setting because of the file's line ends: save the file with LF");
         }
+    }
+
+    /// <summary>Returns why a line that was meant to continue a value stands alone, or null.</summary>
+    private static string? FindCauseAbove(string text, int line)
+    {
+        if (FindBlanksAfterBackslash(text).Contains(line - 1))
+        {
+            return $"in line {line - 1} {BlankAfterBackslash}";
+        }
+
+        string[] above = [.. text.Split('\n').Take(line - 1)];
+        int setting = Array.FindLastIndex(above, earlier => earlier.TrimStart() is not ['#' or ';', ..]);
+        return setting >= 0 && setting < above.Length - 1 && above[setting].EndsWith('\\')
+            ? $"for fleet the comment in line {setting + 2} ends the continued line: move the comment above the setting"
+            : null;
+    }
+
+    /// <summary>Finds a setting or a section inside a continued value. An indented one is taken for an argument.</summary>
+    private static ParseFailure? FindSwallowed(UnitOption option, int line)
+    {
+        foreach (var (index, part) in option.Value.Split('\n').Index().Skip(1))
+        {
+            bool isSetting = part.Split('=', 2) is [var name, _] && KnownSettings.HomeOf(name) is not null;
+            bool isSection = part is ['[', .. var section, ']'] && (section == "X-Fleet" || KnownSettings.HasSection(section));
+            if (isSetting || isSection)
+            {
+                string effect = $"the backslash above makes this line a part of {option.Name}=";
+                return new(line + index, 1, $"{effect}: remove the backslash, or indent this line if you mean that");
+            }
+        }
+
+        return null;
     }
 
     /// <summary>Returns the line of the first option that machines would get with other words than the author means.</summary>

@@ -46,6 +46,12 @@ public static class UnitFileReader
                 continue;
             }
 
+            if (content.StartsWith("\uFEFF[", StringComparison.Ordinal))
+            {
+                remarks.Add(new(number, column, "a second byte order mark hides this section from systemd and unitd: remove it"));
+                continue;
+            }
+
             int equals = content.IndexOf('=', StringComparison.Ordinal);
             if (section is null || equals < 0)
             {

@@ -23,7 +23,7 @@ public sealed class FleetConfigWarningsTests
     [InlineData("Metadata=a=b", "metadata=")]
     [InlineData("metdata=a=b", "metadata=")]
     [InlineData("export FLEET_METADATA=a=b", "metadata=")]
-    [InlineData("metadata: a=b", "metadata=")]
+    [InlineData("metadata: a=b", "a colon sets no option, so this line has no effect: write metadata=")]
     [InlineData("--leave-running=true", "leave_running=")]
     [InlineData("metadata=\"region=eu,disk=ssd\" # fast", "metadata=\"region=eu,disk=ssd\"")]
     [InlineData("metadata=[\"region=eu\",\"disk=ssd\"]", BothPairs)]
@@ -36,6 +36,7 @@ public sealed class FleetConfigWarningsTests
     [InlineData("public_ip=127.0.0.2 # eth1", "public_ip=127.0.0.2")]
     [InlineData("public_ip=$private_ipv4", "the value itself")]
     [InlineData("public_ip=10.0.0.1/24", "without a prefix length")]
+    [InlineData("public_ip=127.0.0.7:80", "public_ip=127.0.0.7")]
     [InlineData("machine_id=abc ; n1", "machine_id=abc")]
     [InlineData("etcd_cafile=\"/a.pem", "etcd_cafile=/a.pem")]
     [InlineData("etcd_servers=http://a:1/ http://b:2/", "commas between them")]
@@ -89,6 +90,15 @@ public sealed class FleetConfigWarningsTests
             }
         }
     }
+
+    [Fact]
+    public void A_URL_in_metadata_gets_no_warning() => Assert.Empty(Find("metadata=url=http://x/?a=1&b=2,disk=ssd", _none));
+
+    [Theory]
+    [InlineData("agent_ttl=\"30s\" # c")]
+    [InlineData("etcd_servers=[\"http://a:1\"] # c")]
+    public void A_refusal_names_the_comment(string line) =>
+        Assert.Contains("a comment needs a line", Assert.Throws<FleetStartException>(() => Read(line)).Message, StringComparison.Ordinal);
 
     private static FleetConfig Read(string file) => FleetConfigReader.Read(file, "fleet.conf", _ => null, _none);
 

@@ -151,7 +151,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context)
 
         try
         {
-            var text = TextFile.Read(path, TypedUnitFile.Largest);
+            var text = TypedUnitFile.Read(path);
             return TypedUnitFile.Parse(text.WithOwnLineEnds) switch
             {
                 UnitFileResult.Parsed parsed => new(parsed.File, path, text),

@@ -7,6 +7,8 @@ namespace Coreutil.Applets.Unitctl;
 /// <summary>The problems that systemd and fleet have with a unit file. fleetctl and <c>unitctl verify</c> both report them.</summary>
 internal static class UnitFileProblems
 {
+    private const int MostProblems = 100;
+
     public static ImmutableArray<UnitProblem> Find(UnitVerifier verifier, string name, string path, string text)
     {
         UnitProblem[] ofFleet = [.. XFleetWarnings.Find(name, text).Select(warning => new UnitProblem(warning.Line, 1, warning.What))];
@@ -15,6 +17,12 @@ internal static class UnitFileProblems
         var lines = ofFleet.Select(problem => problem.Line).ToHashSet();
         var ofSystemd = verifier.Verify(name, path, text)
             .Where(problem => !lines.Contains(problem.Line) || !problem.What.StartsWith("unknown", StringComparison.OrdinalIgnoreCase));
-        return [.. ofFleet.Concat(ofSystemd).OrderBy(problem => problem.Line)];
+        UnitProblem[] all = [.. ofFleet.Concat(ofSystemd).OrderBy(problem => problem.Line)];
+        if (all.Length <= MostProblems)
+        {
+            return [.. all];
+        }
+
+        return [.. all.Take(MostProblems), all[MostProblems] with { What = $"and {all.Length - MostProblems} more problems from here on" }];
     }
 }

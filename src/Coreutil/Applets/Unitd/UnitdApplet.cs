@@ -4,6 +4,7 @@ using System.Net;
 using System.Runtime.InteropServices;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Net;
+using Coreutil.Output;
 using Coreutil.Supervisor;
 using Coreutil.Supervisor.Exec;
 using Coreutil.Supervisor.Guard;
@@ -24,7 +25,7 @@ internal static class UnitdApplet
         Name = "unitd",
         Summary = "supervise units on a host without systemd",
         ManSection = 8,
-        CreateCommand = CreateCommand,
+        CreateCommand = context => CreateCommand(PlainWriter.Guard(context)),
     };
 
     private static Command CreateCommand(AppletContext context)

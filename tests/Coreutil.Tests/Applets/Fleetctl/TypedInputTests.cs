@@ -2,6 +2,7 @@ using System.CommandLine.Invocation;
 using System.Diagnostics;
 using System.Text;
 using Coreutil.Applets.Fleetctl;
+using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
@@ -63,6 +64,57 @@ public sealed class TypedInputTests : IDisposable
         await File.WriteAllTextAsync(UnitPath, "[Service]\r\nExecStart=/bin/echo \\\r\n  --two=2\r\n", Cancel);
 
         Assert.Equal((0, ""), (await RunAsync(_screen.Context, "submit", UnitPath), _screen.Error));
+    }
+
+    [Fact]
+    public async Task Cut_UTF16_gets_a_warning()
+    {
+        await File.WriteAllBytesAsync(UnitPath, Encoding.Unicode.GetBytes("[Service]\nExecStart=/bin/echo 12")[..^1], Cancel);
+        string warning = $"{UnitPath}:2: this line is cut off or damaged UTF-16: copy the file again\n";
+
+        Assert.Equal((0, warning), (await RunAsync(_screen.Context, "submit", UnitPath), _screen.Error));
+        Assert.Equal(new(1, warning, ""), await ProgramRun.OfAsync($"unitctl verify {UnitPath}"));
+    }
+
+    [Fact]
+    public async Task A_second_byte_order_mark_gets_no_warning()
+    {
+        await File.WriteAllTextAsync(UnitPath, "\uFEFF[Service]\nExecStart=/bin/true\n", Encoding.UTF8, Cancel);
+
+        Assert.Equal((0, ""), (await RunAsync(_screen.Context, "submit", UnitPath), _screen.Error));
+    }
+
+    [Theory]
+    [InlineData("\n", 100_000, 1, "has more than the limit of 100000 lines\n")]
+    [InlineData("#", 1_048_577, 1, ":3: this line is longer than the limit of 1048576 characters\n")]
+    [InlineData("Unknown=1\n", 150, 0, ":103: and 50 more problems from here on\n")]
+    public async Task Lines_and_warnings_have_limits(string part, int count, int code, string ending)
+    {
+        await File.WriteAllTextAsync(UnitPath, "[Service]\nExecStart=/bin/true\n" + string.Concat(Enumerable.Repeat(part, count)), Cancel);
+
+        Assert.Equal(code, await RunAsync(_screen.Context, "submit", UnitPath));
+        Assert.EndsWith(ending, _screen.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("unitd", "--address")]
+    [InlineData("coreos-cloudinit", "--validate", "--from-file")]
+    public async Task Unitd_and_cloudinit_send_no_control_character_to_a_terminal(params string[] command)
+    {
+        string path = Path.Combine(_directory, Controls);
+        await File.WriteAllTextAsync(path, "#cloud-config\nhostname: \"a\\e]0;title\\a\"\n", Cancel);
+        var context = OnTerminal with { InvokedAs = "coreutil" };
+
+        Assert.NotEqual(0, await Multicall.RunAsync(AppletTable.All, context, [.. command, path], Cancel));
+        Assert.Contains("a?]0;title?", _screen.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_reason_stays_in_its_row()
+    {
+        var row = new ListUnitsCommand.Row(new("web.service", "", "", "", "pending", ""), "needs\nn=2");
+
+        Assert.Equal("needs n=2", ListUnitsCommand.Columns([], isFull: false)["reason"](row));
     }
 
     [Fact]

@@ -40,6 +40,8 @@ public sealed class EnvironmentTextTests
     [InlineData("A=\"secret\" # note", "# and the text after it")]
     [InlineData("A='secret\nB=2", "the quote is not closed")]
     [InlineData("# note \\\nA=secret", "this comment also hides the line")]
+    [InlineData("A=\"secret\nB=\"2\"\nC=3", "the quote is not closed in its line")]
+    [InlineData("A=C:\\secret\\\nB=2", "the backslash makes the next assignment")]
     public void A_line_that_is_ignored_or_misleading_gets_a_remark_without_its_value(string lines, string words)
     {
         var remarks = new List<string>();
@@ -48,6 +50,17 @@ public sealed class EnvironmentTextTests
         Assert.NotEmpty(EnvironmentText.ParseFile(text, (line, what) => remarks.Add($"{line}: {what}")).ToList());
         Assert.StartsWith($"5: {words}", Assert.Single(remarks), StringComparison.Ordinal);
         Assert.DoesNotContain("secret", remarks[0], StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("KEY=\"abc\ndef=\"\nOPTIONS=a=1 \\\nb=2\nLIST='a=1\nb=2'\n", 1, 0)]
+    [InlineData("A=1\nx\n", 500, 101)]
+    public void Values_of_several_lines_get_no_remark_and_a_file_gets_a_limited_number(string lines, int count, int expected)
+    {
+        int remarks = 0;
+
+        Assert.NotEmpty(EnvironmentText.ParseFile(string.Concat(Enumerable.Repeat(lines, count)), (_, _) => remarks++).ToList());
+        Assert.Equal(expected, remarks);
     }
 
     private static string Join(IEnumerable<KeyValuePair<string, string>> assignments) => string.Join('|', assignments.Select(pair => $"{pair.Key}={pair.Value}"));

@@ -47,6 +47,8 @@ public sealed class TypedUnitFileTests
     [InlineData("A=1 \\ \n  --two=2\n", 2, "a blank follows the backslash")]
     [InlineData("A=1\r\nB=2 \\\r\n\r\nC=3\r\n", 3, "fleet misreads this setting")]
     [InlineData("A=\"1 \\\r\n  b = c\"\r\n", 2, "fleet misreads this setting")]
+    [InlineData("A=1 \\\n  User=a \\\nExecStop=/bin/true\n", 4, "the backslash above makes this line a part of A=")]
+    [InlineData("A=1 \\\n[X-Fleet]\n", 3, "the backslash above")]
     public void A_line_that_fleet_drops_or_joins_gets_a_remark(string lines, int line, string words)
     {
         var remark = Assert.Single(TypedUnitFile.FindRemarks($"[Service]\n{lines}"));
@@ -61,6 +63,7 @@ public sealed class TypedUnitFileTests
     [Theory]
     [InlineData("[X-Fleet] # rules\n", "\"# rules\" follows [X-Fleet]: move it to a line of its own")]
     [InlineData("[S]\r\nA=1 \\ \r\n  two\r\n", "in line 2 a blank follows the backslash")]
+    [InlineData("[S]\nA=1 \\\n# c\n two\n", "for fleet the comment in line 3 ends the continued line")]
     public void A_refusal_names_its_cause(string text, string advice) =>
         Assert.StartsWith(advice, (TypedUnitFile.Parse(text) as UnitFileResult.Refused)?.Failure.Advice, StringComparison.Ordinal);
 

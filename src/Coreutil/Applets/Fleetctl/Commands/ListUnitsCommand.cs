@@ -70,13 +70,14 @@ internal static class ListUnitsCommand
         ["container"] = row => ListCommand.OrDash(row.State.Container?.ToString()),
         ["health"] = row => !row.State.Activity.IsUp() ? "-" : row.State.Trouble ?? "healthy",
         ["hash"] = row => ListCommand.OrDash(isFull || row.State.Hash.Length <= 7 ? row.State.Hash : row.State.Hash[..7]),
-        ["reason"] = row => ListCommand.OrDash(row.Reason),
+        ["reason"] = row => ListCommand.OrDash(row.Reason.ReplaceLineEndings(" ")),
     };
 
     private static Dictionary<string, Func<Row, JsonNode?>> JsonValues() => new()
     {
         ["machine"] = row => ListCommand.OrNull(row.State.MachineId),
         ["restarts"] = row => row.State.Restarts,
+        ["reason"] = row => ListCommand.OrNull(row.Reason),
     };
 
     /// <summary>Formats the numbers: <c>1 unit is lost, 2 units are pending</c>.</summary>

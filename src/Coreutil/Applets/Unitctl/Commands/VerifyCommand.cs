@@ -21,7 +21,7 @@ internal static class VerifyCommand
             {
                 try
                 {
-                    var read = TextFile.Read(file, TypedUnitFile.Largest);
+                    var read = TypedUnitFile.Read(file);
                     if (read.Warning is { } warning)
                     {
                         isClean = false;
