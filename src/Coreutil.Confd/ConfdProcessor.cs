@@ -53,7 +53,8 @@ public sealed class ConfdProcessor : IDisposable
         {
             using var opened = await BackendFactory.OpenAsync(_settings, _log, _time, cancel);
             _log.Starting();
-            _log.SourcesSet(string.Join(", ", _settings.Backend == "file" ? _settings.Files : opened.Sources));
+            var sources = _settings.Backend == "file" ? _settings.Files : opened.Sources.Select(NodeAddress.WithoutPassword);
+            _log.SourcesSet(string.Join(", ", sources));
             var status = new StatusBoard(_settings.Backend, _settings.StatusFile, _log, _time);
             var batch = new Batch(new ResourceRun(_settings, opened.Backend, _log, _time, _diff), _settings, _log, status, _time);
             if (_settings.IsOneTime)

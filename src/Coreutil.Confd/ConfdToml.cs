@@ -56,9 +56,23 @@ public sealed class ConfdToml
     }
 
     /// <summary>The settings of the fork that confd cannot honour, and with which it does not run.</summary>
-    public IEnumerable<string> Refusals => _document.Root
-        .Where(pair => _isForkForm && ForkRules.IsRefused(pair.Key) && TomlDocument.IsOn(pair.Value))
-        .Select(pair => ForkRules.Refusal(pair.Key, Subject(pair.Key)));
+    public IEnumerable<string> Refusals(ConfdSettings settings)
+    {
+        if (!_isForkForm)
+        {
+            yield break;
+        }
+
+        if (TomlDocument.Find(_document.Root, "backend") is string { Length: > 0 } other && other != settings.Backend)
+        {
+            yield return $"{Subject("backend")} names {other}, but the call names {settings.Backend}: remove that line";
+        }
+
+        foreach (var (key, _) in _document.Root.Where(pair => ForkRules.IsRefused(pair.Key) && TomlDocument.IsOn(pair.Value)))
+        {
+            yield return ForkRules.Refusal(key, Subject(key));
+        }
+    }
 
     /// <summary>Loads the file. A missing file counts as empty.</summary>
     public static ConfdToml Load(string path, bool isForkForm = false)

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Confd.Backends;
 using Coreutil.Confd.Functions;
 using Coreutil.Confd.Logging;
 using Coreutil.Confd.Resources;
@@ -16,14 +17,16 @@ public sealed class Validation(ConfdSettings settings, ConfdToml toml, ILogger l
     /// <param name="only">The one resource to check, as an absolute path or one below conf.d. Null: all.</param>
     public int Run(string? only = null)
     {
-        var faults = new List<string>(toml.Refusals);
+        var faults = new List<string>(toml.Refusals(settings));
         Add(toml.Findings, faults);
         try
         {
+            Add(BackendChecks.Validate(settings), faults);
             var paths = only is null
                 ? ResourceFile.Discover(settings.ConfigDirectory)
                 : [Path.Combine(settings.ConfigDirectory, "conf.d", only)];
             ResourceFile[] resources = [.. paths.Select(path => Check(path, faults)).OfType<ResourceFile>()];
+            Add(only is null ? ResourceFile.FindMisnamed(settings.ConfigDirectory) : [], faults);
             Add(ResourceFile.FindSharedDestinations(resources), faults);
             faults.AddRange(TemplateFile.Partials(settings.ConfigDirectory).SelectMany(FaultsOf));
         }
@@ -75,6 +78,11 @@ public sealed class Validation(ConfdSettings settings, ConfdToml toml, ILogger l
         faults.AddRange(reading.Errors.Select(error => error.Message));
         Add(reading.Findings, faults);
         faults.AddRange(FaultsOf(reading.Resource).Select(fault => $"{path}: {fault}"));
+        if (reading is { Errors: [], Resource.BackendSettings: { } own })
+        {
+            Add(BackendChecks.Validate(own).Select(finding => finding with { Text = $"{path}: [backend]: {finding.Text}" }), faults);
+        }
+
         return reading.Resource;
     }
 
@@ -86,6 +94,10 @@ public sealed class Validation(ConfdSettings settings, ConfdToml toml, ILogger l
         {
             faults.Add("no dest");
         }
+        else if (Directory.Exists(resource.Destination) && new DirectoryInfo(resource.Destination).LinkTarget is null)
+        {
+            faults.Add($"dest {resource.Destination} is a directory: add the name of the file");
+        }
 
         if (resource.Mode.Length > 0)
         {
@@ -95,7 +107,7 @@ public sealed class Validation(ConfdSettings settings, ConfdToml toml, ILogger l
         FileOwner.Resolve(resource.Owner, resource.Group, faults.Add);
         if (resource.TemplatePath.Length > 0)
         {
-            Try(() => faults.AddRange(ParseTemplate(resource).CheckIncludes()));
+            Try(() => faults.AddRange(ParseTemplate(resource).CheckCalls()));
         }
 
         Try(() => CommandTemplate.Fill("checkcmd", resource.CheckCommand, resource.Destination, resource.Destination));

@@ -19,6 +19,7 @@ internal sealed class TreeBuilder(int mostValues)
         switch (next)
         {
             case { Scalar: { } scalar }:
+                scalar.Anchor = next.Anchor;
                 Attach(scalar, next.Anchor);
                 break;
             case { Kind: YamlEventKind.Alias, Anchor: { } name }:

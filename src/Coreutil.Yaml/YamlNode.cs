@@ -25,6 +25,9 @@ public abstract class YamlNode
 
         /// <summary>True if it ends in a later line than it begins in.</summary>
         public bool SpansLines { get; init; }
+
+        /// <summary>The name that <c>&amp;name</c> gives to the value. Null if none is written.</summary>
+        public string? Anchor { get; internal set; }
     }
 
     public sealed class Sequence(YamlPlace place, YamlNode[] items) : YamlNode(place)

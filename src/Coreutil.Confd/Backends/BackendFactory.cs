@@ -20,6 +20,8 @@ internal sealed record OpenedBackend(IBackend Backend, ImmutableArray<string> So
 /// <summary>Creates the configured backend. It does not connect yet.</summary>
 internal static class BackendFactory
 {
+    public const string NoFile = "backend file needs --file";
+
     /// <summary>The variables by which Consul's library, which the fork uses, changes whom a request reaches or trusts.</summary>
     private static readonly ImmutableArray<string> _unreadConsulVariables =
     [
@@ -34,6 +36,7 @@ internal static class BackendFactory
             throw new ConfdException(BackendNames.Refusal(settings.Backend));
         }
 
+        ReportUnhonoured(settings, log);
         WarnOfCertificates(settings, log, time);
         var nodes = await NodesAsync(settings, log, time, cancel);
         return new OpenedBackend(Create(settings, nodes, log, time), nodes);
@@ -42,8 +45,17 @@ internal static class BackendFactory
     /// <summary>Creates the backend of one resource, which has no SRV record.</summary>
     public static IBackend Open(ConfdSettings settings, ILogger log, TimeProvider time)
     {
+        ReportUnhonoured(settings, log);
         WarnOfCertificates(settings, log, time);
         return Create(settings, settings.Nodes.IsEmpty ? DefaultNodes(settings) : settings.Nodes, log, time);
+    }
+
+    private static void ReportUnhonoured(ConfdSettings settings, ILogger log)
+    {
+        foreach (string setting in BackendChecks.Unhonoured(settings))
+        {
+            log.Warn(settings.IsForkForm ? throw new ConfdException(setting) : setting);
+        }
     }
 
     private static void WarnOfCertificates(ConfdSettings settings, ILogger log, TimeProvider time)
@@ -65,7 +77,7 @@ internal static class BackendFactory
             case "etcd":
                 return KeysBackend(ClientOf(settings, nodes, "http", log), settings.EtcdApi, log, time);
             case "etcdv3":
-                return new EtcdV3Backend(ClientOf(settings, nodes, SchemeOfCertificates(settings), log), time, log.Failed);
+                return new EtcdV3Backend(ClientOf(settings, nodes, SchemeOfEtcd(settings), log), time, log.Failed);
             case "consul":
                 RefuseConsulVariables(settings);
                 return new ConsulBackend(
@@ -77,7 +89,7 @@ internal static class BackendFactory
             case "env":
                 return new EnvironmentBackend(settings.Environment);
             case "file" when settings.IsForkForm && settings.Files.IsEmpty:
-                throw new ConfdException("backend file needs --file");
+                throw new ConfdException(NoFile);
             case "file":
                 return new FileBackend(settings, time, log.KeyFileWarning);
             default:
@@ -87,7 +99,7 @@ internal static class BackendFactory
 
     private static IBackend CreateEtcdOfFork(ConfdSettings settings, ImmutableArray<string> nodes, ILogger log, TimeProvider time)
     {
-        var http = ClientOf(settings, nodes, SchemeOfCertificates(settings), log);
+        var http = ClientOf(settings, nodes, SchemeOfEtcd(settings), log);
         return settings.EtcdApi switch
         {
             ApiVersion.V2 => KeysBackend(http, ApiVersion.V2, log, time),
@@ -102,8 +114,11 @@ internal static class BackendFactory
     private static EtcdHttpClient ClientOf(ConfdSettings settings, ImmutableArray<string> nodes, string scheme, ILogger log) =>
         new(OptionsOf(settings, log, [.. nodes.Select(node => Endpoint(node, scheme))], settings.Username));
 
-    private static string SchemeOfCertificates(ConfdSettings settings) =>
-        settings.CertificateAuthorities is null && settings.ClientCertificate is null ? "http" : "https";
+    private static string SchemeOfEtcd(ConfdSettings settings)
+    {
+        bool hasCertificates = settings.CertificateAuthorities is not null || settings.ClientCertificate is not null;
+        return hasCertificates || settings is { IsForkForm: true, Scheme: "https" } ? "https" : "http";
+    }
 
     private static void RefuseConsulVariables(ConfdSettings settings)
     {
@@ -151,7 +166,7 @@ internal static class BackendFactory
 
     private static ImmutableArray<string> DefaultNodes(ConfdSettings settings) => settings.Backend switch
     {
-        "etcd" when settings.IsForkForm => ["http://127.0.0.1:2379"],
+        "etcd" when settings.IsForkForm => [$"{settings.Scheme}://127.0.0.1:2379"],
         "etcd" => settings.Environment.GetValueOrDefault("ETCDCTL_PEERS") is { Length: > 0 } peers ? [.. peers.Split(',')] : ["http://127.0.0.1:4001"],
         "etcdv3" => ["127.0.0.1:2379"],
         "consul" => ["127.0.0.1:8500"],
@@ -162,5 +177,5 @@ internal static class BackendFactory
     private static Uri Endpoint(string node, string scheme) =>
         Uri.TryCreate(node.Contains("://", StringComparison.Ordinal) ? node : $"{scheme}://{node}", UriKind.Absolute, out var uri)
             ? uri
-            : throw new ConfdException($"node {node} is not a URL");
+            : throw new ConfdException($"node {NodeAddress.WithoutPassword(node)} is not a URL");
 }

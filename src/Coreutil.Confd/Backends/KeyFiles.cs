@@ -87,6 +87,12 @@ internal sealed class KeyFiles(ConfdSettings settings, Action<string> warn)
             warn(warning);
         }
 
+        bool isBackup = path.EndsWith('~') || Path.GetExtension(path) is ".bak" or ".orig" or ".old";
+        if (isBackup && !settings.Files.Contains(path))
+        {
+            warn($"{path} looks like a backup, but its keys count and override earlier ones: remove it, or set -filter");
+        }
+
         return content;
     }
 

@@ -171,6 +171,12 @@ internal sealed record RedisAddress(string Host, int Port, int Database, string?
             return new RedisAddress("", 0, 0, node);
         }
 
+        if (node.Contains('@', StringComparison.Ordinal))
+        {
+            string hidden = NodeAddress.WithoutPassword(node);
+            throw new ConfdException($"node {hidden} has a login, which this confd does not read: set password and basic_auth instead");
+        }
+
         string rest = node.StartsWith("redis://", StringComparison.Ordinal) ? node["redis://".Length..] : node;
         string[] parts = rest.TrimEnd('/').Split('/');
         int colon = parts[0].LastIndexOf(':');

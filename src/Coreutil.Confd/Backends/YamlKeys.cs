@@ -16,7 +16,7 @@ internal sealed class YamlKeys
 {
     private const int MostValues = 1_000_000;
     private const int MostCharactersOfKeys = 64 << 20;
-    private const int MostRepeatsNamed = 10;
+    private const int MostWarnings = 10;
 
     private readonly string _file;
     private readonly bool _isForkForm;
@@ -63,6 +63,7 @@ internal sealed class YamlKeys
             throw Error(node.Place, $"all keys together have more than {MostCharactersOfKeys} characters");
         }
 
+        WarnOfLostText(node, path);
         switch (node)
         {
             case YamlNode.Scalar scalar when TextOf(scalar) is { } value:
@@ -89,7 +90,7 @@ internal sealed class YamlKeys
     {
         var merged = new List<(string Name, YamlNode Value)>();
         var own = new List<(string Name, YamlNode Value)>();
-        var lines = new Dictionary<string, int>(StringComparer.Ordinal);
+        var earlier = new Dictionary<string, (int Line, YamlNode Value)>(StringComparer.Ordinal);
         foreach (var (key, value) in map.Entries)
         {
             string name = TextOf(key) ?? throw Error(key.Place, "a key is no plain text: put it in quotes");
@@ -100,14 +101,45 @@ internal sealed class YamlKeys
             }
 
             own.Add((name, value));
-            if (!lines.TryAdd(name, key.Place.Line) && _warnings.Count < MostRepeatsNamed)
+            WarnOfInvisibleCharacters(key.Place, name);
+            if (!earlier.TryAdd(name, (key.Place.Line, value)) && _warnings.Count < MostWarnings)
             {
-                Warn(key.Place, $"{GoQuote.Quote(name)} is also in line {lines[name]}, and of two values for a key only the last counts");
+                bool areValues = TextOf(value) is not null && TextOf(earlier[name].Value) is not null;
+                string result = areValues ? "of two values for a key only the last counts" : "the keys of both are merged";
+                Warn(key.Place, $"{GoQuote.Quote(name)} is also in line {earlier[name].Line}, and {result}");
             }
         }
 
         // The map's own entries have priority over merged ones.
-        return [.. merged.Where(entry => !lines.ContainsKey(entry.Name)), .. own];
+        return [.. merged.Where(entry => !earlier.ContainsKey(entry.Name)), .. own];
+    }
+
+    /// <summary>A password may begin with ! or &amp;. The warning does not repeat it.</summary>
+    private void WarnOfLostText(YamlNode node, string path)
+    {
+        if (node is not YamlNode.Scalar { IsPlain: true } scalar || _warnings.Count >= MostWarnings)
+        {
+            return;
+        }
+
+        if (scalar.Tag is ['!', ..] || (scalar.Tag is not null && scalar.Value.Length == 0 && IsNull(scalar)))
+        {
+            Warn(node.Place, $"the word with ! is a tag and no part of the value of {path}: put the value in quotes");
+        }
+        else if (scalar is { Anchor: not null, Value: "" })
+        {
+            Warn(node.Place, $"the word with & is an anchor, so {path} has no value: put the value in quotes");
+        }
+    }
+
+    private void WarnOfInvisibleCharacters(YamlPlace place, string name)
+    {
+        bool hasMark = name.Contains('\uFEFF', StringComparison.Ordinal);
+        if ((hasMark || name is ['\u00A0', ..]) && _warnings.Count < MostWarnings)
+        {
+            string advice = hasMark ? "a byte order mark: remove it" : "a no-break space: indent with plain spaces";
+            Warn(place, $"the name {GoQuote.Quote(name)} contains {advice}");
+        }
     }
 
     private IEnumerable<(string Name, YamlNode Value)> MergedEntries(YamlNode value) => value switch

@@ -37,7 +37,7 @@ internal static class CollectionFunctions
     {
         if (value.Data is GoSlice { TypeName: GoTypes.StringSlice or KeyPair.SliceType } slice)
         {
-            slice.Elements.Reverse();
+            slice.ElementsToChange().Reverse();
         }
 
         return value;
@@ -47,7 +47,7 @@ internal static class CollectionFunctions
     {
         var slice = (GoSlice)value.Data!;
         object?[] sorted = [.. slice.Elements.ToArray().OrderBy(length)];
-        sorted.CopyTo(slice.Elements);
+        sorted.CopyTo(slice.ElementsToChange());
         return slice;
     }
 }

@@ -74,7 +74,7 @@ internal static class ForkFunctions
         var numbers = NumberFunctions.Sequence(Math.Min(first, last), Math.Max(first, last));
         if (first > last)
         {
-            numbers.Elements.Reverse();
+            numbers.ElementsToChange().Reverse();
         }
 
         return numbers;
@@ -88,7 +88,13 @@ internal static class ForkFunctions
         }
 
         Limits.CheckText(long.CreateSaturating((Int128)count * text.Length));
-        return string.Concat(Enumerable.Repeat(text, (int)count));
+        return string.Create((int)count * text.Length, text, static (result, part) =>
+        {
+            for (int at = 0; at < result.Length; at += part.Length)
+            {
+                part.CopyTo(result[at..]);
+            }
+        });
     }
 
     /// <summary>Indents empty lines too, and so also the end behind a last newline.</summary>

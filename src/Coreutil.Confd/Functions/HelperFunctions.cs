@@ -33,8 +33,11 @@ internal static class HelperFunctions
     /// Defines a function of upstream confd that is not supported. Its error explains that decryption was removed from confd after 0.16 and is not available
     /// here.
     /// </summary>
-    private static TemplateFunction Encrypted(string name) => Define(
-        name, [GoTypes.String], _ => throw new FunctionException("encrypted values cannot be read: this confd has no -secret-keyring; decrypt them before they are stored"));
+    private static TemplateFunction Encrypted(string name) =>
+        Define(name, [GoTypes.String], _ => throw NoDecryption()) with { Check = _ => throw NoDecryption() };
+
+    private static FunctionException NoDecryption() =>
+        new("encrypted values cannot be read: this confd has no -secret-keyring; decrypt them before they are stored");
 
     /// <summary>Converts to an integer. Numbers from JSON are floating-point, but add and seq accept only integers.</summary>
     private static long ToInt(object? data) => data switch

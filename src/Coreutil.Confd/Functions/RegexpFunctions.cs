@@ -12,13 +12,23 @@ internal sealed class RegexpFunctions(long mostSteps = Limits.MostSteps)
     private readonly Dictionary<string, GoRegexp> _compiled = new(StringComparer.Ordinal);
     private long _steps;
 
-    public IEnumerable<TemplateFunction> All =>
+    public IEnumerable<TemplateFunction> All => Functions.Select(function => function with { Check = CheckPattern });
+
+    private IEnumerable<TemplateFunction> Functions =>
     [
         Define("regexMatch", [GoTypes.String, GoTypes.String], values => Compile(values[0]).Find(Text(values[1])) is not null),
         Define("regexFind", [GoTypes.String, GoTypes.String], values => Compile(values[0]).Find(Text(values[1])) ?? ""),
         Define("regexReplaceAll", [GoTypes.String, GoTypes.String, GoTypes.String], values =>
             Compile(values[0]).ReplaceAll(Text(values[1]), Text(values[2]))),
     ];
+
+    private void CheckPattern(string? pattern)
+    {
+        if (pattern is not null)
+        {
+            _ = Compile(Value.Of(pattern));
+        }
+    }
 
     /// <summary>Keeps the latest expressions, because a loop uses the same ones in each round.</summary>
     private GoRegexp Compile(Value pattern)

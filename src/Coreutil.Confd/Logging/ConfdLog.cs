@@ -134,6 +134,9 @@ public static partial class ConfdLog
     [LoggerMessage(50, LogLevel.Information, "The reload_cmd of {Path} waits for its min_reload_interval")]
     public static partial void ReloadPostponed(this ILogger log, string path);
 
+    [LoggerMessage(52, LogLevel.Information, "The config file {Path} is missing, so only the flags count")]
+    public static partial void ConfigFileMissing(this ILogger log, string path);
+
     [LoggerMessage(51, LogLevel.Warning, "Resource {Path} is skipped, because an earlier one failed")]
     public static partial void ResourceSkipped(this ILogger log, string path);
 }

@@ -24,7 +24,7 @@ internal static class BackendTable
             Nodes = fields.Texts("nodes"),
             Scheme = Filled(fields.Text("scheme")) ?? "http",
             Separator = fields.Text("separator"),
-            Username = usesBasicAuth ? username : null,
+            Username = usesBasicAuth || backend == "redis" ? username : null,
             Password = usesBasicAuth || backend == "redis" ? password : null,
             ClientCertificate = Filled(fields.Text("client_cert")),
             ClientKey = Filled(fields.Text("client_key")),

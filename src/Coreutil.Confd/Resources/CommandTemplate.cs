@@ -27,6 +27,19 @@ internal static partial class CommandTemplate
     /// <summary>True if the template named an unknown field. The shell would read Go's text for that as a redirection.</summary>
     public static bool LacksValue(string filled) => filled.Contains("<no value>", StringComparison.Ordinal);
 
+    /// <summary>False also for an invalid template, which <see cref="Fill"/> reports.</summary>
+    public static bool NamesUnknownField(string command)
+    {
+        try
+        {
+            return !LacksValue(command) && LacksValue(Fill("command", command, "source", "destination"));
+        }
+        catch (TemplateException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Returns <c>{{.src}}</c> and <c>{{.dest}}</c>, as far as the command has them.</summary>
     public static IEnumerable<string> PlaceholdersIn(string command) =>
         Placeholder().Matches(command).Select(found => "{{" + found.Groups[1].Value + "}}").Distinct();

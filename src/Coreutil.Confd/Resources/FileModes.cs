@@ -35,6 +35,11 @@ internal static class FileModes
         return isMeantAsDecimal ? null : "0" + text;
     }
 
+    /// <summary>True if the mode has a bit such as setuid, which <see cref="Parse"/> drops.</summary>
+    public static bool HasHighBits(string text) => GoInteger.Read(text, out long value) is null && value > PermissionBits;
+
+    public static bool IsNumber(string text) => GoInteger.Read(text, out _) is null;
+
     /// <summary>Formats the mode like <c>ls -l</c>: <c>-rw-r--r--</c>.</summary>
     public static string Describe(UnixFileMode mode) => "-" + string.Create(9, (int)mode, static (text, bits) =>
     {

@@ -28,11 +28,22 @@ internal readonly record struct FileOwner(uint User, uint Group)
 
     /// <summary>
     /// Converts the settings to numbers. They may be numbers or names from /etc/passwd and /etc/group. A missing value and -1 mean
-    /// confd's own user and group. So does an unknown name, which is reported to <paramref name="onUnknown"/>.
+    /// confd's own user and group. An unknown name is reported to <paramref name="onUnknown"/>. A misspelling must not take a file from
+    /// its program, so <paramref name="present"/>, the owner of the existing file, then stands in for confd's.
     /// </summary>
-    public static FileOwner Resolve(string? user, string? group, Action<string> onUnknown) => new(
-        Identifier(user, "/etc/passwd", "user", onUnknown) ?? LibC.GetUser(),
-        Identifier(group, "/etc/group", "group", onUnknown) ?? LibC.GetGroup());
+    public static FileOwner Resolve(string? user, string? group, Action<string> onUnknown, FileOwner? present = null)
+    {
+        var fallback = Effective;
+        uint? userId = Identifier(user, "/etc/passwd", "user", Report);
+        uint? groupId = Identifier(group, "/etc/group", "group", Report);
+        return new(userId ?? fallback.User, groupId ?? fallback.Group);
+
+        void Report(string unknown)
+        {
+            fallback = present ?? Effective;
+            onUnknown(unknown);
+        }
+    }
 
     public override string ToString() => $"{User}:{Group}";
 

@@ -95,6 +95,7 @@ internal sealed class ResourceCatalog(ConfdSettings settings, BackendPool backen
 
         log.LoadingResources(settings.ConfigDirectory);
         string[] paths = [.. ResourceFile.Discover(settings.ConfigDirectory)];
+        Warn(ResourceFile.FindMisnamed(settings.ConfigDirectory));
         foreach (string path in paths)
         {
             log.FoundTemplate(path);

@@ -77,6 +77,13 @@ internal sealed record ResourceFile
                 .Order(StringComparer.Ordinal);
     }
 
+    /// <summary>Finds files below conf.d that were probably saved as resources, but whose names do not count.</summary>
+    public static IEnumerable<Finding> FindMisnamed(string configDirectory) =>
+        from path in Directory.EnumerateFiles(System.IO.Path.Combine(configDirectory, "conf.d"), "*", SearchOption.AllDirectories)
+        where !path.EndsWith("toml", StringComparison.Ordinal)
+        where path.EndsWith(".toml", StringComparison.OrdinalIgnoreCase) || path.EndsWith(".toml.txt", StringComparison.OrdinalIgnoreCase)
+        select new Finding($"{path} is skipped, because its name does not end in .toml: rename it", IsMistake: false);
+
     /// <summary>Finds resources that write the same file. They undo each other's work, so each pass would replace it and reload.</summary>
     public static IEnumerable<Finding> FindSharedDestinations(IEnumerable<ResourceFile> resources) =>
         from resource in resources

@@ -31,7 +31,7 @@ internal sealed class ResourceReader
     private ResourceReader(TomlDocument document, ConfdSettings settings)
     {
         (_document, _settings) = (document, settings);
-        _fields = new TomlFields(document, TemplateTable, _errors);
+        _fields = new TomlFields(document, TemplateTable, _errors) { ShowsRightForm = settings.IsForkForm };
     }
 
     /// <exception cref="ConfdException">The file cannot be read, or is no TOML.</exception>
@@ -77,16 +77,52 @@ internal sealed class ResourceReader
             FindPlaceholders(resource);
         }
 
-        if (FileModes.LikelyMeaning(resource.Mode) is { } meant)
-        {
-            string mode = _fields.Subject("mode", $"mode = \"{resource.Mode}\"");
-            string result = FileModes.Describe(FileModes.Parse(resource.Mode));
-            _findings.Add(new($"{mode} is a decimal number and gives {result}, did you mean \"{meant}\"?"));
-        }
-
+        CheckMode(resource.Mode);
+        CheckFieldsOfCheckCommand(resource);
         FindUnreadKeys();
         _findings.AddRange(_document.Repetitions);
         return new ResourceReading(resource, [.. _errors], [.. _findings]);
+    }
+
+    private void CheckMode(string text)
+    {
+        string mode = _fields.Subject("mode", $"mode = \"{text}\"");
+        if (FileModes.LikelyMeaning(text) is { } meant)
+        {
+            string result = FileModes.Describe(FileModes.Parse(text));
+            _findings.Add(new($"{mode} is a decimal number and gives {result}, did you mean \"{meant}\"?"));
+        }
+        else if (FileModes.HasHighBits(text))
+        {
+            RefuseOrWarn("mode", "has bits above 0777, such as setuid, which confd does not set: remove them");
+        }
+        else if (text.Length > 0 && !FileModes.IsNumber(text) && (_settings.IsForkForm || text.All(char.IsAsciiDigit)))
+        {
+            // The error follows when the resource runs, in upstream confd's words and without a place.
+            _findings.Add(new($"{mode} is no octal number such as \"0644\"", IsMistake: false));
+        }
+    }
+
+    private void CheckFieldsOfCheckCommand(ResourceFile resource)
+    {
+        if (CommandTemplate.NamesUnknownField(resource.CheckCommand))
+        {
+            string known = _settings.IsForkForm ? "{{.src}} and {{.dest}}" : "{{.src}}";
+            RefuseOrWarn("check_cmd", "knows only " + known + ": correct the field, or write {{`{{.Name}}`}} to pass braces on");
+        }
+    }
+
+    /// <summary>A call in upstream's form keeps upstream's result, so it only warns.</summary>
+    private void RefuseOrWarn(string key, string complaint)
+    {
+        if (_settings.IsForkForm)
+        {
+            _fields.RefuseValue(key, $"{key} {complaint}");
+        }
+        else
+        {
+            _findings.Add(new($"{_fields.Subject(key)} {complaint}"));
+        }
     }
 
     private ResourceFile ReadCommonKeys()
@@ -220,7 +256,7 @@ internal sealed class ResourceReader
 
     private ConfdSettings? ReadBackend()
     {
-        var fields = new TomlFields(_document, BackendTable.Name, _errors);
+        var fields = new TomlFields(_document, BackendTable.Name, _errors) { ShowsRightForm = true };
         var backend = BackendTable.Read(fields, _settings);
         if (fields.Exists && backend is null)
         {
@@ -261,8 +297,19 @@ internal sealed class ResourceReader
 
         foreach (var (key, _) in _fields.Unread)
         {
-            _findings.Add(_keysOfFork.Contains(key) ? new(ForkRules.NotRead(_fields.Subject(key))) : _fields.Unknown(key));
+            _findings.Add(FindingOfTemplate(key));
         }
+    }
+
+    private Finding FindingOfTemplate(string key)
+    {
+        if (key.Equals(BackendTable.Name, StringComparison.OrdinalIgnoreCase))
+        {
+            string subject = _document.Subject(TomlDocument.Top, $"{TemplateTable}.{key}", $"{key} within [template]");
+            return new($"{subject} has no effect: write a table [backend], which a call of the form \"confd BACKEND\" reads");
+        }
+
+        return _keysOfFork.Contains(key) ? new(ForkRules.NotRead(_fields.Subject(key))) : _fields.Unknown(key);
     }
 
     private Finding? FindingOfTop(string key, object value)

@@ -52,7 +52,14 @@ internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILog
         var existing = FileOwner.IsFile(resource.Destination) ? File.GetUnixFileMode(resource.Destination) : FileModes.Default;
         var mode = resource.Mode.Length > 0 ? FileModes.Parse(resource.Mode) : existing;
         var owner = FileOwner.Resolve(
-            resource.Owner, resource.Group, unknown => WarnOnce($"{resource.Path}: {unknown}, so the file gets that of confd"));
+            resource.Owner, resource.Group,
+            unknown => WarnOnce($"{resource.Path}: {unknown}, so an existing file keeps its own, and a new one gets that of confd"),
+            FileOwner.Of(resource.Destination));
+        if (resource.Destination.Length == 0)
+        {
+            WarnOnce($"{resource.Path}: no dest: add a line such as dest = \"/etc/app.conf\" below [template]");
+        }
+
         byte[] content = await RenderAsync(resource, cancel);
         OutputFormats.Check(resource, content);
         if (resource.CreatesDirectories && !TryMakeDirectory(resource.Destination))

@@ -49,6 +49,10 @@ internal sealed partial class TomlDocument
         }
     }
 
+    /// <summary>At its limit of depth, the library advises an option that a user cannot set.</summary>
+    public static string WithoutLibraryNames(string reason) =>
+        reason.Contains(nameof(TomlSerializerOptions), StringComparison.Ordinal) ? "the values are nested too deeply" : reason;
+
     public static object? Find(TomlTable? table, string key) =>
         table?.FirstOrDefault(field => field.Key.Equals(key, StringComparison.OrdinalIgnoreCase)).Value;
 
@@ -81,10 +85,10 @@ internal sealed partial class TomlDocument
         string text = inner.Message;
         if (PlaceAndReason().Matches(text) is [var first, ..])
         {
-            return $"{path}:{first.Groups[1].Value}:{first.Groups[2].Value}: {first.Groups[3].Value.TrimEnd('.')}";
+            return $"{path}:{first.Groups[1].Value}:{first.Groups[2].Value}: {WithoutLibraryNames(first.Groups[3].Value.TrimEnd('.'))}";
         }
 
-        return $"{path}: {text.Split('\n')[0]}";
+        return $"{path}: {WithoutLibraryNames(text.Split('\n')[0])}";
     }
 
     /// <summary>The text is valid TOML, so outside of strings and comments a line begins with a header, a key or an item.</summary>

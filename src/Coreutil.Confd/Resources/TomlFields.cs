@@ -29,6 +29,9 @@ internal sealed class TomlFields
         }
     }
 
+    /// <summary>Adds the right form to upstream confd's text for a wrong type.</summary>
+    public bool ShowsRightForm { get; init; }
+
     public bool Exists => _table is not null;
 
     /// <summary>The names that were asked for so far.</summary>
@@ -120,8 +123,17 @@ internal sealed class TomlFields
             _ => "table",
         };
         string mismatch = $"incompatible types: TOML value has type {found}; destination has type {wanted}";
-        Refuse($"toml: {Line(name)}(last key \"{_tableName}.{name}\"): {mismatch}");
+        Refuse($"toml: {Line(name)}(last key \"{_tableName}.{name}\"): {mismatch}{(ShowsRightForm ? RightForm(name, value, wanted) : "")}");
     }
+
+    private static string RightForm(string name, object value, string wanted) => (value, wanted) switch
+    {
+        (long, "string") when name == "mode" => "; write it in quotes and with a zero, such as mode = \"0644\"",
+        (_, "string") => "; write it in quotes",
+        (string, "slice") => $"; write it in brackets: {name} = [\"...\"]",
+        (string, _) => "; write it without quotes",
+        _ => "",
+    };
 
     private void Refuse(string reason) => _errors.Add(ConfdException.InResource(_document.Path, reason));
 

@@ -46,6 +46,7 @@ internal static class Builtins
                 '\0' => GoText.FromRune(Rune.ReplacementChar),
                 _ => c.ToString(),
             });
+            Limits.CheckText(escaped.Length);
         }
 
         return escaped.ToString();
@@ -69,6 +70,7 @@ internal static class Builtins
                 < 0x20 or >= 0x80 => $"\\u{rune.Value:X4}",
                 _ => bytes,
             });
+            Limits.CheckText(escaped.Length);
         }
 
         return escaped.ToString();
@@ -90,6 +92,7 @@ internal static class Builtins
             else
             {
                 escaped.Append(CultureInfo.InvariantCulture, $"%{(int)c:X2}");
+                Limits.CheckText(escaped.Length);
             }
         }
 

@@ -14,6 +14,7 @@ internal sealed class Evaluator(Template main, long mostSteps)
 
     private readonly StringBuilder _output = new();
     private readonly HashSet<string> _including = new(StringComparer.Ordinal);
+    private readonly HeldValues _held = new();
     private List<(string Name, Value Value)> _variables = [];
     private Template _template = main;
     private string _executing = main.Name;
@@ -32,11 +33,14 @@ internal sealed class Evaluator(Template main, long mostSteps)
     public string Run(Value data)
     {
         _variables = [("$", data)];
+        HoldVariables();
         _definition = _template.Find(_executing)
             ?? throw new TemplateException($"template: {_executing}: {GoText.Quote(_executing)} is an incomplete or empty template");
         WalkAll(data, _definition.Body);
         return _output.ToString();
     }
+
+    private void HoldVariables() => _held.Hold(_variables.Select(variable => variable.Value));
 
     private Flow WalkAll(Value dot, ImmutableArray<Node> nodes)
     {
@@ -97,14 +101,15 @@ internal sealed class Evaluator(Template main, long mostSteps)
 
     private void Write(string text)
     {
-        _output.Append(_output.Length + (long)text.Length <= Limits.LongestText ? text : throw Fail(Limits.TooLong));
+        bool fits = _output.Length + (long)text.Length <= Limits.LongestOutput;
+        _output.Append(fits ? text : throw Fail($"text of more than {Limits.LongestOutput} bytes"));
     }
 
     private string Printed(Value value)
     {
         try
         {
-            return GoFormat.Sprint(value.Data);
+            return value.Data as string ?? GoFormat.Sprint(value.Data);
         }
         catch (FunctionException tooLong)
         {
@@ -117,7 +122,9 @@ internal sealed class Evaluator(Template main, long mostSteps)
         int scope = _variables.Count;
         var value = EvaluatePipeline(dot, branch.Pipe);
         bool isTrue = !value.IsMissing && GoTypes.IsTrue(value.Data);
+        _held.Hold([value]);
         var flow = WalkAll(isTrue && branch.MovesDot ? value : dot, isTrue ? branch.Body : branch.Otherwise);
+        _held.Release();
         PopVariables(scope);
         return flow;
     }
@@ -127,6 +134,7 @@ internal sealed class Evaluator(Template main, long mostSteps)
         int scope = _variables.Count;
         var value = EvaluatePipeline(dot, range.Pipe);
         var items = Items(value, range.Pipe.Variables.Length);
+        _held.Hold([value]);
         int loopScope = _variables.Count;
         bool isEmpty = true;
         var flow = Flow.Normal;
@@ -142,6 +150,8 @@ internal sealed class Evaluator(Template main, long mostSteps)
                 break;
             }
         }
+
+        _held.Release();
 
         // In Go, a break in the else branch ends only this range. A continue there belongs to the enclosing loop.
         flow = isEmpty ? WalkAll(dot, range.Otherwise) : Flow.Normal;
@@ -215,7 +225,9 @@ internal sealed class Evaluator(Template main, long mostSteps)
         var (variables, executing, definition) = (_variables, _executing, _definition);
         _depth++;
         (_variables, _executing, _definition) = ([("$", argument)], name, called);
+        HoldVariables();
         WalkAll(argument, called.Body);
+        _held.Release();
         (_variables, _executing, _definition) = (variables, executing, definition);
         _depth--;
     }
@@ -238,6 +250,7 @@ internal sealed class Evaluator(Template main, long mostSteps)
             WalkDefinition(name, () => argument);
         }
 
+        Limits.CheckText(_output.Length - start);
         string text = _output.ToString(start, _output.Length - start);
         _output.Length = start;
         return Value.Of(text);
@@ -407,6 +420,7 @@ internal sealed class Evaluator(Template main, long mostSteps)
         }
 
         var values = new Value[arguments.Length + (final is null ? 0 : 1)];
+        _held.Hold(values);
         for (int i = 0; i < arguments.Length; i++)
         {
             values[i] = EvaluateArgument(dot, function.ParameterType(i), arguments[i]);
@@ -419,16 +433,14 @@ internal sealed class Evaluator(Template main, long mostSteps)
 
         try
         {
-            if (function.IsInclude)
-            {
-                _at = node;
-                return Include(values);
-            }
-
+            _at = function.IsInclude ? node : _at;
             long? cost = function.Cost?.Invoke(values);
-            var made = function.Body(values);
+            var made = function.IsInclude ? Include(values) : function.Body(values);
             Limits.CheckText(made.Data is string text ? text.Length : 0);
-            Step(cost ?? Limits.CostOf(made));
+            long steps = cost ?? Limits.CostOf(made);
+            Step(steps);
+            _held.Release();
+            _held.Add(made, values, steps);
             return made;
         }
         catch (FunctionException refused)

@@ -57,7 +57,7 @@ internal static class GoTypes
 /// <summary>
 /// A slice like in Go: a view on shared elements. <c>reverse</c> changes the elements for all views, and <c>slice</c> can extend a view up to its capacity.
 /// </summary>
-internal sealed class GoSlice(string typeName, object?[] elements, int start, int length)
+internal sealed class GoSlice(string typeName, SliceStorage storage, int start, int length)
 {
     public GoSlice(string typeName, IEnumerable<object?> elements)
         : this(typeName, [.. elements])
@@ -65,7 +65,7 @@ internal sealed class GoSlice(string typeName, object?[] elements, int start, in
     }
 
     private GoSlice(string typeName, object?[] elements)
-        : this(typeName, elements, 0, elements.Length)
+        : this(typeName, new SliceStorage(elements), 0, elements.Length)
     {
     }
 
@@ -82,36 +82,45 @@ internal sealed class GoSlice(string typeName, object?[] elements, int start, in
     /// <summary>The place behind the last element is free. Of all views on the same elements, only the longest has it.</summary>
     public bool HasRoom { get; private set; }
 
-    public int Capacity => elements.Length - start;
+    public int Capacity => AllItems.Length - start;
 
-    public Span<object?> Elements => elements.AsSpan(start, length);
+    /// <summary>All that this view keeps in memory, also outside its bounds.</summary>
+    public object?[] AllItems => storage.Items;
+
+    public ReadOnlySpan<object?> Elements => AllItems.AsSpan(start, length);
 
     public Value this[int index] => UnderlyingName == GoTypes.InterfaceSlice
-        ? Value.Interface(elements[start + index])
-        : Value.Of(elements[start + index]!);
+        ? Value.Interface(AllItems[start + index])
+        : Value.Of(AllItems[start + index]!);
 
-    public GoSlice Slice(int from, int to) => new(typeName, elements, start + from, to - from);
+    public Span<object?> ElementsToChange() => storage.ItemsToChange().AsSpan(start, length);
 
-    public GoSlice Slice(int from, int to, int capacityEnd) => new(typeName, elements[..(start + capacityEnd)], start + from, to - from);
+    /// <summary>Returns a list that behaves like a copy, but copies the elements only when it is changed.</summary>
+    public GoSlice Borrow() => new(typeName, new SliceStorage(AllItems, isBorrowed: true), start, length) { IsNil = IsNil };
 
-    public GoSlice As(string otherType) => new(otherType, elements, start, length) { IsNil = IsNil };
+    public GoSlice Slice(int from, int to) => new(typeName, storage, start + from, to - from);
 
-    public GoSlice NilIfEmpty() => new(typeName, elements, start, length) { IsNil = length == 0 };
+    public GoSlice Slice(int from, int to, int capacityEnd) =>
+        new(typeName, new SliceStorage(AllItems[..(start + capacityEnd)]), start + from, to - from);
+
+    public GoSlice As(string otherType) => new(otherType, storage, start, length) { IsNil = IsNil };
+
+    public GoSlice NilIfEmpty() => new(typeName, storage, start, length) { IsNil = length == 0 };
 
     /// <summary>Returns a longer slice. A copy reserves as much room again, so a loop of appends takes linear time.</summary>
     public GoSlice Append(object? element)
     {
         Limits.CheckList(length + 1, "append");
-        var (target, first) = (elements, start);
+        var (target, first) = (storage, start);
         if (!HasRoom)
         {
-            (target, first) = (new object?[Math.Max(1, 2 * length)], 0);
-            Elements.CopyTo(target);
+            (target, first) = (new SliceStorage(new object?[Math.Max(1, 2 * length)]), 0);
+            Elements.CopyTo(target.Items);
         }
 
         HasRoom = false;
-        target[first + length] = element;
-        return new GoSlice(typeName, target, first, length + 1) { HasRoom = first + length + 1 < target.Length };
+        target.Items[first + length] = element;
+        return new GoSlice(typeName, target, first, length + 1) { HasRoom = first + length + 1 < target.Items.Length };
     }
 
     public static GoSlice OfStrings(IEnumerable<string> strings) => new(GoTypes.StringSlice, strings);

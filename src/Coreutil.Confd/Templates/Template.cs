@@ -91,26 +91,26 @@ internal sealed class Template
             : throw new FunctionException($"template {GoText.Quote(name)} not defined, and neither templates nor partials has such a file");
     }
 
-    /// <summary>Returns what is wrong with the files that this one includes by a constant name, and with those that they include.</summary>
-    public List<string> CheckIncludes()
+    /// <summary>Returns the calls that always fail, in this file and in those that it includes by a constant name.</summary>
+    public List<string> CheckCalls()
     {
         var faults = new List<string>();
         var seen = new HashSet<string>(StringComparer.Ordinal);
         var waiting = new Queue<Template>([this]);
         while (waiting.TryDequeue(out var template))
         {
-            foreach (var (name, line) in template.ConstantIncludes())
+            foreach (var (word, constant) in template.Calls())
             {
                 try
                 {
-                    if (template.FindIncluded(name) is { } file && seen.Add(file.Name))
+                    if (template.CheckCall(word.Text, constant) is { } file && seen.Add(file.Name))
                     {
                         waiting.Enqueue(file);
                     }
                 }
                 catch (FunctionException fault)
                 {
-                    faults.Add(GoText.ToUtf16($"template: {template.Name}:{line}: include: {fault.Message}"));
+                    faults.Add(GoText.ToUtf16($"template: {template.Name}:{word.Line}: {word.Text}: {fault.Message}"));
                 }
             }
         }
@@ -123,12 +123,29 @@ internal sealed class Template
 
     public TemplateFunction Function(string name) => _functions[name];
 
-    private IEnumerable<(string Name, int Line)> ConstantIncludes()
+    /// <summary>The names of functions and the word <c>template</c>, each with its first argument if that is a constant text.</summary>
+    private IEnumerable<(Token Word, string? Constant)> Calls()
     {
         Token[] words = [.. Lexer.Tokenize(_definitions[Name].Text, _delimiters).Where(token => token.Kind != TokenKind.Space)];
         return words.Zip(words.Skip(1))
-            .Where(pair => pair is ({ Kind: TokenKind.Identifier, Text: "include" }, { Kind: TokenKind.String or TokenKind.RawString }))
-            .Select(pair => (GoUnquote.Text(pair.Second.Text)!, pair.Second.Line));
+            .Where(pair => pair.First.Kind is TokenKind.Identifier or TokenKind.Template)
+            .Select(pair => (pair.First, ConstantOf(pair.Second)));
+    }
+
+    private static string? ConstantOf(Token token) =>
+        token.Kind is TokenKind.String or TokenKind.RawString ? GoUnquote.Text(token.Text) : null;
+
+    /// <summary>Returns the file that the call includes, or null.</summary>
+    /// <exception cref="FunctionException">The call always fails.</exception>
+    private Template? CheckCall(string word, string? constant)
+    {
+        if (word == "template" && constant is not null && Find(constant) is null && FaultOf(constant) is null)
+        {
+            throw new FunctionException($"{GoText.Quote(constant)} is neither defined nor a partial");
+        }
+
+        _functions.GetValueOrDefault(word)?.Check?.Invoke(constant);
+        return word == "include" && constant is not null ? FindIncluded(constant) : null;
     }
 
     private Template ParseIncluded(TemplateSource source)

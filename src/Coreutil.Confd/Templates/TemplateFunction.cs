@@ -20,7 +20,10 @@ internal sealed record TemplateFunction(string Name, ImmutableArray<string> Para
     public bool IsInclude { get; init; }
 
     /// <summary>Returns the steps that a call with these arguments counts as. Null: the size of the result counts.</summary>
-    public Func<Value[], long>? Cost { get; init; }
+    public Func<Value[], long?>? Cost { get; init; }
+
+    /// <summary>For <c>-validate</c>: throws if a call must fail. It gets the first argument if that is a constant text.</summary>
+    public Action<string?>? Check { get; init; }
 
     public int FixedCount => Parameters.Length - (IsVariadic ? 1 : 0);
 

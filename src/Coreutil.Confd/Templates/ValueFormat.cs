@@ -321,6 +321,7 @@ internal static class ValueFormat
     private static void Pad(StringBuilder text, FormatFlags flags, string body)
     {
         int missing = flags.Width is { } width ? Math.Max(0, width - GoText.RuneCount(body)) : 0;
+        Limits.CheckText((long)text.Length + body.Length + missing);
         if (flags.Minus)
         {
             text.Append(body).Append(' ', missing);

@@ -73,6 +73,15 @@ public sealed class ValidationTests : IDisposable
         Assert.All(mistakes.Zip(_workshop.Log), pair => Assert.Contains(pair.First, pair.Second, StringComparison.Ordinal));
     }
 
+    [Fact]
+    public void A_dest_that_is_a_directory_is_a_fault()
+    {
+        _workshop.Resource("partials", "");
+
+        Assert.Equal(1, Run(""));
+        Assert.EndsWith("is a directory: add the name of the file", Assert.Single(_workshop.Log), StringComparison.Ordinal);
+    }
+
     private int Run(string toml)
     {
         File.WriteAllText(_workshop["confd.toml"], toml);

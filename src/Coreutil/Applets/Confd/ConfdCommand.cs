@@ -31,8 +31,14 @@ internal static class ConfdCommand
             var toml = ConfdToml.Load(flags.ConfigFile(parsed), flags.IsForkForm(parsed));
             var settings = flags.Settings(parsed, toml, context);
             var format = settings.IsForkForm && flags.OfFork.LogsJson(parsed, toml) ? JsonLine : LineFormatOf(context);
-            using var logs = LineLoggerProvider.CreateFactory(context.Error, format, LevelOf(flags.LogLevel(parsed, toml)), context.Time);
+            var level = LevelOf(flags.LogLevel(parsed, toml));
+            using var logs = LineLoggerProvider.CreateFactory(context.Error, WithoutPasswords(format), level, context.Time);
             var log = logs.CreateLogger("confd");
+            if (flags.NamesConfigFile(parsed))
+            {
+                CheckConfigFile(flags.ConfigFile(parsed), settings, log);
+            }
+
             CheckKeyring(flags.SecretKeyring(parsed, toml), log);
             Warn(flags.Warnings(parsed, settings, context), log);
             if (flags.AsksForValidation(parsed))
@@ -46,7 +52,7 @@ internal static class ConfdCommand
             }
 
             Warn(toml.Findings.Select(finding => finding.Text), log);
-            if (toml.Refusals.ToArray() is [_, ..] refusals)
+            if (toml.Refusals(settings).ToArray() is [_, ..] refusals)
             {
                 throw new ConfdException(string.Join("; ", refusals));
             }
@@ -55,10 +61,29 @@ internal static class ConfdCommand
         }
         catch (ConfdException fault)
         {
-            early.CreateLogger("confd").Fatal(fault.Message);
+            early.CreateLogger("confd").Fatal(NodeAddress.WithoutPasswords(fault.Message));
             return ExitCode.Failure;
         }
     }
+
+    /// <summary>Upstream confd runs without a missing file and has no warning for it, so its form only gets a note.</summary>
+    private static void CheckConfigFile(string path, ConfdSettings settings, ILogger log)
+    {
+        if (File.Exists(path))
+        {
+            return;
+        }
+
+        if (settings.IsForkForm)
+        {
+            throw new ConfdException($"the config file {path} is missing: correct --config-file or CONFD_CONFIG_FILE");
+        }
+
+        log.ConfigFileMissing(path);
+    }
+
+    private static LineFormat WithoutPasswords(LineFormat format) =>
+        (now, level, category, message) => format(now, level, category, NodeAddress.WithoutPasswords(message));
 
     private static void Warn(IEnumerable<string> warnings, ILogger log)
     {

@@ -100,13 +100,16 @@ internal sealed class ConfdFlags
 
     public string ConfigFile(ParseResult parsed) => parsed.GetRequiredValue(_configFile);
 
+    public bool NamesConfigFile(ParseResult parsed) => IsGiven(parsed, _configFile) && ConfigFile(parsed).Length > 0;
+
     /// <summary>Returns the settings. The order of priority is flags, confd.toml, environment, defaults (as documented, see docs/differences.md).</summary>
     public ConfdSettings Settings(ParseResult parsed, ConfdToml toml, AppletContext context)
     {
         bool isForkForm = IsForkForm(parsed);
         string backend = CallWords.BackendOf(WordsOf(parsed)) ?? Pick(parsed, _backend, toml.Text("backend"));
         bool usesBasicAuth = Pick(parsed, _basicAuth, toml.Flag("basic_auth"));
-        bool usesPassword = usesBasicAuth || (isForkForm && backend == "redis");
+        bool isRedisOfFork = isForkForm && backend == "redis";
+        string? password = usesBasicAuth || isRedisOfFork ? Pick(parsed, _password, toml.Text("password")) : null;
         var settings = new ConfdSettings
         {
             IsForkForm = isForkForm,
@@ -122,8 +125,8 @@ internal sealed class ConfdFlags
             IsDryRun = (AsksForDiff(parsed) && !isForkForm) || Pick(parsed, _dryRun, toml.Flag("noop")),
             IsSyncOnly = Pick(parsed, _syncOnly, toml.Flag("sync-only")),
             KeepsStagedFiles = Pick(parsed, _keepStageFile, toml.Flag("keepstagefile")),
-            Username = usesBasicAuth ? Pick(parsed, _username, toml.Text("username")) : null,
-            Password = usesPassword ? Pick(parsed, _password, toml.Text("password")) : null,
+            Username = usesBasicAuth || backend == "redis" ? Pick(parsed, _username, toml.Text("username")) : null,
+            Password = isRedisOfFork && password is "" ? null : password,
             ClientCertificate = Filled(Pick(parsed, _certificate, toml.Text("client_cert"))) ?? context.Variable("CONFD_CLIENT_CERT"),
             ClientKey = Filled(Pick(parsed, _key, toml.Text("client_key"))) ?? context.Variable("CONFD_CLIENT_KEY"),
             CertificateAuthorities = Filled(Pick(parsed, _authorities, toml.Text("client_cakeys"))) ?? context.Variable("CONFD_CLIENT_CAKEYS"),

@@ -15,6 +15,11 @@ internal sealed class ConfdStyle : GoUsageStyle
     protected override CommandLineReading Read(Command root, AppletContext context, IReadOnlyList<string> arguments)
     {
         var result = GoFlags.Parse(arguments, name => Find(root, name), isInterspersed: true);
+        if (result is GoFlagResult.HelpRequested && arguments.Any(BackendNames.Supported.Contains))
+        {
+            ShowFlagsOfFork(root);
+        }
+
         if (result is not GoFlagResult.Parsed parsed)
         {
             return Answer(root, context, result);
@@ -34,6 +39,15 @@ internal sealed class ConfdStyle : GoUsageStyle
         return reading is CommandLineReading.Canonical canonical
             ? new CommandLineReading.Canonical([.. canonical.Arguments, "--", .. parsed.Words])
             : reading;
+    }
+
+    private static void ShowFlagsOfFork(Command root)
+    {
+        string[] names = [.. new ForkFlags().All.Select(option => option.Name)];
+        foreach (var option in root.Options.Where(option => names.Contains(option.Name)))
+        {
+            option.Hidden = false;
+        }
     }
 
     private static Option? Find(Command root, string name) => GoFlags.Find(root, name) ?? ForkFlags.FindRefused(name);

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Coreutil.Confd.Resources;
 using Coreutil.Core.CommandLine;
 using Coreutil.Tests.Confd;
+using Coreutil.Tests.Confd.Backends;
 
 namespace Coreutil.Tests.Applets.Confd;
 
@@ -20,7 +22,7 @@ public sealed class ConfdCallFormTests : IDisposable
     [InlineData("--onetime env", "", "top")]
     [InlineData("--onetime env --noop", "", "")]
     [InlineData("--onetime -backend env stray --noop", "", "")]
-    [InlineData("env --onetime", "backend = 'file'", "top")]
+    [InlineData("env --onetime", "backend = 'env'", "top")]
     [InlineData("env --onetime", "prefix = '/app'", "app")]
     [InlineData("CONFD_PREFIX=/prod env --onetime", "prefix = '/app'", "prod")]
     [InlineData("CONFD_PREFIX=/prod env --onetime --prefix /app", "", "app")]
@@ -79,6 +81,28 @@ public sealed class ConfdCallFormTests : IDisposable
     [InlineData("env", "", "[backend]\nbackend = 'env'\ndial_timeout = '1s'", 1, "line 7 dial_timeout is not supported")]
     [InlineData("env", "", "reload_cmd = 'docker inspect -f {{.Id}}'", 1, "reload_cmd knows only {{.src}} and {{.dest}}")]
     [InlineData("-backend env", "", "[backend]\nbackend = 'env'", 1, "[backend] in line 5 has no effect")]
+    [InlineData("env", "backend = 'vault'", "", 1, "backend in line 1 names vault, but the call names env")]
+    [InlineData("env --config-file @/none", "", "", 1, "/none is missing")]
+    [InlineData("-backend env -config-file @/none", "", "", 0, "/none is missing, so only the flags count")]
+    [InlineData("redis --username u", "", "", 1, "username is not supported for redis")]
+    [InlineData("redis --scheme https", "", "", 1, "scheme https is not supported for redis")]
+    [InlineData("redis --client-ca-keys ca", "", "", 1, "client-ca-keys is not supported for redis")]
+    [InlineData("-backend redis -username u", "", "", 0, "WARNING username is not supported for redis")]
+    [InlineData("env", "", "[backend]\nbackend = 'etcd'\nscheme = 'https'\nnodes = ['http://a']", 1, "scheme https has no effect")]
+    [InlineData("env", "", "mode = '04755'", 1, "line 5 mode has bits above 0777")]
+    [InlineData("-backend env", "", "mode = '01644'", 1, "mode in line 5 has bits above 0777")]
+    [InlineData("env", "", "check_cmd = 'cat {{.scr}}'", 1, "line 5 check_cmd knows only")]
+    [InlineData("-backend env", "", "check_cmd = 'cat {{.scr}}'", 1, "check_cmd in line 5 knows only {{.src}}")]
+    [InlineData("file", "", "", 1, "backend file needs --file")]
+    [InlineData("file --file @/conf.d/a.toml", "", "", 1, "a.toml: yaml: line")]
+    [InlineData("file --file @/none", "", "", 0, "/none does not exist here")]
+    [InlineData("etcd --node htp://a", "", "", 1, "node htp://a has a wrong scheme")]
+    [InlineData("env", "", "[backend]\nbackend = 'etcd'\nclient_cert = '/no/cert'", 0, "[backend]: /no/cert does not exist here")]
+    [InlineData("-backend env", "", "mode = '0999'", 1, "mode = \"0999\" in line 5 is no octal number")]
+    [InlineData("env", "", "mode = 644", 1, "such as mode = \"0644\"")]
+    [InlineData("env", "", "uid = '1'", 1, "write it without quotes")]
+    [InlineData("env", "", "[template.backend]", 1, "in line 5 has no effect: write a table [backend]")]
+    [InlineData("etcd --help", "", "", 0, "-failure-mode")]
     public async Task What_cannot_be_honoured_is_refused_by_name(string call, string toml, string lines, int exitCode, string refusal)
     {
         Write("a", Template, lines);
@@ -178,6 +202,109 @@ public sealed class ConfdCallFormTests : IDisposable
         Assert.Equal($"{_workshop["conf.d/a.toml"]}: unknown key \"", line.RootElement.GetProperty("msg").GetString());
     }
 
+    [Fact]
+    public async Task The_client_key_is_the_password_of_redis()
+    {
+        using var redis = new FakeRedis();
+        Write("a", Template);
+
+        await RunAsync($"redis --onetime --node {redis.Address} --client-key pw", "");
+
+        Assert.Equal("AUTH pw", redis.Asked.First());
+    }
+
+    [Theory]
+    [InlineData("redis --onetime", "redis://:s3cret@")]
+    [InlineData("redis --onetime", "u:a/s3cret@")]
+    [InlineData("etcd --validate", "htp://u:s3cret@")]
+    public async Task The_log_hides_the_password_of_a_node(string call, string start)
+    {
+        using var redis = new FakeRedis();
+        Write("a", Template);
+
+        var (_, _, error) = await RunAsync($"{call} --node {start}{redis.Address}", "");
+
+        Assert.Contains($":***@{redis.Address}", error, StringComparison.Ordinal);
+        Assert.DoesNotContain("s3cret", error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("toml", "a=1\na=2", "line 2: ")]
+    [InlineData("toml", "[a]\n[a]", "line 2: ")]
+    [InlineData("toml", "a=1\n[a]", "line 2: ")]
+    [InlineData("toml", "a = = 1", "line 1: ")]
+    [InlineData("toml", "a = {{repeat 50000 `[`}}", "the values are nested too deeply")]
+    [InlineData("yaml", "- a: 1\n  a: 2", "line 2: the key \"a\" is also in line 1")]
+    [InlineData("yaml", "a: 1\nb: {{\"\\xe9\"}}", "line 2: this line is not UTF-8")]
+    [InlineData("json", "{\n\"a\" 1}", "line 2, column 5: ")]
+    public async Task The_old_file_stays_if_the_text_breaks_its_format(string format, string template, string reason)
+    {
+        await File.WriteAllTextAsync(_workshop["a"], "old", TestContext.Current.CancellationToken);
+        Write("a", template, $"output_format = '{format}'");
+
+        var (exitCode, _, error) = await RunAsync("env --onetime", "");
+
+        Assert.Contains($"no valid {format}: {reason}", error, StringComparison.Ordinal);
+        Assert.Equal((1, "old"), (exitCode, _workshop.Read("a")));
+    }
+
+    [Theory]
+    [InlineData("toml", "x.a = 1\nx.b = {c = 1}\n[[s]]\nk = 1\n[s.t]\nk = 1\n[[s]]\nk = 2\n[s.t]\nk = 2\n[p.q]\n[p]\nl = [{a=1}, {a=2}]")]
+    [InlineData("yaml", "a: &x {k: 1}\nb: {<<: *x, k: 2}\n---\na: 1")]
+    public async Task The_same_key_in_two_places_breaks_no_format(string format, string text)
+    {
+        Write("a", text, $"output_format = '{format}'");
+
+        var (exitCode, _, error) = await RunAsync("env --onetime", "");
+
+        Assert.True(exitCode == 0, error);
+    }
+
+    [Fact]
+    public void An_unknown_name_keeps_the_owner_and_group_of_the_existing_file()
+    {
+        var present = new FileOwner(1234, 5678);
+
+        Assert.Equal(present, FileOwner.Resolve("no such user", null, _ => { }, present));
+        Assert.Equal(present with { User = 7 }, FileOwner.Resolve("7", "no such group", _ => { }, present));
+        Assert.Equal(FileOwner.Effective, FileOwner.Resolve(null, null, _ => { }, present));
+    }
+
+    [Theory]
+    [InlineData("{{cgetv `/k`}}", "a.tmpl:1: cgetv: encrypted values cannot be read")]
+    [InlineData("\n{{regexMatch `(?=a)` `a`}}", "a.tmpl:2: regexMatch: ")]
+    [InlineData("{{template `nosuch`}}", "\"nosuch\" is neither defined nor a partial")]
+    public async Task Validation_finds_a_call_that_always_fails(string template, string fault)
+    {
+        Write("a", template);
+
+        var (exitCode, _, error) = await RunAsync("env --validate", "");
+
+        Assert.Contains(fault, error, StringComparison.Ordinal);
+        Assert.Equal(1, exitCode);
+    }
+
+    [Theory]
+    [InlineData("keys/k", "a: !Passw0rd", "line 1: the word with ! is a tag")]
+    [InlineData("keys/k", "a: 1\nb: &Passw0rd", "line 2: the word with & is an anchor, so /b has no value")]
+    [InlineData("keys/k", "a:\n\u00A0\u00A0b: 1", "contains a no-break space")]
+    [InlineData("keys/k", "a: 1\n\uFEFFb: 1", "contains a byte order mark")]
+    [InlineData("keys/k", "a: {x: 1}\na: {z: 2}", "the keys of both are merged")]
+    [InlineData("keys/k.yaml~", "a: 1", "k.yaml~ looks like a backup")]
+    [InlineData("conf.d/r.TOML", "", "r.TOML is skipped")]
+    [InlineData("conf.d/r.toml.txt", "", "r.toml.txt is skipped")]
+    [InlineData("conf.d/r.toml", "[template]\nsrc = 'a.tmpl'", "r.toml: no dest: add a line")]
+    public async Task A_file_that_does_not_do_what_it_seems_to_is_named(string name, string text, string warning)
+    {
+        Directory.CreateDirectory(_workshop["keys"]);
+        await File.WriteAllTextAsync(_workshop[name], text, TestContext.Current.CancellationToken);
+        Write("a", Template);
+
+        var (_, _, error) = await RunAsync("file --file @/keys --onetime --noop", "");
+
+        Assert.Contains(warning, error, StringComparison.Ordinal);
+    }
+
     private void Write(string name, string template, string lines = "")
     {
         _workshop.Resource(name, template);
@@ -188,7 +315,7 @@ public sealed class ConfdCallFormTests : IDisposable
     private async Task<(int ExitCode, string Output, string Error)> RunAsync(string call, string toml)
     {
         File.WriteAllText(_workshop["confd.toml"], toml);
-        string[] words = call.Split(' ');
+        string[] words = call.Replace(" @", " " + _workshop.Settings.ConfigDirectory, StringComparison.Ordinal).Split(' ');
         string[] variables = [.. words.TakeWhile(word => word.StartsWith("CONFD_", StringComparison.Ordinal))];
 
         // A call whose backend is lost must not reach an etcd of this machine.

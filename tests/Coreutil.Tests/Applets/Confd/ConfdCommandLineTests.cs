@@ -57,6 +57,8 @@ public sealed class ConfdCommandLineTests : IDisposable
     [Fact]
     public async Task A_line_of_the_log_has_its_time_its_machine_its_process_and_its_level()
     {
+        Write("confd.toml", "");
+
         var (_, _, error) = await RunAsync("-onetime -backend env");
 
         Assert.StartsWith($"2026-01-02T03:04:05Z {Environment.MachineName} confd[{Environment.ProcessId}]: INFO Backend set to env\n", error, StringComparison.Ordinal);

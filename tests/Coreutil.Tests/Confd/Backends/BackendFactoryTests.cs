@@ -62,6 +62,7 @@ public sealed class BackendFactoryTests
     [InlineData("etcdv3", "", true)]
     [InlineData("etcdv3", "authorities", false)]
     [InlineData("etcdv3", "client", false)]
+    [InlineData("etcd", "scheme", false)]
     [InlineData("consul", "", true)]
     [InlineData("consul", "scheme", false)]
     public async Task The_settings_select_the_scheme_of_a_node_without_one(string backend, string given, bool isPlain)
@@ -78,6 +79,7 @@ public sealed class BackendFactoryTests
         using var opened = await OpenAsync(new ConfdSettings
         {
             Backend = backend,
+            IsForkForm = backend == "etcd",
             Nodes = [$"127.0.0.1:{server.Url.Port}"],
             Scheme = given == "scheme" ? "https" : "http",
             CertificateAuthorities = given == "authorities" ? certificate : null,

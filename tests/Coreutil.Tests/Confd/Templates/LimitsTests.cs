@@ -8,7 +8,8 @@ namespace Coreutil.Tests.Confd.Templates;
 public sealed class LimitsTests
 {
     private const string Steps = "the template took more than 100000 steps";
-    private const string Text = "text of more than 67108864 bytes";
+    private const string Text = "text of more than 16777216 bytes";
+    private const string Held = "the values of the template take more than 67108864 bytes of memory";
 
     [Theory]
     [InlineData("{{range seq 1 9999}}{{range seq 1 9999}}{{end}}{{end}}")]
@@ -19,7 +20,7 @@ public sealed class LimitsTests
     public void The_number_of_steps_is_limited(string template) => Assert.EndsWith(": " + Steps, Refusal(template, 100_000), StringComparison.Ordinal);
 
     [Theory]
-    [InlineData("{{$s := printf \"%999999d\" 1}}{{range seq 1 99}}{{$s}}{{end}}", Text)]
+    [InlineData("{{$s := printf \"%999999d\" 1}}{{range seq 1 99}}{{$s}}{{end}}", "text of more than 67108864 bytes")]
     [InlineData("{{$s := printf \"%999999d\" 1}}{{$x := replace $s \" \" $s -1}}", "error calling replace: " + Text)]
     [InlineData("{{$s := \"aa\"}}{{range seq 1 64}}{{$s = print $s $s}}{{end}}", "error calling print: " + Text)]
     [InlineData("{{$s := printf \"%999999d\" 1}}{{$x := join (split $s \"\") $s}}", "error calling join: " + Text)]
@@ -28,9 +29,35 @@ public sealed class LimitsTests
     [InlineData("{{$m := map \"a\" 1}}{{range seq 1 64}}{{$m = map \"a\" $m \"b\" $m}}{{end}}{{$m}}", Text)]
     [InlineData("{{$m := map \"a\" 1}}{{range seq 1 64}}{{$m = map \"a\" $m \"b\" $m}}{{end}}{{toJSON $m}}", "error calling toJSON: " + Text)]
     [InlineData("{{$m := map \"a\" 1}}{{range seq 1 64}}{{$m = map \"a\" $m \"b\" $m}}{{end}}{{toYAML $m}}", "error calling toYAML: " + Text)]
-    [InlineData("{{seq 0 10000000}}", "error calling seq: seq of more than 10000000 numbers")]
+    [InlineData("{{seq 0 1000000}}", "error calling seq: seq of more than 1000000 numbers")]
+    [InlineData("{{$s := `x`}}{{range seq 1 27}}{{$s = printf `%s%s` $s $s}}{{end}}", "error calling printf: " + Text)]
+    [InlineData("{{len (split (repeat 2000000 `a`) ``)}}", "split of more than 1000000 parts")]
+    [InlineData("{{$l := list}}{{range seq 1 100}}{{$l = append $l (repeat 5000000 `x`)}}{{end}}", Held)]
+    [InlineData("{{define `T`}}{{$s := repeat 5000000 `x`}}{{if lt . 20}}{{template `T` (add . 1)}}{{end}}{{end}}{{template `T` 0}}", Held)]
     [InlineData("{{$s := printf \"%999999d\" 1}}{{atoi (replace $s \" \" \"1\" -1) | len}}", "value out of range")] // in linear, not quadratic time
     public void The_memory_is_limited(string template, string refusal) => Assert.EndsWith(refusal, Refusal(template, Limits.MostSteps), StringComparison.Ordinal);
+
+    [Fact]
+    public void Values_that_are_dropped_or_shared_do_not_add_up()
+    {
+        const string Loop = "{{$s := repeat 1000000 `x`}}{{$l := list}}{{range seq 1 50}}{{$l = append $l $s}}{{$t := print $s .}}{{end}}";
+
+        Assert.Equal("50", Execute(Loop + "{{len $l}}", Limits.MostSteps));
+    }
+
+    [Theory]
+    [InlineData("ls `/s`")]
+    [InlineData("lsdir `/s`")]
+    [InlineData("gets `/s/*/k`")]
+    [InlineData("getvs `/s/*/k`")]
+    public void A_search_that_a_loop_repeats_takes_its_steps_once(string search) => Assert.Equal(
+        new string(',', 999),
+        Execute("{{range $i, $e := " + search + "}}{{if lt (add $i 1) (len (" + search + "))}},{{end}}{{end}}", 30_000, keys: 1000));
+
+    [Fact]
+    public void A_list_that_is_changed_in_place_leaves_other_results_of_its_search_alone() => Assert.Equal(
+        "[2 1 0] [2] [0 1 2] [0 1 2]",
+        Execute("{{$a := ls `/s`}}{{$b := slice $a 0 1}}{{$c := ls `/s`}}{{reverse $a}} {{$b}} {{$c}} {{ls `/s`}}", Limits.MostSteps, 3));
 
     // The same number of nested calls would exceed the limit.
     [Theory]
@@ -51,9 +78,10 @@ public sealed class LimitsTests
 
     private static string Refusal(string template, long mostSteps) => Assert.Throws<TemplateException>(() => Execute(template, mostSteps)).Message;
 
-    private static string Execute(string template, long mostSteps)
+    private static string Execute(string template, long mostSteps, int keys = 0)
     {
-        var functions = FunctionSet.Create(KeyMap.Create([], "/"), new HostView(_ => null, TimeProvider.System));
+        var pairs = Enumerable.Range(0, keys).Select(number => KeyValuePair.Create($"/s/{number}/k", "v"));
+        var functions = FunctionSet.Create(KeyMap.Create(pairs, "/"), new HostView(_ => null, TimeProvider.System));
         return Encoding.UTF8.GetString(Template.Parse("t", Encoding.UTF8.GetBytes(template), functions).Execute(Value.Missing, mostSteps));
     }
 }

@@ -1,0 +1,97 @@
+using Coreutil.Confd.Settings;
+
+namespace Coreutil.Confd.Backends;
+
+/// <summary>Finds what is wrong with the settings of a backend, without a connection to it.</summary>
+internal static class BackendChecks
+{
+    /// <summary>The settings that the backend cannot honour. The fork's form refuses them, and upstream's form warns.</summary>
+    public static IEnumerable<string> Unhonoured(ConfdSettings settings)
+    {
+        bool hasCertificates = settings.ClientCertificate is not null || settings.CertificateAuthorities is not null;
+        if (settings.Backend == "redis" && settings.Username is { Length: > 0 } and not "default")
+        {
+            yield return "username is not supported for redis by this confd, which logs in as the default user";
+        }
+
+        if (settings.Backend == "redis" && (hasCertificates || settings.Scheme == "https"))
+        {
+            string setting = hasCertificates ? "TLS with client-cert or client-ca-keys" : "scheme https";
+            yield return $"{setting} is not supported for redis by this confd, which sends plain text: use a tunnel such as stunnel";
+        }
+
+        if (settings is { Backend: "etcd" or "etcdv3", Scheme: "https", ServiceRecord: "" })
+        {
+            bool addsHttps = settings.IsForkForm || (settings.Backend == "etcdv3" && hasCertificates);
+            foreach (string node in settings.Nodes.Where(node => SchemeOf(node) == "http" || (SchemeOf(node) is null && !addsHttps)))
+            {
+                yield return $"scheme https has no effect on the node {NodeAddress.WithoutPassword(node)}: begin it with https://";
+            }
+        }
+    }
+
+    /// <summary>What <c>-validate</c> reports. A missing file is no mistake, because it may exist only where confd runs.</summary>
+    public static List<Finding> Validate(ConfdSettings settings)
+    {
+        List<Finding> findings = [.. Unhonoured(settings).Select(text => new Finding(text, IsMistake: settings.IsForkForm))];
+        findings.AddRange(NamedFiles(settings).Where(path => !Path.Exists(path))
+            .Select(path => new Finding($"{path} does not exist here, and a run needs it", IsMistake: false)));
+        try
+        {
+            Check(settings, warning => findings.Add(new Finding(warning, IsMistake: false)));
+        }
+        catch (ConfdException fault)
+        {
+            findings.Add(new Finding(fault.Message));
+        }
+
+        return findings;
+    }
+
+    private static IEnumerable<string> NamedFiles(ConfdSettings settings) => settings.Backend switch
+    {
+        "file" => settings.Files,
+        "env" or "redis" => [],
+        _ => new[] { settings.ClientCertificate, settings.ClientKey, settings.CertificateAuthorities }.OfType<string>(),
+    };
+
+    private static void Check(ConfdSettings settings, Action<string> warn)
+    {
+        switch (settings.Backend)
+        {
+            case "file" when settings.IsForkForm && settings.Files.IsEmpty:
+                throw new ConfdException(BackendFactory.NoFile);
+            case "file":
+                var files = new KeyFiles(settings with { Files = [.. settings.Files.Where(Path.Exists)] }, warn);
+                files.Read();
+                _ = files.Keys;
+                break;
+            case "env":
+                break;
+            case var name when !BackendNames.Supported.Contains(name):
+                throw new ConfdException(BackendNames.Refusal(name));
+            default:
+                foreach (string node in settings.Nodes)
+                {
+                    CheckNode(settings.Backend, node);
+                }
+
+                break;
+        }
+    }
+
+    private static void CheckNode(string backend, string node)
+    {
+        if (backend == "redis")
+        {
+            _ = RedisAddress.Parse(node);
+        }
+        else if (SchemeOf(node) is not (null or "http" or "https" or "unix" or "unixs"))
+        {
+            throw new ConfdException($"node {NodeAddress.WithoutPassword(node)} has a wrong scheme: begin it with http:// or https://");
+        }
+    }
+
+    private static string? SchemeOf(string node) =>
+        node.Contains("://", StringComparison.Ordinal) && Uri.TryCreate(node, UriKind.Absolute, out var url) ? url.Scheme : null;
+}
