@@ -155,7 +155,12 @@ public sealed class UnitStatePublisher(
                 Start = unit.IsStarted && read.Activity.IsDown() ? read.LastStart : null,
             };
             string? trouble = await health.ObserveAsync(unit, state, cancel);
-            state = state with { Trouble = unit.IsWaiting && !read.Activity.IsUp() ? PublishedState.Waiting : trouble };
+            if (unit.IsWaiting && !read.Activity.IsUp())
+            {
+                trouble = $"waits for the start of {string.Join(" and ", unit.Interruption!.WaitsFor)}, which it needs";
+            }
+
+            state = state with { Trouble = trouble };
             NoteRun(unit, state);
 
             // A unit that was only stopped with another one stays launched, as in upstream fleet.

@@ -104,7 +104,7 @@ public static class Readiness
 
         // A fleetd of revision 1 does not publish that a unit waits.
         bool isOld = state.Machines.GetValueOrDefault(published.MachineId)?.Revision == 1;
-        bool isWaiting = published.Trouble == PublishedState.Waiting || (isOld && published.State.Activity == Activity.Inactive);
+        bool isWaiting = published.IsWaiting || (isOld && published.State.Activity == Activity.Inactive);
         return isWaiting && Dependents.NeedsOf(job.Name, name => state.Jobs.GetValueOrDefault(name)?.Requirements.Needs ?? [])
             .Any(name => state.Jobs.GetValueOrDefault(name) is { TargetState: not TargetState.Launched });
     }

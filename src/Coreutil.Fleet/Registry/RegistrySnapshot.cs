@@ -98,17 +98,17 @@ public sealed class StoredAssignment(string text)
 /// <summary>A unit's state on one machine, as that machine published it.</summary>
 public sealed record PublishedState(string UnitName, string MachineId, UnitState State, string UnitHash)
 {
-    /// <summary>The trouble of a launched unit that was stopped together with another one, and starts again after that one.</summary>
-    public const string Waiting = "waits for the start of a unit that it needs";
-
     /// <summary>The container that the unit runs. Null if there is none, or if Docker does not answer.</summary>
     public Container? Container { get; init; }
 
     /// <summary>
-    /// The reason why the unit is active but not healthy, or <see cref="Waiting"/>, or null. It continues a sentence that begins with the
+    /// The reason why the unit is active but not healthy, or why it is waiting, or null. It continues a sentence that begins with the
     /// unit's name.
     /// </summary>
     public string? Trouble { get; init; }
+
+    /// <summary>The unit is launched, but was stopped together with another one, and starts again after that one.</summary>
+    public bool IsWaiting => Trouble is not null && !State.Activity.IsUp();
 
     /// <summary>
     /// What became of the agent's start of a unit that is down. It is null while the unit is not down, while the agent does not want it to

@@ -66,7 +66,8 @@ public sealed class SidekickTests : IDisposable
 
         Assert.Equal((DeployPhase.Done, ""), (_fleet.Finish(), _fleet.Running));
         Assert.Equal(TargetState.Launched, _fleet.Registry.CurrentStateOf(_fleet.Registry.Jobs["side.service"]));
-        Assert.Contains(PublishedState.Waiting, _fleet.Why("side"), StringComparison.Ordinal);
+        Assert.Contains("waits for the start of app.service", _fleet.Why("side"), StringComparison.Ordinal);
+        Assert.Contains("waits for the start of app.service", _fleet.Fleetctl("start side").Text, StringComparison.Ordinal);
         _fleet.Fleetctl("start app");
         _fleet.Until(() => _fleet.Running == "app/m1/v side/m1/w");
     }

@@ -149,6 +149,12 @@ internal static class TargetCommand
             return true;
         }
 
+        if (ended.Trouble is { } wait)
+        {
+            await context.Error.WriteLineAsync($"Unit {name} was started before, and {wait}".AsMemory(), cancel);
+            return false;
+        }
+
         string what = ended.Activity == Activity.Failed ? "failed" : "ended";
         await context.Error.WriteLineAsync(
             $"Unit {name} was started before and has {what} on {await waiter.NameMachineAsync(ended.MachineId, cancel)}: 'fleetctl restart {name}' starts it again".AsMemory(), cancel);

@@ -45,7 +45,9 @@ internal static class WhyCommand
             else if (await api.ExplainAsync(name, cancel) is { } report)
             {
                 var state = (await api.FindStatesAsync(name, cancel)).FirstOrDefault(state => state.MachineId == report.MachineId);
-                string there = state is null or { Activity: Activity.Active } ? "" : $"\nThere it is {state.ActiveState} ({state.SubState}): see 'fleetctl journal {name}'.";
+                string there = state is { Activity: not Activity.Active, Trouble: null }
+                    ? $"\nThere it is {state.ActiveState} ({state.SubState}): see 'fleetctl journal {name}'."
+                    : "";
                 string text = Write(report with { Summary = report.Summary + there }, machines, context.OutTerminal);
                 await context.Out.WritePaintedAsync(text, cancel);
             }
