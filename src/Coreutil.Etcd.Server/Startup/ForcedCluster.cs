@@ -136,6 +136,9 @@ internal static partial class ForcedCluster
     [LoggerMessage(EventId = 16, Level = LogLevel.Warning, Message = "wal: {Remark}")]
     private static partial void LogRemark(ILogger logger, string remark);
 
-    [LoggerMessage(EventId = 12, Level = LogLevel.Warning, Message = "etcdserver: forced a new cluster from the data of cluster {Old}: member and cluster {Identity}. Removed members: {Count}. The old log is kept as {Kept}")]
+    [LoggerMessage(
+        EventId = 12, Level = LogLevel.Warning,
+        Message = "etcdserver: forced a new cluster from the data of cluster {Old}: member and cluster {Identity}. "
+            + "Removed members: {Count}. The old log is kept as {Kept}")]
     private static partial void LogMade(ILogger logger, string old, string identity, int count, string kept);
 }

@@ -24,7 +24,8 @@ public sealed class ExampleTests
         string output = await Published.ShellAsync($"""
             cp -R examples {directory.Path}; cd {directory["examples/vagrant"]}
             ./prepare.sh {await Published.Release} http://172.17.8.1:8087/token >/dev/null
-            {Published.Link("coreos-cloudinit")} --validate --from-file user-data
+            tar -xf out/share.tar
+            {Published.Link("coreos-cloudinit")} --validate --from-file share/user-data
             ignition-validate out/config.ign
             VAGRANT_HOME={directory["home"]} VAGRANT_CHECKPOINT_DISABLE=1 vagrant validate --ignore-provider
             """, TimeSpan.FromMinutes(3));
