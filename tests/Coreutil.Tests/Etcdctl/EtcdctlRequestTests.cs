@@ -327,7 +327,7 @@ public sealed class EtcdctlRequestTests
         Assert.Equal((0, "{\"loaded\":3}\n", ""), await RunAsync($"-o json load {file}", "", _ => Leaf));
 
         File.Delete(file);
-        Assert.Equal(["PUT /v2/keys/d/k value=1", "PUT /v2/keys/d/s?dir=true ", "PUT /v2/keys/e?dir=true&prevExist=false "], _asked);
+        Assert.Equal(["PUT /v2/keys/d/k value=1", "PUT /v2/keys/d/s?dir=true ", "PUT /v2/keys/e?dir=true "], _asked);
     }
 
     // A key has a time limit of one second, and a tree of one minute. The server holds the trees back until a later request for a key has timed out.
