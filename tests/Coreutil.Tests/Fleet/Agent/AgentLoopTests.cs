@@ -353,8 +353,11 @@ public sealed class AgentLoopTests : IAsyncDisposable
     public async Task A_refused_start_is_retried_after_growing_pauses()
     {
         _machine.Manager.Failures["Start a.service"] = "a unit it needs is missing";
-        Start();
+        var agent = Start();
         await _machine.AssignAsync(("a.service", TargetState.Launched));
+
+        // Until the agent has seen its orders, the pause that the clock finds is still that of its first pass.
+        await Eventually.IsTrueAsync(() => agent.LastFailureOf("a.service") is not null, "the agent does not try the start");
         for (int pass = 0; pass < 60; pass++)
         {
             await _machine.Time.PassAsync(_interval);
