@@ -367,8 +367,9 @@ public sealed class AgentLoopTests : IAsyncDisposable
         Assert.InRange(_machine.Keys.History.Count(happened => happened == beat), 6, 10);
 
         // The new unit may be the one that a.service needs.
-        await _machine.AssignAsync(("a.service", TargetState.Launched), ("b.service", TargetState.Loaded));
+        await _machine.Time.UntilAwaitedAsync(_interval);
         _machine.Manager.Failures.Clear();
+        await _machine.AssignAsync(("a.service", TargetState.Launched), ("b.service", TargetState.Loaded));
         await UntilActiveAsync("a.service", "the unit still waits after a change");
     }
 
