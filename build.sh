@@ -14,6 +14,7 @@ export CMAKE_EXTRA_ARGS="${CMAKE_EXTRA_ARGS:-} --no-warn-unused-cli"
 say() { printf '%s\n' "build.sh: $*" >&2; }
 fail() { say "$*"; exit 1; }
 
+. scripts/debian.sh
 . scripts/test-runs.sh
 
 usage() {
@@ -132,28 +133,10 @@ want_patroni() {
   rm -f "$setting"
 }
 
-# Creates the root directory of test hosts, a Debian with systemd, below the cache directory. This takes two minutes and 700 MB, and happens once.
+# Creates the root directory of test hosts, a Debian 12 with systemd. It takes 700 MB. Without it the tests that need it are skipped.
 make_host_root() {
-  local root=${XDG_CACHE_HOME:-$HOME/.cache}/coreutil/bookworm-systemd log
-  local packages=systemd,systemd-sysv,dbus,iproute2,procps,openssh-server,sudo,curl,docker.io,docker-registry,nginx-light
-  [ "$(cat "$root.packages" 2>/dev/null)" != $packages ] || [ ! -d "$root" ] || return 0
-  if [ "$(id -u)" != 0 ] || [ -n "$(missing debootstrap=debootstrap)" ]; then
-    say "cannot make the root directory of test hosts: this needs root and debootstrap"
-    return 0
-  fi
-  say "making the root directory of test hosts: $root"
-  log=$(mktemp)
-  rm -rf "$root.new"; mkdir -p "${root%/*}"
-  if debootstrap --variant=minbase --include=$packages bookworm "$root.new" >"$log" 2>&1; then
-    # Tests start these services when they need them.
-    rm "$root.new"/etc/systemd/system/*.wants/{containerd,docker,docker-registry,nginx}.*
-    rm -rf --one-file-system "$root"
-    mv "$root.new" "$root"
-    echo $packages >"$root.packages"
-  else
-    say "cannot make the root directory of test hosts: debootstrap failed: $(tail -n 1 "$log")"
-  fi
-  rm -f "$log"
+  make_root bookworm-systemd bookworm \
+    systemd,systemd-sysv,dbus,iproute2,procps,openssh-server,sudo,curl,docker.io,docker-registry,nginx-light || true
 }
 
 # ---- verbs ----------------------------------------------------------------------------------------------------------
@@ -359,7 +342,7 @@ upgrade() {
   [ "$(id -u)" = 0 ] || fail "upgrade needs root, because it boots hosts with systemd"
   local commit earlier
   commit=$(git rev-parse --verify --quiet "$1^{commit}") || fail "this clone has no commit '$1'; if it is shallow: git fetch --unshallow"
-  earlier=${XDG_CACHE_HOME:-$HOME/.cache}/coreutil/releases/$commit
+  earlier=$cache/releases/$commit
   if [ ! -d "$earlier/installed" ]; then
     say "building $1 in $earlier"
     rm -rf "$earlier"

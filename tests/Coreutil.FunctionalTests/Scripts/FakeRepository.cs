@@ -12,7 +12,9 @@ internal sealed class FakeRepository : IDisposable
     {
         string eslint = Path.Combine(Published.Root, "scripts", "eslint");
         var eslintFiles = Directory.GetFiles(eslint).Select(file => Path.GetRelativePath(Published.Root, file));
-        foreach (string file in (string[])["build.sh", "scripts/test-runs.sh", "scripts/lint.sh", .. eslintFiles])
+        var scripts = Directory.GetFiles(Path.Combine(Published.Root, "scripts"), "*.sh")
+            .Select(file => Path.GetRelativePath(Published.Root, file));
+        foreach (string file in (string[])["build.sh", .. scripts, .. eslintFiles])
         {
             Write(file, File.ReadAllText(Path.Combine(Published.Root, file)));
         }

@@ -1,0 +1,93 @@
+# shellcheck shell=bash
+# Provides other releases and architectures of Debian in the cache directory: root directories, and packages that are only unpacked.
+# build.sh reads this file, and provides say and missing. A function that returns 1 has named the reason.
+
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/coreutil
+
+# is_cached DIRECTORY RECIPE: succeeds if the directory is complete, and was made from this recipe.
+is_cached() { [ -d "$1" ] && [ "$(cat "$1.packages" 2>/dev/null)" = "$2" ]; }
+
+# keep DIRECTORY RECIPE: replaces the directory by DIRECTORY.new. The recipe is written last, so an interrupted run starts again.
+keep() {
+  rm -f "$1.packages"
+  rm -rf --one-file-system "$1"
+  mv "$1.new" "$1"
+  echo "$2" >"$1.packages"
+}
+
+# Prints the address from which this machine takes Debian's packages.
+debian_mirror() {
+  # shellcheck disable=SC2016 # apt-get replaces the name.
+  apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p
+}
+
+# make_root NAME SUITE PACKAGE,…: installs a minimal Debian with these packages in $cache/NAME. This takes about two minutes.
+make_root() {
+  local directory=$cache/$1 suite=$2 packages=$3 log
+  if is_cached "$directory" "$packages"; then
+    return 0
+  fi
+  if [ "$(id -u)" != 0 ] || [ -n "$(missing debootstrap=debootstrap)" ]; then
+    say "cannot make $directory: this needs root and debootstrap"
+    return 1
+  fi
+  say "making $directory"
+  log=$(mktemp)
+  rm -rf "$directory.new"
+  mkdir -p "$cache"
+  if ! debootstrap --variant=minbase --include="$packages" "$suite" "$directory.new" "$(debian_mirror)" >"$log" 2>&1; then
+    say "cannot make $directory: debootstrap failed: $(tail -n 1 "$log")"
+    rm "$log"
+    return 1
+  fi
+  rm "$log"
+  # Tests start these services when they need them.
+  rm -f "$directory.new"/etc/systemd/system/*.wants/{containerd,docker,docker-registry,nginx,podman*}.*
+  keep "$directory" "$packages"
+}
+
+# other_apt SUITE ARCHITECTURE COMMAND ARGUMENT …: runs apt-get or apt-cache with lists of its own, so this machine's lists stay as they are.
+other_apt() {
+  local state=$cache/apt/$1-$2
+  local options=(
+    -o "Dir::Etc::SourceList=$state/sources.list" -o "Dir::Etc::SourceParts=$state/none" -o "Dir::State::Lists=$state/lists"
+    -o "Dir::State::Status=/dev/null" -o "Dir::Cache=$state/cache" -o "APT::Architecture=$2" -o "APT::Architectures=$2"
+    -o "APT::Sandbox::User=$(id -un)" -o "Acquire::Languages=none"
+  )
+  mkdir -p "$state"/{none,lists/partial,cache}
+  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $(debian_mirror) $1 main" >"$state/sources.list"
+  "$3" -q "${options[@]}" "${@:4}"
+}
+
+# unpack_packages NAME SUITE ARCHITECTURE PACKAGE …: unpacks these packages, without the ones that they depend on, in $cache/NAME.
+unpack_packages() {
+  local directory=$cache/$1 suite=$2 architecture=$3 downloads file
+  shift 3
+  local recipe="$suite $architecture $*"
+  if is_cached "$directory" "$recipe"; then
+    return 0
+  fi
+  if ! command -v apt-get >/dev/null; then
+    say "cannot make $directory: this needs Debian's apt-get"
+    return 1
+  fi
+  say "making $directory"
+  downloads=$(mktemp -d)
+  if ! download_packages "$downloads" "$suite" "$architecture" "$@" >"$downloads/log" 2>&1; then
+    say "cannot make $directory: $(tail -n 1 "$downloads/log")"
+    rm -r "$downloads"
+    return 1
+  fi
+  rm -rf "$directory.new"
+  mkdir -p "$directory.new"
+  for file in "$downloads"/*.deb; do
+    dpkg-deb --extract "$file" "$directory.new" || return 1
+  done
+  rm -r "$downloads"
+  keep "$directory" "$recipe"
+}
+
+# download_packages DIRECTORY SUITE ARCHITECTURE PACKAGE …
+download_packages() {
+  other_apt "$2" "$3" apt-get update && (cd "$1" && other_apt "$2" "$3" apt-get download "${@:4}")
+}
