@@ -1,0 +1,75 @@
+using System.Runtime.InteropServices;
+using Coreutil.Core.Linux;
+using Microsoft.Win32.SafeHandles;
+
+namespace Coreutil.Fleet.Fetching;
+
+/// <summary>The modes of the cache, and operations on directories that the runtime lacks.</summary>
+internal static partial class Disk
+{
+    public const UnixFileMode Readable = UnixFileMode.UserRead | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+    public const UnixFileMode Executable = UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
+    public const UnixFileMode Public = Readable | Executable | UnixFileMode.UserWrite;
+    public const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+
+    /// <summary>Creates the missing directories of a path so that every user can enter them, whatever the umask.</summary>
+    public static void CreatePublic(string directory)
+    {
+        if (Directory.Exists(directory))
+        {
+            return;
+        }
+
+        if (Path.GetDirectoryName(directory) is { Length: > 0 } parent)
+        {
+            CreatePublic(parent);
+        }
+
+        Directory.CreateDirectory(directory, Public);
+        File.SetUnixFileMode(directory, Public);
+    }
+
+    /// <summary>Removes a read-only tree, also for a user who is not root. It follows no link.</summary>
+    public static void Remove(DirectoryInfo directory)
+    {
+        directory.UnixFileMode = Private;
+        foreach (var entry in directory.GetFileSystemInfos())
+        {
+            if (entry is DirectoryInfo { LinkTarget: null } below)
+            {
+                Remove(below);
+            }
+            else
+            {
+                File.Delete(entry.FullName);
+            }
+        }
+
+        directory.Delete();
+    }
+
+    /// <summary>Waits until a file, or the names in a directory, are on the disk.</summary>
+    public static void Sync(string path) => Call(path, LibC.SyncAll);
+
+    public static void SyncFileSystemOf(string path) => Call(path, SyncFileSystem);
+
+    public static bool IsFailure(Exception failure) => failure is (IOException and not FetchException) or UnauthorizedAccessException;
+
+    private static void Call(string path, Func<SafeHandle, int> call)
+    {
+        int descriptor = LibC.Open(path, LibC.OpenRead | LibC.OpenCloseOnExec, 0);
+        if (descriptor < 0)
+        {
+            throw SystemError.Last();
+        }
+
+        using var handle = new SafeFileHandle(descriptor, ownsHandle: true);
+        if (call(handle) < 0)
+        {
+            throw SystemError.Last();
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "syncfs", SetLastError = true)]
+    private static partial int SyncFileSystem(SafeHandle file);
+}

@@ -1,0 +1,309 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using Coreutil.Core.Linux;
+using Coreutil.Fleet.Jobs;
+
+namespace Coreutil.Fleet.Fetching;
+
+/// <summary>Provides the files of <c>Fetch=</c>. <see cref="CacheEntry"/> describes the layout. One cache owns the directory.</summary>
+/// <param name="limit">The bytes of the whole cache, and so the most for one download or one unit's files.</param>
+public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
+{
+    private static readonly TimeSpan _maxAge = TimeSpan.FromDays(30);
+
+    private readonly string _directory = Path.TrimEndingDirectorySeparator(directory);
+    private readonly SharedWork _shared = new();
+
+    // The lock guards the held entries and each change of an entry's name. A held entry is listed once for each holder.
+    private readonly Lock _lock = new();
+    private readonly List<CacheEntry> _held = [];
+
+    /// <summary>The unit's <c>$FETCH_DIRECTORY</c>. It depends on checksums and file names, not on their order or servers.</summary>
+    public string DirectoryOf(ImmutableArray<FetchItem> items) => CacheEntry.TreeOf(_directory, items).Content;
+
+    /// <summary>Completes when <see cref="DirectoryOf"/> is complete, and synchronously if it is cached.</summary>
+    /// <exception cref="FetchException">The files cannot be provided.</exception>
+    public Task ProvideAsync(ImmutableArray<FetchItem> items, CancellationToken cancel)
+    {
+        var tree = CacheEntry.TreeOf(_directory, items);
+        if (TryUse(tree))
+        {
+            return Task.CompletedTask;
+        }
+
+        return _shared.RunAsync(tree.Name, string.Join(' ', items.Select(item => item.Url)), stop => BuildAsync(tree, items, stop), cancel);
+    }
+
+    /// <summary>Removes leftovers, old entries and what exceeds the limit, but nothing that is in use or being provided.</summary>
+    /// <exception cref="FetchException">The disk refused a step. The next call continues.</exception>
+    public void Clean(IEnumerable<ImmutableArray<FetchItem>> inUse)
+    {
+        if (!Directory.Exists(_directory))
+        {
+            return;
+        }
+
+        try
+        {
+            RemoveSurplus(NoteUses(inUse));
+        }
+        catch (Exception failure) when (Disk.IsFailure(failure))
+        {
+            string message = $"cannot clean {_directory}: {SystemError.TextOf(failure)}. Check that directory and its disk";
+            throw new FetchException(message, isFinal: false, failure);
+        }
+    }
+
+    private bool TryUse(CacheEntry entry)
+    {
+        lock (_lock)
+        {
+            if (!entry.IsComplete)
+            {
+                return false;
+            }
+
+            entry.NoteUse(time.GetUtcNow());
+            return true;
+        }
+    }
+
+    private async Task BuildAsync(CacheEntry tree, ImmutableArray<FetchItem> items, CancellationToken cancel)
+    {
+        FetchItem[] distinct = [.. items.DistinctBy(item => (item.Sha256, Unpacker.NameOf(item)))];
+        using var held = new Hold(this, [tree, .. distinct.Select(DownloadOf)]);
+        if (TryUse(tree))
+        {
+            return;
+        }
+
+        try
+        {
+            foreach (var item in distinct)
+            {
+                await _shared.RunAsync(DownloadOf(item).Name, item.Url.AbsoluteUri, stop => DownloadAsync(item, stop), cancel);
+            }
+
+            // Unpacking blocks for seconds, so it gets a thread of its own.
+            await MakeAsync(tree, root => Task.Factory.StartNew(
+                () => Unpack(distinct, root, cancel), cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default));
+        }
+        catch (Exception failure) when (Disk.IsFailure(failure))
+        {
+            string cause = $"cannot write to {_directory}: {SystemError.TextOf(failure)}";
+            string message = $"cannot fetch {string.Join(", ", items)}: {cause}. Check that directory and the free space on its disk";
+            throw new FetchException(message, isFinal: false, failure);
+        }
+    }
+
+    private CacheEntry DownloadOf(FetchItem item) => CacheEntry.DownloadOf(_directory, item);
+
+    private async Task DownloadAsync(FetchItem item, CancellationToken cancel)
+    {
+        var download = DownloadOf(item);
+        if (TryUse(download))
+        {
+            // A kept download is checked again, so it needs no flush, and damage on the disk does no harm.
+            await using var kept = File.OpenRead(download.Content);
+            if (Convert.ToHexStringLower(await SHA256.HashDataAsync(kept, cancel)) == item.Sha256)
+            {
+                return;
+            }
+
+            Remove(download, mayBeHeld: true);
+        }
+
+        await MakeAsync(download, async path =>
+        {
+            await using var file = File.Create(path);
+            await new Download(item, limit, time).CopyToAsync(file, cancel);
+            return file.Length;
+        });
+    }
+
+    private long Unpack(FetchItem[] items, string root, CancellationToken cancel)
+    {
+        Directory.CreateDirectory(root, Disk.Private);
+        var writer = new TreeWriter(root, limit, cancel);
+        foreach (var item in items)
+        {
+            Unpacker.Unpack(item, DownloadOf(item).Content, writer);
+        }
+
+        writer.Finish();
+        return writer.DiskBytes;
+    }
+
+    /// <param name="write">Creates the content at the given path, and returns its size.</param>
+    private async Task MakeAsync(CacheEntry entry, Func<string, Task<long>> write)
+    {
+        var work = CacheEntry.NewWork(_directory);
+        using var held = new Hold(this, [work]);
+        Disk.CreatePublic(_directory);
+        Directory.CreateDirectory(work.Location, Disk.Private);
+        try
+        {
+            work.WriteSize(await write(work.Content));
+            work.NoteUse(time.GetUtcNow());
+            if (entry.IsTree)
+            {
+                File.SetUnixFileMode(work.Location, Disk.Public);
+                Disk.Sync(work.SizeFile);
+                Disk.Sync(work.Location);
+            }
+
+            Publish(work, entry);
+        }
+        finally
+        {
+            Remove(work, mayBeHeld: true);
+        }
+    }
+
+    private void Publish(CacheEntry work, CacheEntry entry)
+    {
+        lock (_lock)
+        {
+            // A run that was being cancelled can have finished first.
+            if (entry.IsComplete)
+            {
+                return;
+            }
+
+            if (Directory.Exists(entry.Location))
+            {
+                Directory.Move(entry.Location, CacheEntry.NewWork(_directory).Location);
+            }
+
+            Directory.Move(work.Location, entry.Location);
+        }
+
+        if (entry.IsTree)
+        {
+            Disk.Sync(_directory);
+        }
+    }
+
+    /// <summary>Returns the entries that must stay. Their age starts when their unit goes, so that a rollback finds them.</summary>
+    private HashSet<CacheEntry> NoteUses(IEnumerable<ImmutableArray<FetchItem>> inUse)
+    {
+        var needed = new HashSet<CacheEntry>();
+        foreach (var items in inUse)
+        {
+            var tree = CacheEntry.TreeOf(_directory, items);
+            if (!needed.Add(tree))
+            {
+                continue;
+            }
+
+            bool isUnpacked = TryUse(tree);
+            foreach (var download in items.Select(DownloadOf))
+            {
+                if (TryUse(download) && !isUnpacked)
+                {
+                    needed.Add(download);
+                }
+            }
+        }
+
+        return needed;
+    }
+
+    private void RemoveSurplus(HashSet<CacheEntry> needed)
+    {
+        var complete = new List<(CacheEntry Entry, ulong Size, DateTimeOffset LastUse)>();
+        var leftovers = new List<CacheEntry>();
+        lock (_lock)
+        {
+            foreach (var entry in CacheEntry.List(_directory))
+            {
+                if (entry.IsComplete)
+                {
+                    complete.Add((entry, entry.ReadSize(), entry.LastUse));
+                }
+                else if (!needed.Contains(entry) && !_held.Contains(entry))
+                {
+                    leftovers.Add(entry);
+                }
+            }
+        }
+
+        leftovers.ForEach(entry => Remove(entry, mayBeHeld: false));
+
+        // Downloads go first, because a restart or a rollback needs only the tree.
+        ulong total = complete.Aggregate(0UL, (sum, found) => sum + found.Size);
+        foreach (var (entry, size, lastUse) in complete.OrderBy(found => found.Entry.IsTree).ThenBy(found => found.LastUse))
+        {
+            bool isSurplus = total > limit || time.GetUtcNow() - lastUse >= _maxAge;
+            if (isSurplus && !needed.Contains(entry) && Remove(entry, mayBeHeld: false, lastUse))
+            {
+                total -= size;
+            }
+        }
+    }
+
+    /// <param name="lastUse">If given, an entry stays that was used since.</param>
+    private bool Remove(CacheEntry entry, bool mayBeHeld, DateTimeOffset? lastUse = null)
+    {
+        var work = CacheEntry.NewWork(_directory);
+        using var held = new Hold(this, [work]);
+        lock (_lock)
+        {
+            bool isWanted = (!mayBeHeld && _held.Contains(entry)) || (lastUse is not null && entry.LastUse != lastUse);
+            if (isWanted || !Directory.Exists(entry.Location))
+            {
+                return false;
+            }
+
+            // Work keeps its name, because a full disk can refuse a new one.
+            if (entry.IsWork)
+            {
+                held.Add(entry);
+                work = entry;
+            }
+            else
+            {
+                Directory.Move(entry.Location, work.Location);
+            }
+        }
+
+        // After a power cut, a half-removed tree must not have its name again.
+        if (entry.IsTree)
+        {
+            Disk.Sync(_directory);
+        }
+
+        Disk.Remove(new DirectoryInfo(work.Location));
+        return true;
+    }
+
+    /// <summary>Keeps <see cref="Clean"/> away from entries until it is disposed.</summary>
+    private sealed class Hold : IDisposable
+    {
+        private readonly FetchCache _cache;
+        private readonly List<CacheEntry> _entries = [];
+
+        public Hold(FetchCache cache, List<CacheEntry> entries)
+        {
+            _cache = cache;
+            entries.ForEach(Add);
+        }
+
+        public void Add(CacheEntry entry)
+        {
+            lock (_cache._lock)
+            {
+                _entries.Add(entry);
+                _cache._held.Add(entry);
+            }
+        }
+
+        public void Dispose()
+        {
+            lock (_cache._lock)
+            {
+                _entries.ForEach(entry => _cache._held.Remove(entry));
+            }
+        }
+    }
+}

@@ -1,0 +1,28 @@
+using Coreutil.Fleet.Jobs;
+
+namespace Coreutil.Fleet.Fetching;
+
+/// <summary>Its message may be published: it has no query of a URL and no words of a server, and is the same for the same cause.</summary>
+public sealed class FetchException(string message, bool isFinal, Exception? inner = null) : IOException(message, inner)
+{
+    /// <summary>True if it is useless to try again soon.</summary>
+    public bool IsFinal { get; } = isFinal;
+
+    internal static FetchException Final(FetchItem item, string cause, string nextStep, Exception? inner = null) =>
+        new($"cannot fetch {item}: {cause}. {nextStep}", isFinal: true, inner);
+
+    internal static FetchException Temporary(FetchItem item, string cause, string nextStep, Exception? inner = null) =>
+        new($"cannot fetch {item}: {cause}. {nextStep}", isFinal: false, inner);
+
+    internal static FetchException TooLarge(FetchItem item, string what, ulong limit) =>
+        Final(item, $"{what} larger than the cache's limit of {limit} bytes", "Raise the limit, or fetch a smaller file");
+
+    /// <summary>Quotes a name from an archive whose checksum is right. The result is short and has one line.</summary>
+    internal static string Quote(string name)
+    {
+        const int Shown = 100;
+        var characters = name.EnumerateRunes().Take(Shown).Select(rune => System.Text.Rune.IsControl(rune) ? "?" : rune.ToString());
+        string start = string.Concat(characters);
+        return start.Length < name.Length ? $"\"{start}...\"" : $"\"{start}\"";
+    }
+}

@@ -1,0 +1,266 @@
+using System.Text;
+using Coreutil.Core.Linux;
+using Coreutil.Fleet.Jobs;
+using static Coreutil.Fleet.Fetching.FetchException;
+
+namespace Coreutil.Fleet.Fetching;
+
+/// <summary>
+/// Writes the files of a unit's items into one empty directory. Nothing can be written outside it, because a path never has "..", and
+/// because symbolic links exist only in memory until all files are written and every link is known to stay inside.
+/// </summary>
+internal sealed class TreeWriter(string root, ulong limit, CancellationToken cancel)
+{
+    public const int MaxEntries = 250_000;
+    public const int MaxPathBytes = 1024;
+    public const int MaxNameBytes = 255;
+
+    // The kernel follows as many (path_resolution(7)).
+    private const int MaxLinksInPath = 40;
+    private const int MaxSingleSyncs = 100;
+    private const int BlockBytes = 4096;
+
+    private readonly Dictionary<string, Entry> _entries = [];
+    private readonly byte[] _buffer = new byte[128 * 1024];
+    private int _count;
+    private ulong _bytes;
+
+    private enum Kind
+    {
+        Directory,
+        File,
+        Link,
+    }
+
+    /// <summary>An estimate of the space on the disk, where each entry takes whole blocks.</summary>
+    public long DiskBytes { get; private set; }
+
+    public static FetchException Refusal(FetchItem item, string content) =>
+        Final(item, $"the archive has {content}", "Build the archive without that");
+
+    public static FetchException TooManyEntries(FetchItem item) =>
+        Final(item, $"the unit's archives have more than {MaxEntries} entries", "Fetch fewer files");
+
+    /// <summary>Refuses content early that will not fit.</summary>
+    public void CheckRoom(FetchItem item, long bytes)
+    {
+        if ((ulong)bytes > limit - _bytes)
+        {
+            throw TooLarge(item, "the unit's unpacked files are", limit);
+        }
+    }
+
+    /// <summary>Counts an entry. Entries that make no file count too, because they take time.</summary>
+    public void Count(FetchItem item)
+    {
+        cancel.ThrowIfCancellationRequested();
+        if (++_count > MaxEntries)
+        {
+            throw TooManyEntries(item);
+        }
+    }
+
+    public void AddDirectory(FetchItem item, string name)
+    {
+        string path = PathOf(item, name);
+        if (IsDirectory(path))
+        {
+            Count(item);
+            return;
+        }
+
+        Claim(path, new Entry(item, Kind.Directory));
+        Directory.CreateDirectory(OnDisk(path), Disk.Private);
+    }
+
+    /// <param name="inspect">Sees each part of the content.</param>
+    public void AddFile(FetchItem item, TreeFile file, Stream content, Action<ReadOnlySpan<byte>>? inspect = null)
+    {
+        string path = PathOf(item, file.Name);
+        CheckRoom(item, file.Length);
+        Claim(path, new Entry(item, Kind.File));
+        _bytes += (ulong)file.Length;
+        DiskBytes += Math.Max(0, file.Length - 1) / BlockBytes * BlockBytes;
+
+        using var handle = File.OpenHandle(OnDisk(path), FileMode.CreateNew, FileAccess.Write);
+        for (long written = 0; written < file.Length;)
+        {
+            cancel.ThrowIfCancellationRequested();
+            var part = _buffer.AsSpan(0, (int)Math.Min(_buffer.Length, file.Length - written));
+            content.ReadExactly(part);
+            inspect?.Invoke(part);
+            RandomAccess.Write(handle, part, written);
+            written += part.Length;
+        }
+
+        if (file.Modified is { } modified)
+        {
+            File.SetLastWriteTimeUtc(handle, modified.UtcDateTime);
+        }
+
+        File.SetUnixFileMode(handle, file.IsExecutable ? Disk.Readable | Disk.Executable : Disk.Readable);
+    }
+
+    public void AddSymbolicLink(FetchItem item, string name, string target)
+    {
+        CheckLength(item, target);
+        if (target.Length == 0 || target.StartsWith('/'))
+        {
+            throw LinkLeaves(item, name);
+        }
+
+        Claim(PathOf(item, name), new Entry(item, Kind.Link, target));
+    }
+
+    public void AddHardLink(FetchItem item, string name, string target)
+    {
+        string path = PathOf(item, name);
+        string existing = PathOf(item, target);
+        if (!_entries.TryGetValue(existing, out var entry) || entry.Kind == Kind.Directory || entry.Item != item)
+        {
+            throw Refusal(item, $"the hard link {Quote(name)}, whose target is not an earlier file of the archive");
+        }
+
+        // GNU tar stores a file that is named twice as a link to itself.
+        if (path == existing)
+        {
+            Count(item);
+            return;
+        }
+
+        Claim(path, entry);
+        if (entry.Kind == Kind.File && LibC.Link(OnDisk(existing), OnDisk(path)) < 0)
+        {
+            throw SystemError.Last();
+        }
+    }
+
+    /// <summary>Creates the symbolic links, makes the tree read-only, and waits until it is on the disk.</summary>
+    public void Finish()
+    {
+        foreach (var (path, link) in _entries.Where(entry => entry.Value.Kind == Kind.Link))
+        {
+            cancel.ThrowIfCancellationRequested();
+            CheckStaysInside(path, link);
+            File.CreateSymbolicLink(OnDisk(path), link.Target);
+        }
+
+        foreach (string directory in PathsOf(Kind.Directory).Append(root))
+        {
+            File.SetUnixFileMode(directory, Disk.Readable | Disk.Executable);
+        }
+
+        // One flush of the file system is faster than thousands of single ones, but it also waits for the data of other programs.
+        if (_entries.Count > MaxSingleSyncs)
+        {
+            Disk.SyncFileSystemOf(root);
+            return;
+        }
+
+        foreach (string path in PathsOf(Kind.File).Concat(PathsOf(Kind.Directory)).Append(root))
+        {
+            Disk.Sync(path);
+        }
+    }
+
+    private static FetchException LinkLeaves(FetchItem item, string name) =>
+        Refusal(item, $"the symbolic link {Quote(name)}, which leads out of its directory");
+
+    private static string ParentOf(string path) => path[..Math.Max(0, path.LastIndexOf('/'))];
+
+    private static string[] PartsOf(string path) => [.. path.Split('/').Where(part => part is not ("" or "."))];
+
+    /// <summary>The one spelling of a name. The root is the empty path.</summary>
+    private static string PathOf(FetchItem item, string name)
+    {
+        CheckLength(item, name);
+        string[] parts = PartsOf(name);
+        if (name.StartsWith('/') || parts.Contains(".."))
+        {
+            throw Refusal(item, $"the path {Quote(name)}, which is absolute or contains \"..\"");
+        }
+
+        return string.Join('/', parts);
+    }
+
+    private static void CheckLength(FetchItem item, string path)
+    {
+        if (Encoding.UTF8.GetByteCount(path) > MaxPathBytes || path.Split('/').Any(name => Encoding.UTF8.GetByteCount(name) > MaxNameBytes))
+        {
+            throw Refusal(item, $"the path {Quote(path)}, which has more than {MaxPathBytes} bytes or a name of more than {MaxNameBytes}");
+        }
+    }
+
+    private string OnDisk(string path) => Path.Join(root, path);
+
+    private IEnumerable<string> PathsOf(Kind kind) => _entries.Where(entry => entry.Value.Kind == kind).Select(entry => OnDisk(entry.Key));
+
+    private bool IsDirectory(string path) => path.Length == 0 || _entries.GetValueOrDefault(path)?.Kind == Kind.Directory;
+
+    /// <summary>Records an entry. Afterwards its parents are real directories, and its path is free on the disk.</summary>
+    private void Claim(string path, Entry entry)
+    {
+        Count(entry.Item);
+        if (!IsDirectory(ParentOf(path)))
+        {
+            AddDirectory(entry.Item, ParentOf(path));
+        }
+
+        var earlier = _entries.GetValueOrDefault(path);
+        if (earlier is not null && earlier.Item != entry.Item)
+        {
+            throw Final(entry.Item, $"it gives the path {Quote(path)}, and so does {earlier.Item}", "Rename one of the two");
+        }
+
+        if (IsDirectory(path) || (earlier is not null && entry.Kind == Kind.Directory))
+        {
+            throw Refusal(entry.Item, $"the path {Quote(path)} both as a directory and as a file or link");
+        }
+
+        // The later entry of an archive wins, as after "tar --append".
+        if (earlier is not null)
+        {
+            File.Delete(OnDisk(path));
+        }
+
+        _entries[path] = entry;
+        DiskBytes += BlockBytes;
+    }
+
+    /// <summary>Follows a link as the kernel does, because ".." after another link starts at that link's target.</summary>
+    private void CheckStaysInside(string path, Entry link)
+    {
+        var ahead = new Stack<string>([Path.GetFileName(path)]);
+        string place = ParentOf(path);
+        int followed = 0;
+        while (ahead.TryPop(out string? part))
+        {
+            if (part == "..")
+            {
+                place = place.Length > 0 ? ParentOf(place) : throw LinkLeaves(link.Item, path);
+                continue;
+            }
+
+            string next = Path.Join(place, part);
+            if (_entries.GetValueOrDefault(next) is not { Kind: Kind.Link } found)
+            {
+                place = next;
+                continue;
+            }
+
+            if (++followed > MaxLinksInPath)
+            {
+                throw Refusal(link.Item, $"the symbolic link {Quote(path)}, which leads through more than {MaxLinksInPath} links");
+            }
+
+            foreach (string step in Enumerable.Reverse(PartsOf(found.Target)))
+            {
+                ahead.Push(step);
+            }
+        }
+    }
+
+    private sealed record Entry(FetchItem Item, Kind Kind, string Target = "");
+}
+
+internal readonly record struct TreeFile(string Name, long Length, bool IsExecutable, DateTimeOffset? Modified = null);

@@ -1,0 +1,96 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Text;
+using Coreutil.Fleet.Fetching;
+using Coreutil.Fleet.Jobs;
+
+namespace Coreutil.Tests.Fleet.Fetching;
+
+/// <summary>A cache in a temporary directory, and a loopback server whose answers a test writes byte by byte.</summary>
+internal sealed class FetchBench : IDisposable
+{
+    private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
+    private readonly ConcurrentDictionary<string, Func<Stream, Task>> _answers = new();
+
+    public FetchBench(ulong limit = 1_000_000)
+    {
+        Cache = new FetchCache(CacheDirectory, limit, Time);
+        _listener.Start();
+        _ = AcceptAsync();
+    }
+
+    public string Root { get; } = Directory.CreateTempSubdirectory("fetch-").FullName;
+
+    public string CacheDirectory => Path.Join(Root, "state", "fetch");
+
+    public SteppedTime Time { get; } = new();
+
+    public FetchCache Cache { get; }
+
+    public ConcurrentQueue<string> Requests { get; } = new();
+
+    public string[] Entries => [.. Directory.GetFileSystemEntries(CacheDirectory).Select(path => Path.GetFileName(path))];
+
+    public static Task SendAsync(Stream client, string text) => client.WriteAsync(Encoding.UTF8.GetBytes(text)).AsTask();
+
+    public static Task UntilClosedAsync(Stream client) => client.CopyToAsync(Stream.Null);
+
+    public FetchItem Serve(string path, string content) => Serve(path, Encoding.UTF8.GetBytes(content));
+
+    public FetchItem Serve(string path, byte[] content, string headers = "") => Answer(path, content, async client =>
+    {
+        await SendAsync(client, $"HTTP/1.1 200 OK\r\nConnection: close\r\n{headers}Content-Length: {content.Length}\r\n\r\n");
+        await client.WriteAsync(content);
+    });
+
+    public FetchItem Answer(string path, byte[] expected, Func<Stream, Task> answer)
+    {
+        _answers[$"/{path}"] = answer;
+        return new FetchItem(new Uri($"http://{_listener.LocalEndpoint}/{path}"), Convert.ToHexStringLower(SHA256.HashData(expected)));
+    }
+
+    public async Task<string> ProvideAsync(params FetchItem[] items)
+    {
+        await Cache.ProvideAsync([.. items], CancellationToken.None).Soon();
+        return Cache.DirectoryOf([.. items]);
+    }
+
+    /// <summary>Also checks that the failure leaves no tree and no work behind.</summary>
+    public async Task<FetchException> FailAsync(params FetchItem[] items)
+    {
+        var failure = await Assert.ThrowsAsync<FetchException>(() => ProvideAsync(items));
+        Assert.All(Entries, name => Assert.StartsWith("download-", name, StringComparison.Ordinal));
+        return failure;
+    }
+
+    public bool Has(FetchItem item) => Directory.Exists(Cache.DirectoryOf([item]));
+
+    public void Dispose()
+    {
+        _listener.Dispose();
+        Disk.Remove(new DirectoryInfo(Root));
+    }
+
+    private async Task AcceptAsync()
+    {
+        while (true)
+        {
+            _ = AnswerAsync(await _listener.AcceptTcpClientAsync());
+        }
+    }
+
+    private async Task AnswerAsync(TcpClient client)
+    {
+        using var connection = client;
+        using var reader = new StreamReader(client.GetStream());
+        string path = (await reader.ReadLineAsync())!.Split(' ')[1];
+        while (await reader.ReadLineAsync() is { Length: > 0 })
+        {
+        }
+
+        Requests.Enqueue(path);
+        await _answers[path](client.GetStream());
+    }
+}
