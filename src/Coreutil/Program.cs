@@ -3,6 +3,7 @@ using Coreutil.Supervisor.Exec;
 
 // The static glibc must not load NSS modules of the host, because this crashes on Debian. Use only files and DNS, and set this before any lookup.
 NativeStart.PinNameServices();
+NativeStart.IsolateOpenSsl();
 string[] commandLine = Environment.GetCommandLineArgs();
 
 // The executor becomes the command of a unit. It must end by every signal that ends the command, so no signal handler may be installed before.

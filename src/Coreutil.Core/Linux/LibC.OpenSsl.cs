@@ -7,6 +7,12 @@ public static unsafe partial class LibC
 {
     private const string OpenSsl = "libssl.so.3";
 
+    [LibraryImport(OpenSsl, EntryPoint = "OPENSSL_init_crypto")]
+    public static partial int InitializeOpenSsl(ulong options, nint settings);
+
+    [LibraryImport(OpenSsl, EntryPoint = "OSSL_PROVIDER_set_default_search_path", StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int SetOpenSslModuleDirectory(nint library, string directory);
+
     /// <param name="onNew">OpenSSL calls it for each new object of this kind, with the object as its first argument.</param>
     [LibraryImport(OpenSsl, EntryPoint = "CRYPTO_get_ex_new_index")]
     internal static partial int AddOpenSslHook(
