@@ -45,19 +45,48 @@ public sealed class Epoll : IDisposable
     /// <summary>Returns the filled part of <paramref name="room"/>. It is empty after a signal.</summary>
     public ReadOnlySpan<Report> Wait(Span<Report> room, bool mayBlock)
     {
-        int count = LibC.EpollWait(_set, room, room.Length, mayBlock ? Timeout.Infinite : 0);
-        return count < 0 && Marshal.GetLastPInvokeError() == LibC.Interrupted ? [] : room[..SystemError.Check(count, "epoll_wait")];
+        int size = Abi.Current.EpollEventSize;
+        Span<byte> events = stackalloc byte[room.Length * size];
+        int count = LibC.EpollWait(_set, events, room.Length, mayBlock ? Timeout.Infinite : 0);
+        if (count < 0 && Marshal.GetLastPInvokeError() == LibC.Interrupted)
+        {
+            return [];
+        }
+
+        var reports = room[..SystemError.Check(count, "epoll_wait")];
+        for (int i = 0; i < reports.Length; i++)
+        {
+            reports[i] = Decode(events[(i * size)..]);
+        }
+
+        return reports;
     }
 
     public void Dispose() => _set.Dispose();
 
-    private void Control(int operation, SafeHandle descriptor, Report wanted) =>
-        SystemError.Check(LibC.EpollControl(_set, operation, descriptor, wanted), "epoll_ctl");
+    private void Control(int operation, SafeHandle descriptor, Report wanted)
+    {
+        Span<byte> encoded = stackalloc byte[Abi.Current.EpollEventSize];
+        Encode(wanted, encoded);
+        SystemError.Check(LibC.EpollControl(_set, operation, descriptor, encoded), "epoll_ctl");
+    }
 
-    private bool TryControl(int operation, int descriptor, Report wanted) =>
-        !_set.IsClosed && LibC.EpollControl(_set, operation, descriptor, wanted) == 0;
+    private bool TryControl(int operation, int descriptor, Report wanted)
+    {
+        Span<byte> encoded = stackalloc byte[Abi.Current.EpollEventSize];
+        Encode(wanted, encoded);
+        return !_set.IsClosed && LibC.EpollControl(_set, operation, descriptor, encoded) == 0;
+    }
 
-    /// <summary>The kernel's <c>epoll_event</c>. It has no padding on x86-64.</summary>
-    [StructLayout(LayoutKind.Sequential, Pack = 4)]
+    private static void Encode(Report report, Span<byte> encoded)
+    {
+        MemoryMarshal.Write(encoded, report.Events);
+        MemoryMarshal.Write(encoded[Abi.Current.EpollDataOffset..], report.Number);
+    }
+
+    private static Report Decode(ReadOnlySpan<byte> encoded) =>
+        new(MemoryMarshal.Read<uint>(encoded), MemoryMarshal.Read<long>(encoded[Abi.Current.EpollDataOffset..]));
+
+    /// <summary>The content of the kernel's <c>epoll_event</c>, whose layout depends on the architecture.</summary>
     public readonly record struct Report(uint Events, long Number);
 }

@@ -9,7 +9,6 @@ namespace Coreutil.Core.Linux;
 /// </summary>
 public sealed unsafe class HeldPath : IDisposable
 {
-    private const int DoNotFollow = 0x20000;
     private const int MustBeNew = 0x80;
     private const int BasicStatus = 0x7FF;
     private const int MostLinks = 40;
@@ -361,7 +360,9 @@ public sealed unsafe class HeldPath : IDisposable
         : throw new IOException($"directories are nested more than {Deepest} levels deep");
 
     private HeldPath? TryTake(string name) =>
-        LibC.Open($"{Path}/{name}", LibC.OpenPathOnly | DoNotFollow | LibC.OpenCloseOnExec, 0) is >= 0 and var descriptor ? new(descriptor) : null;
+        LibC.Open($"{Path}/{name}", LibC.OpenPathOnly | Abi.Current.OpenWithoutFollowing | LibC.OpenCloseOnExec, 0) is >= 0 and var held
+            ? new(held)
+            : null;
 
     private void RefuseUnlessOf(uint? user, string path)
     {

@@ -27,11 +27,11 @@ public static partial class LibC
     internal static partial int EpollCreate(int flags);
 
     [LibraryImport("libc", EntryPoint = "epoll_ctl", SetLastError = true)]
-    internal static partial int EpollControl(SafeHandle set, int operation, SafeHandle descriptor, in Epoll.Report wanted);
+    internal static partial int EpollControl(SafeHandle set, int operation, SafeHandle descriptor, ReadOnlySpan<byte> wanted);
 
     [LibraryImport("libc", EntryPoint = "epoll_ctl", SetLastError = true)]
-    internal static partial int EpollControl(SafeHandle set, int operation, int descriptor, in Epoll.Report wanted);
+    internal static partial int EpollControl(SafeHandle set, int operation, int descriptor, ReadOnlySpan<byte> wanted);
 
     [LibraryImport("libc", EntryPoint = "epoll_wait", SetLastError = true)]
-    internal static partial int EpollWait(SafeHandle set, Span<Epoll.Report> reports, int capacity, int timeoutMilliseconds);
+    internal static partial int EpollWait(SafeHandle set, Span<byte> events, int capacity, int timeoutMilliseconds);
 }

@@ -15,7 +15,6 @@ public static unsafe partial class LibC
     public const int OpenWriteCreate = 0x41;
     public const int OpenAppendCreate = 0x441;
     public const int OpenPathOnly = 0x200000;
-    public const int OpenDirectoryOnly = 0x10000;
     public const int OpenTruncate = 0x200;
     public const int OpenCloseOnExec = 0x80000;
     public const int OpenNonBlocking = 0x800;

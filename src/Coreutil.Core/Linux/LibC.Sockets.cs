@@ -38,7 +38,7 @@ public static unsafe partial class LibC
         public nuint Length;
     }
 
-    /// <summary>struct msghdr on x86-64.</summary>
+    /// <summary>struct msghdr.</summary>
     [StructLayout(LayoutKind.Sequential)]
     public struct MessageHeader
     {

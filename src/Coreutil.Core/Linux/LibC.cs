@@ -2,16 +2,12 @@ using System.Runtime.InteropServices;
 
 namespace Coreutil.Core.Linux;
 
-/// <summary>The calls into libc, for all assemblies. The constants are those of Linux on x86-64.</summary>
+/// <summary>The calls into libc, for all assemblies. Constants that depend on the architecture are in <see cref="Abi"/>.</summary>
 public static partial class LibC
 {
     public const int NoSuchProcess = 3;
     public const int Interrupted = 4;
     public const int NoChild = 10;
-    public const long SignalActionCall = 13;
-    public const long SocketCall = 41;
-    public const long SetUserCall = 117;
-    public const long UnshareCall = 272;
     public const long PidOpenCall = 434;
     public const long CloseRangeCall = 436;
 

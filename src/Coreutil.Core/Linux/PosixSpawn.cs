@@ -21,7 +21,7 @@ public enum SpawnMode
 /// <summary>Starts a program by posix_spawn. No managed code runs between fork and exec.</summary>
 public static unsafe class PosixSpawn
 {
-    // The sizes of glibc's opaque types on x86-64.
+    // The sizes of glibc's opaque types.
     private const int FileActionsSize = 80;
     private const int AttributesSize = 336;
     private const int SignalSetSize = 128;

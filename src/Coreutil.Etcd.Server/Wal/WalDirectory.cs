@@ -88,7 +88,7 @@ internal sealed class WalDirectory(string path) : IWalDirectory, IDisposable
     /// <summary>.NET cannot open directories.</summary>
     private static SafeFileHandle OpenDirectory(string path)
     {
-        int descriptor = LibC.Open(path, LibC.OpenRead | LibC.OpenDirectoryOnly | LibC.OpenCloseOnExec, 0);
+        int descriptor = LibC.Open(path, LibC.OpenRead | Abi.Current.OpenDirectoryOnly | LibC.OpenCloseOnExec, 0);
         if (descriptor < 0)
         {
             int error = Marshal.GetLastPInvokeError();

@@ -12,7 +12,6 @@ public static unsafe class Capabilities
     private const int KeepOverUserChange = 8;
     private const int ChangeAmbient = 47;
     private const int RaiseAmbient = 2;
-    private const long SetCall = 126;
 
     /// <summary>_LINUX_CAPABILITY_VERSION_3: two words of 32 bits for each of the three sets.</summary>
     private const uint Version = 0x20080522;
@@ -56,7 +55,7 @@ public static unsafe class Capabilities
         uint* header = stackalloc uint[] { Version, 0 };
         var (low, high) = ((uint)set, (uint)(set >> 32));
         uint* sets = stackalloc uint[] { low, low, low, high, high, high };
-        bool isDone = LibC.SystemCall((nint)SetCall, (nint)header, (nint)sets, 0, 0) == 0;
+        bool isDone = LibC.SystemCall(Abi.Current.SetCapabilitiesCall, (nint)header, (nint)sets, 0, 0) == 0;
         for (int number = 0; number < _names.Length; number++)
         {
             isDone &= (set & (1UL << number)) == 0 || LibC.ProcessControl(ChangeAmbient, RaiseAmbient, number, 0, 0) == 0;

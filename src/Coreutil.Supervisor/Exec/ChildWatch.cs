@@ -66,7 +66,7 @@ public sealed unsafe class ChildWatch : IChildren
         }
     }
 
-    /// <summary>Reads a siginfo_t on x86-64: si_code at 8, si_pid at 16, si_status at 24.</summary>
+    /// <summary>Reads a siginfo_t: si_code at 8, si_pid at 16, si_status at 24.</summary>
     internal static (int Pid, ProcessExit Exit) Read(int* information)
     {
         var kind = information[2] switch

@@ -180,7 +180,7 @@ public static unsafe class Executor
         }
 
         // The raw call changes this thread only. The other threads end at execve, and must not count against the new user's process limit.
-        if (spec.User is { } user && LibC.SystemCall((nint)LibC.SetUserCall, (nint)user, (nint)user, (nint)user, 0) != 0)
+        if (spec.User is { } user && LibC.SystemCall(Abi.Current.SetUserCall, (nint)user, (nint)user, (nint)user, 0) != 0)
         {
             return (ExitCodeNames.User, LastError());
         }
@@ -312,13 +312,14 @@ public static unsafe class Executor
         ulong* action = stackalloc ulong[4];
         for (int signal = 1; signal <= 64; signal++)
         {
-            if ((signal == Signals.Pipe && ignoresSigpipe) || LibC.SystemCall((nint)LibC.SignalActionCall, signal, 0, (nint)action, 8) != 0 || action[0] != 1)
+            bool isIgnored = LibC.SystemCall(Abi.Current.SignalActionCall, signal, 0, (nint)action, 8) == 0 && action[0] == 1;
+            if (!isIgnored || (signal == Signals.Pipe && ignoresSigpipe))
             {
                 continue;
             }
 
             new Span<ulong>(action, 4).Clear();
-            LibC.SystemCall((nint)LibC.SignalActionCall, signal, (nint)action, 0, 8);
+            LibC.SystemCall(Abi.Current.SignalActionCall, signal, (nint)action, 0, 8);
         }
     }
 

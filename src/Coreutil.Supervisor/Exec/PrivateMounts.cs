@@ -27,7 +27,7 @@ internal static class PrivateMounts
 
     /// <summary>Returns false if this process may not do so, as in most containers.</summary>
     public static bool TryBegin() =>
-        LibC.SystemCall((nint)LibC.UnshareCall, NewMounts, 0, 0, 0) == 0 && LibC.Mount("none", "/", "", Recursive | Slave, "") == 0;
+        LibC.SystemCall(Abi.Current.UnshareCall, NewMounts, 0, 0, 0) == 0 && LibC.Mount("none", "/", "", Recursive | Slave, "") == 0;
 
     /// <summary>Makes the root directory of a service a mount, so that it can have its own options.</summary>
     /// <exception cref="IOException">The directory does not exist, or cannot be mounted.</exception>

@@ -7,7 +7,6 @@ namespace Coreutil.Supervisor.Exec;
 internal sealed unsafe class PrivateNetwork
 {
     private const nint NewNetwork = 0x40000000;
-    private const nint SetNamespaceCall = 308;
     private const nuint ReadFlags = 0x8913;
     private const nuint SetFlags = 0x8914;
     private const short Up = 1;
@@ -32,7 +31,8 @@ internal sealed unsafe class PrivateNetwork
 
     /// <summary>Moves the calling thread, and the program that it executes, into the network.</summary>
     public static bool TryJoin(string path) =>
-        LibC.Open(path, LibC.OpenRead | LibC.OpenCloseOnExec, 0) is >= 0 and var network && LibC.SystemCall(SetNamespaceCall, network, NewNetwork, 0, 0) == 0;
+        LibC.Open(path, LibC.OpenRead | LibC.OpenCloseOnExec, 0) is >= 0 and var network
+        && LibC.SystemCall(Abi.Current.SetNamespaceCall, network, NewNetwork, 0, 0) == 0;
 
     private static int? Find(IEnumerable<int> members)
     {
@@ -59,14 +59,14 @@ internal sealed unsafe class PrivateNetwork
 
     private static bool TryEnterNew()
     {
-        if (LibC.SystemCall((nint)LibC.UnshareCall, NewNetwork, 0, 0, 0) != 0)
+        if (LibC.SystemCall(Abi.Current.UnshareCall, NewNetwork, 0, 0, 0) != 0)
         {
             return false;
         }
 
         // struct ifreq: the name has 16 bytes, then come the flags. The new loopback device is down at first.
         const int InternetDatagram = 2;
-        int socket = (int)LibC.SystemCall((nint)LibC.SocketCall, InternetDatagram, InternetDatagram, 0, 0);
+        int socket = LibC.Socket(InternetDatagram, InternetDatagram, 0);
         byte* request = stackalloc byte[40];
         new Span<byte>(request, 40).Clear();
         "lo"u8.CopyTo(new Span<byte>(request, 16));

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.IO.Enumeration;
 using System.Net;
+using Coreutil.Core.Linux;
 using Coreutil.Supervisor.Mounts;
 
 namespace Coreutil.Supervisor.Loading;
@@ -51,7 +52,7 @@ public static class UnitConditions
         "Host" => FileSystemName.MatchesSimpleExpression(argument, Dns.GetHostName()) || argument == ReadFirst("/etc/machine-id"),
         "User" => argument is "root" or "0" or "@system",
         "Group" => argument is "root" or "0",
-        "Architecture" => argument is "x86-64" or "native",
+        "Architecture" => argument == Abi.Current.SystemdName || argument == "native",
         "Virtualization" => IsVirtual(argument),
         "KernelVersion" => argument.Split(' ', StringSplitOptions.RemoveEmptyEntries).All(CompareKernel),
         "KernelCommandLine" => ReadFirst("/proc/cmdline").Split(' ').Any(word => word == argument || word.StartsWith($"{argument}=", StringComparison.Ordinal)),

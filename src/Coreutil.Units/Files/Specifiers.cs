@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using System.Text;
+using Coreutil.Core.Linux;
 
 namespace Coreutil.Units.Files;
 
@@ -88,7 +89,7 @@ public static class Specifiers
         'm' => context.MachineId,
         'b' => context.BootId,
         'v' => context.KernelRelease,
-        'a' => "x86-64",
+        'a' => Abi.Current.SystemdName,
         'u' => context.UserName,
         'U' => context.UserId.ToString(System.Globalization.CultureInfo.InvariantCulture),
         'h' => context.Home,

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
+using Coreutil.Core.Linux;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Applets.Etcd;
@@ -15,7 +16,12 @@ internal static class EtcdApplet
         ManSection = 1,
         CreateCommand = CreateCommand,
         Style = new EtcdStyle(
-            ["etcd Version: 2.3.8", $"Git SHA: coreutil-{ProgramVersion.Current}", $"Go Version: none (.NET {Environment.Version})", "Go OS/Arch: linux/amd64"],
+            [
+                "etcd Version: 2.3.8",
+                $"Git SHA: coreutil-{ProgramVersion.Current}",
+                $"Go Version: none (.NET {Environment.Version})",
+                $"Go OS/Arch: linux/{Abi.Current.GoName}",
+            ],
             [.. EtcdFlags.Shown.GroupBy(flag => flag.Section).Select(section => (section.Key, (IReadOnlyList<string>)[.. section.Select(flag => flag.Name)]))],
             EtcdFlagValues.Refuse,
             (context, failure) => EtcdCommand.FormatLine(

@@ -12,7 +12,7 @@ internal static class PasswordPrompt
     private const int Now = 0;
     private const uint Echo = 8;
 
-    /// <summary>The layout of struct termios (x86-64, glibc). The last of its four flag words (c_lflag) contains the echo flag.</summary>
+    /// <summary>The layout of struct termios in glibc. The last of its four flag words (c_lflag) contains the echo flag.</summary>
     private const int LocalFlags = 12;
     private const int Size = 64;
 

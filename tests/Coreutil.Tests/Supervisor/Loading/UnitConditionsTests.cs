@@ -37,6 +37,7 @@ public sealed class UnitConditionsTests
     [InlineData("KernelVersion", ">=2.6", true)]
     [InlineData("KernelVersion", "<2.6", false)]
     [InlineData("Architecture", "x86-64", true)]
+    [InlineData("Architecture", "arm64", false)]
     [InlineData("PathIsSymbolicLink", "/proc/self", true)]
     [InlineData("PathIsSymbolicLink", "/proc", false)]
     [InlineData("DirectoryNotEmpty", "/etc", true)]
