@@ -15,6 +15,8 @@ say() { printf '%s\n' "build.sh: $*" >&2; }
 fail() { say "$*"; exit 1; }
 
 . scripts/debian.sh
+. scripts/native.sh
+. scripts/other-builds.sh
 . scripts/test-runs.sh
 
 usage() {
@@ -25,8 +27,10 @@ usage: ./build.sh VERB
   test              run everything that CI runs: check, publish, functional tests; print what took the time
   test PATTERN      run the unit and functional tests whose NAMESPACE.CLASS.METHOD matches a regular expression, in any case
   publish           make out/coreutil (one static binary) and its links in out/bin
+  publish --arch A  make out/A/coreutil for the architecture arm64 or x86-64
   install DESTDIR   install the binary, links, units, man pages and completions below DESTDIR
-  package           make a .tar.gz, a .deb, a container image and an SBOM in out/release
+  package [--arch A]
+                    make a .tar.gz, a .deb, a container image and an SBOM in out/release
   run [--once] [--etcd URL]
                     run a node, three paas-monitors and nginx; --once checks each step and ends; --etcd uses an existing etcd
   record            save this commit's flags, routes, JSON fields and data in tests/releases, so that later commits keep them (needs root)
@@ -49,6 +53,10 @@ Long tests:
       kill etcd under load many times, and check that no acknowledged write is lost
   upgrade COMMIT
       build COMMIT, and upgrade a running cluster of three machines, a node and a unitd from it to this tree (needs root)
+  arm64
+      build for arm64, and test that binary under QEMU
+  debian13
+      build the packages in a minimal Debian 13, and test that binary (needs root)
   bench [--quick] [--target limits,etcd,cluster,watchers,keys,etcdctl,confd,fleet,fleet-idle,fleetctl,deploy,units]
       compare the speed with the upstream programs in ORIGINALS, and write docs/performance.md; --quick uses tiny sizes and writes only to out
   bench --target page
@@ -104,12 +112,6 @@ want() {
 # need PACKAGE=PROBE …: like want, but the script ends if a package cannot be installed.
 need() { want "$@" || exit 1; }
 
-need_toolchain() {
-  local glibc; glibc=$(getconf GNU_LIBC_VERSION)
-  # An older glibc does not read the packed relocations of src/Native.props.
-  printf '%s\n' "glibc 2.36" "$glibc" | sort -CV || fail "the native binary needs glibc 2.36 or later for its build, and this machine has $glibc: use Debian 12"
-  need clang=clang lld=ld.lld cmake=cmake make=make libssl-dev=/usr/lib/*/libssl.a zlib1g-dev=/usr/include/zlib.h curl=curl
-}
 need_nginx() { need nginx-light=nginx curl=curl; }
 
 # The upstream programs that functional tests use. If one cannot be installed, its tests are skipped and name the reason.
@@ -119,6 +121,7 @@ want_peers() {
     openssh-client=ssh openssh-server=sshd openssl=openssl jq=jq zsh=zsh fish=fish tmux=tmux vagrant=vagrant ignition=ignition-validate \
     haproxy=haproxy socat=socat || true
   want_patroni
+  want_other_headers
 }
 
 # The first installation of PostgreSQL also creates a database and starts it. This temporary setting prevents that.
@@ -164,31 +167,6 @@ check() {
   summary
 }
 
-publish() {
-  need_sdk
-  need_toolchain
-  # Remove the native folders, because a change of linker properties alone does not start the linker.
-  rm -rf src/*/bin/$configuration/net10.0/linux-x64/native
-  # Remove the assemblies, because a change of DebugType alone does not start the compiler.
-  rm -f src/*/obj/$configuration/net10.0/{,linux-x64/}*.{dll,pdb}
-  # The generator of [LoggerMessage] writes its classes in a random order. Debug symbols would carry that order into the ID of each assembly, and so into
-  # the binary. The analyzers belong to the verb build.
-  dotnet publish src/Coreutil/Coreutil.csproj -c $configuration -nodeReuse:false -v quiet -p:DebugType=none -p:RunAnalyzers=false -o "$out/publish"
-  mkdir -p "$out/bin"
-  install -m 755 "$out/publish/coreutil" "$out/coreutil"
-  ln -sfn ../coreutil "$out/bin/coreutil"
-  "$out/coreutil" --install "$out/bin" --force
-  say "out/coreutil: $(stat -c %s "$out/coreutil") bytes, $("$out/coreutil" --version)"
-}
-
-is_stale() {
-  [ ! -x "$out/coreutil" ] || [ -n "$(find src packaging/systemd Directory.Build.props Directory.Packages.props global.json -newer "$out/coreutil" -type f -not -path '*/obj/*' -not -path '*/bin/*' -print -quit)" ]
-}
-
-publish_if_stale() {
-  if is_stale; then publish; fi
-}
-
 run_all_tests() {
   need_sdk
   need_toolchain
@@ -198,7 +176,7 @@ run_all_tests() {
   { phase "packages (background)" want_peers; phase "lint (background)" lint; } & local peers=$!
   phase format check_format
   phase build build
-  link_managed tests/Coreutil.Tests/bin/$configuration/net10.0/linux-x64
+  link_managed tests/Coreutil.Tests/bin/$configuration/net10.0/"$host_runtime"
   wait $peers
   phase "root of test hosts (background)" make_host_root & local host_root=$!
   # The native compiler takes only the processor time that the unit tests leave. They use their own copy of the assemblies.
@@ -222,7 +200,7 @@ run_matching_tests() {
     run_named_tests Coreutil.Tests "$unit"
   fi
   if [ -n "$functional" ]; then
-    link_managed tests/Coreutil.Tests/bin/$configuration/net10.0/linux-x64
+    link_managed tests/Coreutil.Tests/bin/$configuration/net10.0/"$host_runtime"
     want_peers
     make_host_root
     publish_if_stale
@@ -252,13 +230,6 @@ install_tree() {
   packaging/tree.sh "$out/coreutil" "$dest"
 }
 
-package() {
-  need dpkg=dpkg-deb tar=tar jq=jq
-  publish_if_stale
-  rm -rf "$out/release"
-  packaging/package.sh "$out/coreutil" "$out/release"
-}
-
 # Runs the example with the published binary if it is up to date. Otherwise it uses the managed build, which takes half a minute.
 run_story() {
   need_sdk
@@ -267,7 +238,7 @@ run_story() {
   if is_stale; then
     # Only developers need the analyzers, which take a third of the time.
     dotnet build src/Coreutil/Coreutil.csproj -c $configuration -nodeReuse:false -v quiet -p:RunAnalyzers=false
-    programs=$root/src/Coreutil/bin/$configuration/net10.0/linux-x64
+    programs=$root/src/Coreutil/bin/$configuration/net10.0/$host_runtime
     link_managed "$programs"
   fi
   wait $nginx
@@ -413,9 +384,9 @@ case $verb in
   build) build ;;
   check) check ;;
   test) if [ $# = 0 ]; then run_all_tests; else run_matching_tests "$@"; fi ;;
-  publish) publish ;;
+  publish) publish "$@" ;;
   install) install_tree "$@" ;;
-  package) package ;;
+  package) package "$@" ;;
   run) run_story "$@" ;;
   record) record ;;
   clean) clean ;;
@@ -424,6 +395,8 @@ case $verb in
   fuzz) fuzz "$@" ;;
   soak) soak "$@" ;;
   upgrade) upgrade "$@" ;;
+  arm64) arm64 "$@" ;;
+  debian13) debian13 "$@" ;;
   bench) bench "$@" ;;
   '' | help | -h | --help) usage ;;
   *) usage >&2; fail "unknown verb '$verb'" ;;

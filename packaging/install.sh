@@ -5,7 +5,7 @@ umask 022
 
 usage() {
   cat <<'TEXT'
-usage: install.sh SOURCE [--sha256 SUM] [--without-etcd] [--root DIR]
+usage: install.sh SOURCE [--sha256 SUM] [--without-etcd] [--root DIR [--arch NAME]]
        install.sh --uninstall [--root DIR]
 
 SOURCE is the .tar.gz of coreutil, a directory with it, or its URL.
@@ -14,6 +14,7 @@ The files go to /usr, or to /opt if /usr is read-only.
   --sha256 SUM    the archive's checksum (default: read from SOURCE.sha256)
   --without-etcd  leave out etcd and etcdctl, for a host with another etcd
   --root DIR      work below DIR, and touch no service
+  --arch NAME     x86-64 or arm64, if DIR is for another kind of machine
   --uninstall     stop the services and remove the programs; the data stays
 TEXT
 }
@@ -27,6 +28,28 @@ remove_all() { while IFS= read -r file; do rm -f "$root/$file"; done; }
 
 download() { curl -fL --proto-redir '=https' --connect-timeout 30 --speed-time 60 --speed-limit 1000 --max-filesize 500000000 "$@"; }
 
+# Sets the names of the architecture for which the files are installed.
+choose_architecture() {
+  [ -z "$architecture" ] || [ -n "$root" ] || fail "--arch needs --root, because this machine runs only its own architecture"
+  case ${architecture:=$(uname -m)} in
+    x86_64 | x86-64) architecture=x86-64 runtime=linux-x64 ;;
+    aarch64 | arm64) architecture=arm64 runtime=linux-arm64 ;;
+    *) fail "coreutil runs on x86-64 and arm64, not on $architecture" ;;
+  esac
+}
+
+# check_architecture PROGRAM: reads the field e_machine of the ELF header, because an archive can have any name.
+check_architecture() {
+  case $(od -An -tx1 -j18 -N1 "$1" 2>/dev/null) in
+    *3e) built_for=x86-64 ;;
+    *b7) built_for=arm64 ;;
+    *) fail "$source is not an archive of coreutil" ;;
+  esac
+  [ "$built_for" != "$architecture" ] || return 0
+  advice="use coreutil-VERSION-$runtime.tar.gz, which './build.sh package --arch $architecture' makes"
+  fail "$source is for $built_for, but this machine is $architecture: $advice${root:+, or give --arch $built_for}"
+}
+
 # Copies the archive to $work and verifies the copy. The original could change after the check.
 fetch() {
   case $source in
@@ -38,8 +61,9 @@ fetch() {
       [ -n "$sum" ] || download -sS -o "$work/sum" "$source.sha256" || fail "cannot download $source.sha256: give the checksum with --sha256" ;;
     *)
       if [ -d "$source" ]; then
-        set -- "$source"/coreutil-*.tar.gz
-        if [ $# != 1 ] || [ ! -f "$1" ]; then fail "$source does not have exactly one coreutil-*.tar.gz: name the file"; fi
+        set -- "$source"/coreutil-*-"$runtime".tar.gz
+        [ -f "$1" ] || set -- "$source"/coreutil-*.tar.gz
+        if [ $# != 1 ] || [ ! -f "$1" ]; then fail "$source does not have exactly one coreutil-*-$runtime.tar.gz: name the file"; fi
         source=$1
       fi
       cp "$source" "$work/archive" || fail "cannot read $source"
@@ -55,7 +79,7 @@ unpack() {
   tree=$work/tree
   mkdir -p "$tree/$prefix"
   tar -C "$tree/$prefix" --strip-components=1 --no-same-owner -xzf "$work/archive" || fail "cannot unpack $source in $work"
-  [ -f "$tree/$prefix/bin/coreutil" ] || fail "$source is not an archive of coreutil"
+  check_architecture "$tree/$prefix/bin/coreutil"
   $has_etcd || find "$tree" \( -name 'etcd*' -o -name '_etcd*' \) ! -name '*.md' -exec rm {} +
   if [ "$prefix" = opt ]; then
     mkdir -p "$tree/etc"
@@ -70,6 +94,7 @@ install_all() {
   if ! $has_etcd && grep -qs '/etcd.service$' "$list" && exists "$root/etc/systemd/system/multi-user.target.wants/etcd.service"; then
     fail "--without-etcd would remove the etcd that this machine uses: disable etcd.service first"
   fi
+  choose_architecture
   work=$(mktemp -d)
   trap '[ ! -f "$work/files" ] || sed "s/\$/.coreutil-new/" "$work/files" | remove_all; rm -rf "$work"' EXIT
   trap 'exit 130' HUP INT TERM
@@ -110,14 +135,15 @@ uninstall_all() {
   echo "coreutil was removed. Settings in $root/etc and data in $root/var/lib are unchanged."
 }
 
-source='' sum='' root='' has_etcd=true action=install_all
+source='' sum='' root='' architecture='' has_etcd=true action=install_all
 while [ $# -gt 0 ]; do
   case $1 in
-    --sha256 | --root) [ -n "${2:-}" ] || fail "$1 needs a value" ;;
+    --sha256 | --root | --arch) [ -n "${2:-}" ] || fail "$1 needs a value" ;;
   esac
   case $1 in
     --sha256) sum=$2; shift ;;
     --root) root=${2%/}; shift ;;
+    --arch) architecture=$2; shift ;;
     --without-etcd) has_etcd=false ;;
     --uninstall) action=uninstall_all ;;
     -h | --help) usage; exit ;;

@@ -1,12 +1,21 @@
 #!/usr/bin/env bash
 # package.sh PROGRAM DIR: writes the archive, the Debian package, the container image and the SBOM to DIR, each with a checksum.
 # The same source and tools give the same bytes. All files in the packages have the time SOURCE_DATE_EPOCH, by default that of the last commit.
+# For a program of another architecture, SYSROOT names the directory with the libraries that it was linked with.
 set -euo pipefail
 program=$(realpath "$1") release=$(realpath -m "$2")
 cd "$(dirname "$0")/.."
 umask 022
 export LC_ALL=C SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || stat -c %Y CHANGELOG.md)}
-version=$("$program" --version | cut -d' ' -f2)
+
+# The field e_machine of the ELF header names the architecture.
+case $(od -An -tx1 -j18 -N1 "$program") in
+  *3e) processor=x86_64 architecture=amd64 runtime=linux-x64 suffix='' ;;
+  *b7) processor=aarch64 architecture=arm64 runtime=linux-arm64 suffix=-arm64 ;;
+  *) echo "package.sh: $1 is no program for x86-64 or arm64" >&2; exit 1 ;;
+esac
+export EMULATOR=${SYSROOT:+qemu-$processor-static}
+version=$(${EMULATOR:+"$EMULATOR"} "$program" --version | cut -d' ' -f2)
 created=$(date -u -d "@$SOURCE_DATE_EPOCH" +%FT%TZ)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -28,7 +37,7 @@ make_deb() {
   rm "$root/usr/lib/coreutil/install.sh"
   size=$(find "$root" -type f -printf '%s\n' | awk '{ sum += $1 } END { print int(sum / 1024) }')
   install -D -m 755 -t "$root/DEBIAN" packaging/debian/{preinst,postinst,prerm,postrm}
-  sed "s/@VERSION@/$version/; s/@SIZE@/$size/" packaging/debian/control >"$root/DEBIAN/control"
+  sed "s/@VERSION@/$version/; s/@SIZE@/$size/; s/@ARCHITECTURE@/$architecture/" packaging/debian/control >"$root/DEBIAN/control"
   (cd "$root" && find usr -type f | sort | xargs md5sum >DEBIAN/md5sums)
   find "$root" -exec touch -h -d "@$SOURCE_DATE_EPOCH" {} +
   dpkg-deb --root-owner-group -Zgzip -z6 --build "$root" "$1" >/dev/null
@@ -42,8 +51,8 @@ make_image() {
   cp -a "$work/tree/usr/bin" "$layer/usr/"
   install -D -m 644 -t "$layer/usr/share/doc/coreutil" LICENSE THIRD-PARTY-NOTICES
   pack "$layer" >"$image/layer.tar"
-  jq -n --arg created "$created" --arg layer "sha256:$(sum_of "$image/layer.tar")" '{
-    architecture: "amd64", os: "linux", created: $created,
+  jq -n --arg architecture "$architecture" --arg created "$created" --arg layer "sha256:$(sum_of "$image/layer.tar")" '{
+    architecture: $architecture, os: "linux", created: $created,
     config: { Entrypoint: ["/usr/bin/coreutil"], Env: ["PATH=/usr/bin"], WorkingDir: "/data" },
     rootfs: { type: "layers", diff_ids: [$layer] }
   }' >"$image/config.json"
@@ -51,17 +60,47 @@ make_image() {
   pack "$image" >"$1"
 }
 
+# Prints the packages of the libraries that src/Coreutil/Coreutil.csproj links.
+linked_packages() {
+  local options option
+  options=$(env ${SYSROOT:+"PKG_CONFIG_LIBDIR=$SYSROOT/usr/lib/$processor-linux-gnu/pkgconfig"} pkg-config --static --libs-only-l libssl)
+  for option in -lc $options; do
+    case $option in
+      -lc | -ldl) echo libc6-dev ;;
+      -lssl | -lcrypto) echo libssl-dev ;;
+      -lzstd) echo libzstd-dev ;;
+      # The linker finds the zlib of the .NET runtime first.
+      -lz) ;;
+      *) echo "package.sh: OpenSSL needs $option: add its package to this script, and its license to THIRD-PARTY-NOTICES" >&2; exit 1 ;;
+    esac
+  done | sort -u
+}
+
+# source_of PACKAGE: prints the name and the version of its source.
+source_of() {
+  if [ -n "${SYSROOT:-}" ]; then
+    grep "^$1 " "$SYSROOT/versions" | cut -d' ' -f2-
+  else
+    dpkg-query -W -f '${source:Package} ${source:Version}\n' "$1:$architecture"
+  fi
+}
+
 make_sbom() {
-  local libraries
-  libraries=$(dpkg-query -W -f '${source:Package} ${source:Version}\n' libc6-dev:amd64 libssl-dev:amd64)
+  local libraries distribution=debian package
+  [ -n "${SYSROOT:-}" ] || distribution=$(sed -n 's/^ID=//p' /etc/os-release)
+  libraries=$(linked_packages | while read -r package; do source_of "$package" || exit; done)
   jq --arg version "$version" --arg created "$created" --arg sum "$(sum_of "$program")" --arg libraries "$libraries" \
-    --arg distribution "$(sed -n 's/^ID=//p' /etc/os-release)" -f packaging/sbom.jq src/Coreutil/packages.lock.json >"$1"
+    --arg distribution "$distribution" --arg runtime "$runtime" -f packaging/sbom.jq src/Coreutil/packages.lock.json >"$1"
 }
 
 mkdir -p "$release"
 packaging/tree.sh "$program" "$work/tree"
 install -m 755 packaging/install.sh "$release/"
-for product in "archive coreutil-$version-linux-x64.tar.gz" "deb coreutil_${version}_amd64.deb" "image coreutil-$version-image.tar" "sbom coreutil-$version.cdx.json"; do
+products=(
+  "archive coreutil-$version-$runtime.tar.gz" "deb coreutil_${version}_$architecture.deb"
+  "image coreutil-$version-image$suffix.tar" "sbom coreutil-$version$suffix.cdx.json"
+)
+for product in "${products[@]}"; do
   read -r kind name <<<"$product"
   "make_$kind" "$release/$name"
   (cd "$release" && sha256sum "$name" | tee "$name.sha256")

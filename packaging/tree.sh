@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # tree.sh PROGRAM DIR: installs the program with its links, units, man pages, completions and documents below DIR/usr.
+# EMULATOR names the command that runs a program of another architecture.
 set -euo pipefail
 program=$(realpath "$1") usr=$(realpath -m "$2")/usr
 cd "$(dirname "$0")/.."
@@ -21,7 +22,7 @@ install -D -m 644 -t "$usr/share/doc/coreutil/docs" docs/*.*
 
 mkdir -p "$usr"/share/{bash-completion/completions,zsh/vendor-completions,fish/vendor_completions.d}
 for name in coreutil "${links[@]}"; do
-  "$program" completion bash "$name" >"$usr/share/bash-completion/completions/$name"
-  "$program" completion zsh "$name" >"$usr/share/zsh/vendor-completions/_$name"
-  "$program" completion fish "$name" >"$usr/share/fish/vendor_completions.d/$name.fish"
+  ${EMULATOR:+"$EMULATOR"} "$program" completion bash "$name" >"$usr/share/bash-completion/completions/$name"
+  ${EMULATOR:+"$EMULATOR"} "$program" completion zsh "$name" >"$usr/share/zsh/vendor-completions/_$name"
+  ${EMULATOR:+"$EMULATOR"} "$program" completion fish "$name" >"$usr/share/fish/vendor_completions.d/$name.fish"
 done

@@ -4,6 +4,10 @@
 
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/coreutil
 
+# A line of the file "versions", which lists the packages of an unpacked directory.
+# shellcheck disable=SC2016 # dpkg replaces the names.
+version_format='${Package} ${source:Package} ${source:Version}\n'
+
 # is_cached DIRECTORY RECIPE: succeeds if the directory is complete, and was made from this recipe.
 is_cached() { [ -d "$1" ] && [ "$(cat "$1.packages" 2>/dev/null)" = "$2" ]; }
 
@@ -82,6 +86,7 @@ unpack_packages() {
   mkdir -p "$directory.new"
   for file in "$downloads"/*.deb; do
     dpkg-deb --extract "$file" "$directory.new" || return 1
+    dpkg-deb --show --showformat="$version_format" "$file" >>"$directory.new/versions"
   done
   rm -r "$downloads"
   keep "$directory" "$recipe"

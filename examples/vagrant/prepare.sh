@@ -10,7 +10,7 @@ out=$here/out
 umask 022
 rm -rf "$out"
 mkdir -p "$out/share"
-cp -R "$1"/install.sh "$1"/coreutil-*.tar.gz* "$here/provision.sh" "$here/../web-app" "$here/../workshop" "$out/share/"
+cp -R "$1"/install.sh "$1"/coreutil-*-x64.tar.gz* "$here/provision.sh" "$here/../web-app" "$here/../workshop" "$out/share/"
 sed "/discovery:/s#DISCOVERY_URL#$2#" "$here/user-data" >"$out/share/user-data"
 tar -C "$out" --owner=0 --group=0 --mode=a+rX -cf "$out/share.tar" share
 rm -r "$out/share"

@@ -49,6 +49,30 @@ public sealed class PackageTests : IDisposable
         Assert.True(Directory.Exists(Path.Combine(host, "var/lib/etcd")));
     }
 
+    [Theory]
+    [InlineData("x86_64", "", "x86-64\n")]
+    [InlineData("aarch64", "", "arm64\n")]
+    [InlineData("x86_64", "--arch arm64", "arm64\n")]
+    public async Task The_script_takes_the_archive_for_the_machine(string machine, string option, string installed)
+    {
+        var outcome = await InstallFromBothAsync(machine, $"release {option}");
+
+        Assert.Equal((0, ""), (outcome.ExitCode, outcome.Error));
+        Assert.EndsWith(installed, await File.ReadAllTextAsync(_directory["host/usr/bin/coreutil"]), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("x86_64", "release/coreutil-1-linux-arm64.tar.gz", "is for arm64, but this machine is x86-64: use")]
+    [InlineData("aarch64", "release/coreutil-1-linux-x64.tar.gz", "is for x86-64, but this machine is arm64: use")]
+    [InlineData("armv7l", "release", "coreutil runs on x86-64 and arm64, not on armv7l")]
+    public async Task The_script_refuses_an_archive_for_another_architecture(string machine, string source, string message)
+    {
+        var outcome = await InstallFromBothAsync(machine, source);
+
+        Assert.Equal((1, false), (outcome.ExitCode, Directory.Exists(_directory["host"])));
+        Assert.Contains(message, outcome.Error, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Another_checkout_at_another_time_gives_the_same_packages()
     {
@@ -130,5 +154,24 @@ public sealed class PackageTests : IDisposable
         Assert.Equal("", (await host.RunAsync("pgrep -lx 'sleep|coreutil'")).Output);
         await host.ShellAsync($"{install} && coreutil setup");
         Assert.Equal("v\nactive\n", await host.UntilAsync("etcdctl get /k && systemctl is-active a"));
+    }
+
+    /// <summary>Runs install.sh beside an archive of each architecture. Its program has only the field e_machine, and a name.</summary>
+    private Task<Outcome> InstallFromBothAsync(string machine, string arguments)
+    {
+        string script = $$"""
+            mkdir -p release usr/bin usr/lib/coreutil tools
+            touch usr/lib/coreutil/stop-services
+            archive() {
+              printf '%18s%b%s\n' '' "$2" "$3" >usr/bin/coreutil
+              tar -czf "release/coreutil-1-$1.tar.gz" usr/bin/coreutil usr/lib/coreutil/stop-services
+              sha256sum "release/coreutil-1-$1.tar.gz" >"release/coreutil-1-$1.tar.gz.sha256"
+            }
+            archive linux-x64 '\x3e' x86-64
+            archive linux-arm64 '\xb7' arm64
+            printf '#!/bin/sh\necho {{machine}}\n' >tools/uname; chmod +x tools/uname
+            PATH=$PWD/tools:$PATH '{{Published.Root}}/packaging/install.sh' {{arguments}} --root host
+            """;
+        return Published.RunAsync("/bin/bash", ["-ec", script], directory: _directory.Path);
     }
 }

@@ -6,14 +6,24 @@ namespace Coreutil.FunctionalTests;
 /// <summary>Runs the published binary like an operator.</summary>
 internal static class Published
 {
-    /// <summary>The umask of the administrator who builds the packages must not affect them.</summary>
-    private static readonly Lazy<Task<string>> _release = new(() => ShellAsync("umask 077; ./build.sh package >&2; printf %s \"$PWD/out/release\"", TimeSpan.FromMinutes(20)));
+    /// <summary>
+    /// The umask of the administrator who builds the packages must not affect them. The tests get a directory without the packages for
+    /// arm64, which an earlier command can have left.
+    /// </summary>
+    private static readonly Lazy<Task<string>> _release = new(() => ShellAsync("""
+        umask 077; ./build.sh package >&2
+        rm -rf out/tested-release; cp -al out/release out/tested-release; rm -f out/tested-release/*arm64*
+        printf %s "$PWD/out/tested-release"
+        """, TimeSpan.FromMinutes(20)));
 
     public static string Root { get; } = FindRoot();
 
-    public static string Binary => Path.Combine(Root, "out", "coreutil");
+    public static string Binary => Path.Combine(Programs, "coreutil");
 
-    public static string Links => Path.Combine(Root, "out", "bin");
+    public static string Links => Path.Combine(Programs, "bin");
+
+    /// <summary>The verbs arm64 and debian13 run the same tests with another build.</summary>
+    private static string Programs => Environment.GetEnvironmentVariable("COREUTIL_PUBLISHED") ?? Path.Combine(Root, "out");
 
     /// <summary>The directory with the packages. The first test that needs them makes them.</summary>
     public static Task<string> Release => _release.Value;
