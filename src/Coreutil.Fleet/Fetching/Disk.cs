@@ -1,16 +1,18 @@
-using System.Runtime.InteropServices;
 using Coreutil.Core.Linux;
 using Microsoft.Win32.SafeHandles;
 
 namespace Coreutil.Fleet.Fetching;
 
 /// <summary>The modes of the cache, and operations on directories that the runtime lacks.</summary>
-internal static partial class Disk
+internal static class Disk
 {
     public const UnixFileMode Readable = UnixFileMode.UserRead | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
     public const UnixFileMode Executable = UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
     public const UnixFileMode Public = Readable | Executable | UnixFileMode.UserWrite;
     public const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+
+    // syncfs(2) on x86-64.
+    private const int SyncFileSystemCall = 306;
 
     /// <summary>Creates the missing directories of a path so that every user can enter them, whatever the umask.</summary>
     public static void CreatePublic(string directory)
@@ -55,7 +57,7 @@ internal static partial class Disk
 
     public static bool IsFailure(Exception failure) => failure is (IOException and not FetchException) or UnauthorizedAccessException;
 
-    private static void Call(string path, Func<SafeHandle, int> call)
+    private static void Call(string path, Func<SafeFileHandle, int> call)
     {
         int descriptor = LibC.Open(path, LibC.OpenRead | LibC.OpenCloseOnExec, 0);
         if (descriptor < 0)
@@ -70,6 +72,6 @@ internal static partial class Disk
         }
     }
 
-    [LibraryImport("libc", EntryPoint = "syncfs", SetLastError = true)]
-    private static partial int SyncFileSystem(SafeHandle file);
+    private static int SyncFileSystem(SafeFileHandle file) =>
+        (int)LibC.SystemCall(SyncFileSystemCall, file.DangerousGetHandle(), 0, 0, 0);
 }
