@@ -51,6 +51,11 @@ public sealed class Gateway(EtcdHttpClient http)
         foreach (var some in ranges.Chunk(MostOperations))
         {
             var read = await TransactAsync(Transaction.Of([.. some.Select(range => new Operation.Read(range, Revision: revision))]), TimeSpan.Zero, cancel);
+            if (read.Results.Length != some.Length)
+            {
+                throw new EtcdProtocolException("the server does not answer like the v3 gateway of etcd");
+            }
+
             revision = revision == 0 ? read.Revision : revision;
             keys.AddRange(read.Results.SelectMany(result => result.Keys));
         }
