@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Coreutil.Confd.Settings;
 
 namespace Coreutil.Confd.Backends;
@@ -5,19 +6,23 @@ namespace Coreutil.Confd.Backends;
 /// <summary>Finds what is wrong with the settings of a backend, without a connection to it.</summary>
 internal static class BackendChecks
 {
+    /// <summary>The variables by which Consul's library changes whom a request reaches or trusts, and so which keys it gets.</summary>
+    private static readonly ImmutableArray<string> _unreadConsulVariables =
+    [
+        "CONSUL_HTTP_AUTH", "CONSUL_CACERT", "CONSUL_CAPATH", "CONSUL_CLIENT_CERT", "CONSUL_CLIENT_KEY", "CONSUL_TLS_SERVER_NAME",
+        "CONSUL_NAMESPACE", "CONSUL_PARTITION",
+    ];
+
     /// <summary>The settings that the backend cannot honour. The fork's form refuses them, and upstream's form warns.</summary>
     public static IEnumerable<string> Unhonoured(ConfdSettings settings)
     {
         bool hasCertificates = settings.ClientCertificate is not null || settings.CertificateAuthorities is not null;
-        if (settings.Backend == "redis" && settings.Username is { Length: > 0 } and not "default")
+        if (settings.Backend == "consul")
         {
-            yield return "username is not supported for redis by this confd, which logs in as the default user";
-        }
-
-        if (settings.Backend == "redis" && (hasCertificates || settings.Scheme == "https"))
-        {
-            string setting = hasCertificates ? "TLS with client-cert or client-ca-keys" : "scheme https";
-            yield return $"{setting} is not supported for redis by this confd, which sends plain text: use a tunnel such as stunnel";
+            foreach (string name in _unreadConsulVariables.Where(name => settings.Environment.GetValueOrDefault(name) is { Length: > 0 }))
+            {
+                yield return $"{name} is not supported by this confd: unset it, and use a token or the flags for passwords and TLS";
+            }
         }
 
         if (settings is { Backend: "etcd" or "etcdv3", Scheme: "https", ServiceRecord: "" })
@@ -51,7 +56,10 @@ internal static class BackendChecks
     private static IEnumerable<string> NamedFiles(ConfdSettings settings) => settings.Backend switch
     {
         "file" => settings.Files,
-        "env" or "redis" => [],
+        "env" => [],
+
+        // For redis, client-key may be the password.
+        "redis" => new[] { settings.ClientCertificate, settings.CertificateAuthorities }.OfType<string>(),
         _ => new[] { settings.ClientCertificate, settings.ClientKey, settings.CertificateAuthorities }.OfType<string>(),
     };
 

@@ -22,13 +22,6 @@ internal static class BackendFactory
 {
     public const string NoFile = "backend file needs --file";
 
-    /// <summary>The variables by which Consul's library, which the fork uses, changes whom a request reaches or trusts.</summary>
-    private static readonly ImmutableArray<string> _unreadConsulVariables =
-    [
-        "CONSUL_HTTP_TOKEN_FILE", "CONSUL_HTTP_AUTH", "CONSUL_CACERT", "CONSUL_CAPATH", "CONSUL_CLIENT_CERT", "CONSUL_CLIENT_KEY",
-        "CONSUL_TLS_SERVER_NAME", "CONSUL_NAMESPACE", "CONSUL_PARTITION",
-    ];
-
     public static async Task<OpenedBackend> OpenAsync(ConfdSettings settings, ILogger log, TimeProvider time, CancellationToken cancel)
     {
         if (BackendNames.Unsupported.Contains(settings.Backend))
@@ -79,13 +72,10 @@ internal static class BackendFactory
             case "etcdv3":
                 return new EtcdV3Backend(ClientOf(settings, nodes, SchemeOfEtcd(settings), log), time, log.Failed);
             case "consul":
-                RefuseConsulVariables(settings);
-                return new ConsulBackend(
-                    OptionsOf(settings, log, [.. nodes.Select(node => Endpoint(node, settings.Scheme))], settings.Username),
-                    settings.Environment.GetValueOrDefault("CONSUL_HTTP_TOKEN"), time);
+                var options = OptionsOf(settings, log, [.. nodes.Select(node => Endpoint(node, settings.Scheme))], settings.Username);
+                return new ConsulBackend(new ConsulNodes(options, new ConsulToken(settings.Environment), time), time, log.Warn);
             case "redis":
-                // Upstream confd takes the password from -client-key. coreutil also accepts -password, which users expect.
-                return new RedisBackend(nodes, settings.Password ?? settings.ClientKey, settings.Separator, time);
+                return new RedisBackend(new RedisNodes(settings, nodes, log.TlsFilesUnusable), settings.Separator, time);
             case "env":
                 return new EnvironmentBackend(settings.Environment);
             case "file" when settings.IsForkForm && settings.Files.IsEmpty:
@@ -118,16 +108,6 @@ internal static class BackendFactory
     {
         bool hasCertificates = settings.CertificateAuthorities is not null || settings.ClientCertificate is not null;
         return hasCertificates || settings is { IsForkForm: true, Scheme: "https" } ? "https" : "http";
-    }
-
-    private static void RefuseConsulVariables(ConfdSettings settings)
-    {
-        string? set = _unreadConsulVariables.FirstOrDefault(name => settings.Environment.GetValueOrDefault(name) is { Length: > 0 });
-        if (settings.IsForkForm && set is not null)
-        {
-            throw new ConfdException(
-                $"{set} is not supported by this confd: unset it, and use CONSUL_HTTP_TOKEN or the flags for passwords and certificates");
-        }
     }
 
     private static EtcdClientOptions OptionsOf(ConfdSettings settings, ILogger log, ImmutableArray<Uri> endpoints, string? username) => new()

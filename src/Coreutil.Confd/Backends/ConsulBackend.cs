@@ -1,20 +1,17 @@
+using System.Collections.Concurrent;
 using System.Globalization;
-using System.Net;
-using System.Net.Http.Headers;
 using System.Runtime.CompilerServices;
-using System.Text;
-using System.Text.Json;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.Go;
-using Coreutil.Etcd.Client;
 
 namespace Coreutil.Confd.Backends;
 
 /// <summary>
 /// Reads Consul's key-value store over HTTP, with recursive lists and blocking queries. Each query uses the X-Consul-Index of the previous one.
 /// </summary>
-internal sealed class ConsulBackend : IBackend
+internal sealed class ConsulBackend(ConsulNodes nodes, TimeProvider time, Action<string> warn) : IBackend
 {
+    /// <summary>Also the pause between two queries, which Consul's documentation of blocking queries asks for.</summary>
     private static readonly TimeSpan _firstPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan _longestPause = TimeSpan.FromSeconds(5);
 
@@ -22,34 +19,21 @@ internal sealed class ConsulBackend : IBackend
     private static readonly TimeSpan _longestPoll = TimeSpan.FromMinutes(6);
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(10);
 
-    private readonly Uri _node;
-    private readonly HttpClient _http;
-    private readonly TimeProvider _time;
-
-    public ConsulBackend(EtcdClientOptions options, string? token, TimeProvider time)
-    {
-        _node = options.Endpoints[0];
-        _time = time;
-        _http = new HttpClient(EtcdTls.CreateHandler(options), disposeHandler: true) { Timeout = Timeout.InfiniteTimeSpan };
-        if (options.Username is { } user)
-        {
-            string credentials = Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{options.Password}"));
-            _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Basic", credentials);
-        }
-
-        if (!string.IsNullOrEmpty(token))
-        {
-            _http.DefaultRequestHeaders.Add("X-Consul-Token", token);
-        }
-    }
+    private readonly ConcurrentDictionary<string, bool> _partlyHidden = new(StringComparer.Ordinal);
 
     public async Task<IReadOnlyList<KeyValuePair<string, string>>> GetValuesAsync(KeyRequest request, CancellationToken cancel)
     {
         var pairs = new List<KeyValuePair<string, string>>();
         foreach (string key in request.Keys)
         {
-            var (body, _) = await AskAsync(PathOf(key), _patience, cancel);
-            pairs.AddRange(Read(body));
+            var answer = await ListAsync(key, cancel);
+            if (!HasValues(answer, key))
+            {
+                // Consul leaves out of a list what the token may not read. The second list covers a right that was granted in between.
+                answer = await IsForbiddenAsync(key.TrimEnd('/'), cancel) ? throw Hidden(key) : await ListAsync(key, cancel);
+            }
+
+            pairs.AddRange(answer.Pairs);
         }
 
         return pairs;
@@ -61,89 +45,102 @@ internal sealed class ConsulBackend : IBackend
         var pause = _firstPause;
         while (true)
         {
-            string? failure = null;
-            ulong next = 0;
-            try
-            {
-                string query = index == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $"&index={index}&wait=5m");
-                (_, next) = await AskAsync(PathOf(prefix) + query, index == 0 ? _patience : _longestPoll, cancel);
-            }
-            catch (ConfdException unreachable)
-            {
-                failure = unreachable.Message;
-            }
-
-            if (failure is not null)
-            {
-                yield return new BackendChange(null, failure);
-                index = 0;
-                await Task.Delay(pause, _time, cancel);
-                pause = pause + pause < _longestPause ? pause + pause : _longestPause;
-                continue;
-            }
-
-            pause = _firstPause;
+            var (next, change) = await QueryAsync(prefix, index, cancel);
             if (next != index)
             {
-                yield return new BackendChange(Key: null);
+                yield return change;
             }
 
-            // An index that decreases means that the server's state was restored. Start again from 0 (Consul's documentation of blocking queries).
-            index = next < index ? 0 : Math.Max(1, next);
+            if (next is { } found)
+            {
+                // An index that decreases means that the server's state was restored. Start again from 0 (the same documentation).
+                index = found < index ? 0 : found;
+                pause = _firstPause;
+                await Task.Delay(pause, time, cancel);
+            }
+            else
+            {
+                index = 0;
+                await Task.Delay(pause, time, cancel);
+                pause = pause + pause < _longestPause ? pause + pause : _longestPause;
+            }
         }
     }
 
-    public void Dispose() => _http.Dispose();
+    public void Dispose() => nodes.Dispose();
+
+    private static string PathOf(string key) => $"/v1/kv/{string.Join('/', key.TrimStart('/').Split('/').Select(Uri.EscapeDataString))}";
+
+    private static ConfdException Hidden(string key)
+    {
+        string advice = $"set {ConsulToken.Variable} or {ConsulToken.FileVariable} to a token whose policy may read them";
+        return new($"consul: an ACL hides the keys of {key}: {advice}") { MayPass = true };
+    }
+
+    /// <summary>The list for /app also has /apple and folders, and these say nothing about the keys that the resource wants.</summary>
+    private static bool HasValues(ConsulAnswer answer, string key)
+    {
+        string name = GoText.FromUtf16(key);
+        string folder = name.TrimEnd('/') + "/";
+        return answer.Pairs.Select(pair => pair.Key)
+            .Any(found => !found.EndsWith('/') && (found == name || found.StartsWith(folder, StringComparison.Ordinal)));
+    }
+
+    /// <summary>Returns the index for the next query, and what to report if it differs. Without one, that query cannot block.</summary>
+    private async Task<(ulong? Index, BackendChange Change)> QueryAsync(string prefix, ulong index, CancellationToken cancel)
+    {
+        try
+        {
+            string query = index == 0 ? "?recurse" : string.Create(CultureInfo.InvariantCulture, $"?recurse&index={index}&wait=5m");
+            var answer = await nodes.AskAsync(PathOf(prefix) + query, index == 0 ? _patience : _longestPoll, cancel);
+            return answer.Index is { } next
+                ? (Math.Max(1, next), new BackendChange(Key: null))
+                : (null, BackendChange.Polled($"consul: {answer.Refusal ?? "the answer lacks the header X-Consul-Index"}"));
+        }
+        catch (ConfdException unreachable)
+        {
+            return (null, new BackendChange(null, unreachable.Message));
+        }
+    }
+
+    private async Task<ConsulAnswer> ListAsync(string key, CancellationToken cancel)
+    {
+        var answer = await nodes.AskAsync(PathOf(key) + "?recurse", _patience, cancel);
+        if (answer.Refusal is { } refusal)
+        {
+            throw new ConfdException(refusal) { MayPass = true };
+        }
+
+        if (answer.IsFiltered && !HasValues(answer, key))
+        {
+            throw Hidden(key);
+        }
+
+        if (answer.IsFiltered && _partlyHidden.TryAdd(key, true))
+        {
+            warn($"consul: an ACL hides some keys that begin with {key}, so templates get only the others");
+        }
+
+        return answer;
+    }
 
     /// <summary>
-    /// Reads the pairs of an answer. Entries that end in a slash are folders without a value. Upstream confd keeps them, but no template can read them.
+    /// Consul refuses a request for one name that the token may not read, whether it exists or not. If it treats the key and its folder
+    /// differently, one of them has a rule of its own. A name beside them shows whether that rule grants or denies.
     /// </summary>
-    internal static IEnumerable<KeyValuePair<string, string>> Read(byte[] body)
+    private async Task<bool> IsForbiddenAsync(string key, CancellationToken cancel)
     {
-        if (body.Length == 0)
+        string beside = key + "-";
+        if (key.Length == 0)
         {
-            return [];
+            return !await MayReadAsync(beside, cancel);
         }
 
-        try
-        {
-            using var document = JsonDocument.Parse(body);
-            return
-            [
-                .. document.RootElement.EnumerateArray().Select(entry => new KeyValuePair<string, string>(
-                    "/" + GoText.FromUtf16(entry.GetProperty("Key"u8).GetString() ?? ""),
-                    entry.GetProperty("Value"u8) is { ValueKind: JsonValueKind.String } value ? GoText.FromBytes(value.GetBytesFromBase64()) : "")),
-            ];
-        }
-        catch (Exception malformed) when (malformed is JsonException or KeyNotFoundException or FormatException or InvalidOperationException)
-        {
-            throw new ConfdException("consul answered with something that is no list of keys", malformed);
-        }
+        bool mayReadKey = await MayReadAsync(key, cancel);
+        bool mayReadFolder = await MayReadAsync(key + "/", cancel);
+        return mayReadKey == mayReadFolder ? !mayReadKey : await MayReadAsync(beside, cancel);
     }
 
-    private static string PathOf(string key) => $"/v1/kv/{string.Join('/', key.TrimStart('/').Split('/').Select(Uri.EscapeDataString))}?recurse";
-
-    private async Task<(byte[] Body, ulong Index)> AskAsync(string pathAndQuery, TimeSpan patience, CancellationToken cancel)
-    {
-        using var late = new CancellationTokenSource(patience, _time);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
-        try
-        {
-            using var reply = await _http.GetAsync(new Uri(EtcdHttpClient.BaseOf(_node) + pathAndQuery), HttpCompletionOption.ResponseHeadersRead, limit.Token);
-            byte[] body = await reply.Content.ReadAsByteArrayAsync(limit.Token);
-            ulong index = reply.Headers.TryGetValues("X-Consul-Index", out var values) && ulong.TryParse(values.First(), out ulong value) ? value : 0;
-
-            // Consul answers 404 for a prefix without keys, and also sends the current index.
-            return reply.StatusCode switch
-            {
-                HttpStatusCode.OK => (body, index),
-                HttpStatusCode.NotFound => ([], index),
-                var refused => throw new ConfdException($"Unexpected response code: {(int)refused} ({Encoding.UTF8.GetString(body.AsSpan(0, Math.Min(body.Length, 200))).TrimEnd()})") { MayPass = true },
-            };
-        }
-        catch (Exception failure) when (failure is HttpRequestException or IOException || (failure is OperationCanceledException && !cancel.IsCancellationRequested))
-        {
-            throw new ConfdException($"consul: {GoNetError.Describe(failure, _node)}", failure) { MayPass = true };
-        }
-    }
+    private async Task<bool> MayReadAsync(string name, CancellationToken cancel) =>
+        (await nodes.AskAsync(PathOf(name), _patience, cancel)).Refusal is null;
 }

@@ -39,6 +39,10 @@ internal sealed class EtcdBackend(IKeysApi keys, TimeProvider time, IDisposable?
             BackendChange[] changes = change switch
             {
                 KeyChange.Happened happened => [.. happened.Events.Select(each => new BackendChange(each.Node.Key))],
+
+                // A role may read the keys of a resource, but not their common directory.
+                KeyChange.Interrupted { Cause: EtcdException { Error.Code: EtcdErrorCode.Unauthorized } refusal } =>
+                    [BackendChange.Polled(refusal.Message)],
                 KeyChange.Interrupted interrupted => [new BackendChange(null, interrupted.Cause.Message)],
                 _ => [new BackendChange(Key: null)],
             };

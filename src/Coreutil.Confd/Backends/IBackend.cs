@@ -29,6 +29,12 @@ internal sealed record KeyRequest(ImmutableArray<string> Keys, bool MayBeMissing
 /// </summary>
 internal sealed record BackendChange(string? Key, string? Failure = null)
 {
+    /// <summary>Why the server reports no changes although it answers. Null if it does report them.</summary>
+    public string? ReasonToPoll { get; private init; }
+
+    /// <summary>Anything may have changed. The watch repeats this within five seconds, for as long as the reason lasts.</summary>
+    public static BackendChange Polled(string reason) => new(Key: null) { ReasonToPoll = reason };
+
     /// <summary>True if the change affects a resource that reads <paramref name="wanted"/>: the key is one of these, below one, or above one.</summary>
     public bool Concerns(ImmutableArray<string> wanted) =>
         Failure is null && (Key is not { } changed || wanted.Any(key => IsWithin(changed, key) || IsWithin(key, changed)));

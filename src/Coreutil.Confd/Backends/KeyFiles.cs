@@ -96,16 +96,26 @@ internal sealed class KeyFiles(ConfdSettings settings, Action<string> warn)
         return content;
     }
 
-    private IEnumerable<string> Expand(string source)
+    private string[] Expand(string source)
     {
         if (!Directory.Exists(source))
         {
             return File.Exists(source) ? [source] : throw new ConfdException($"stat {source}: {Permission.WhyNotFound(source)}");
         }
 
-        return Directory.EnumerateFiles(source, "*", SearchOption.AllDirectories)
-            .Where(path => FileSystemName.MatchesSimpleExpression(settings.Filter, Path.GetFileName(path), ignoreCase: false))
-            .Order(StringComparer.Ordinal);
+        try
+        {
+            return
+            [
+                .. Directory.EnumerateFiles(source, "*", SearchOption.AllDirectories)
+                    .Where(path => FileSystemName.MatchesSimpleExpression(settings.Filter, Path.GetFileName(path), ignoreCase: false))
+                    .Order(StringComparer.Ordinal),
+            ];
+        }
+        catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
+        {
+            throw new ConfdException($"open {source}: {unreadable.Reason()}", unreadable);
+        }
     }
 
     private static byte[] ReadBytes(string path, int room)

@@ -1,6 +1,8 @@
+using System.Net;
 using System.Runtime.CompilerServices;
 using Coreutil.Confd.Settings;
 using Coreutil.Etcd.Client;
+using Coreutil.Etcd.Client.Detection;
 using Coreutil.Etcd.Client.V3;
 
 namespace Coreutil.Confd.Backends;
@@ -34,11 +36,32 @@ internal sealed class NewestEtcdBackend(EtcdHttpClient http, IBackend v3, IBacke
     {
         try
         {
-            return _chosen ??= await new Gateway(http).IsServedAsync(cancel) ? v3 : v2;
+            return _chosen ??= await new Gateway(http).IsServedAsync(cancel) ? v3 : await ConfirmV2Async(cancel);
         }
         catch (Exception refused) when (refused is EtcdApiException or EtcdUnavailableException or EtcdProtocolException)
         {
             throw new ConfdException(refused.Message, refused) { MayPass = refused is EtcdUnavailableException };
         }
+    }
+
+    /// <summary>
+    /// The v2 keys of an etcd 3 are usually empty, so a proxy that refuses v3 or has no route for a moment must not select them.
+    /// </summary>
+    private async Task<IBackend> ConfirmV2Async(CancellationToken cancel)
+    {
+        bool hasV2 = await ApiDetection.HasV2Async(http, cancel);
+        var reply = await http.SendAsync(new(HttpMethod.Post, "/v3/cluster/member/list") { Json = "{}", IsRefusalFinal = true }, cancel);
+        if (hasV2 && reply.Status == (int)HttpStatusCode.NotFound)
+        {
+            return v2;
+        }
+
+        string node = NodeAddress.WithoutPassword(EtcdHttpClient.Show(reply.Endpoint));
+        throw new ConfdException(
+            $"{node} answers a request of etcd's v3 API with the status {reply.Status}, but not as etcd does: "
+            + "check the node and its proxy, or set --etcd-api v2")
+        {
+            MayPass = true,
+        };
     }
 }

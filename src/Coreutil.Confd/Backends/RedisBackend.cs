@@ -1,17 +1,15 @@
-using System.Collections.Immutable;
-using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.Go;
 
 namespace Coreutil.Confd.Backends;
 
-/// <summary>
-/// Reads redis (confd.md §8). A string is a value, and a hash is a directory of values. For any other key, all strings below it are read. The separator
-/// replaces the slash: with ":" the key /app/db is stored as app:db.
-/// </summary>
-internal sealed class RedisBackend(ImmutableArray<string> nodes, string? password, string separator, TimeProvider time) : IBackend
+/// <summary>Reads and watches the keys of redis (confd.md §8).</summary>
+internal sealed class RedisBackend(RedisNodes nodes, string separator, TimeProvider time) : IBackend
 {
+    /// <summary>A refused subscription is tried again after so many checks, because the user may get the right.</summary>
+    private const int LooksAfterRefusal = 12;
+
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan _look = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan _firstPause = TimeSpan.FromMilliseconds(100);
@@ -23,13 +21,14 @@ internal sealed class RedisBackend(ImmutableArray<string> nodes, string? passwor
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
         try
         {
-            using var connection = await ConnectAsync(limit.Token);
+            using var connection = await nodes.ConnectAsync(limit.Token);
             // Extend the time limit with each answer, so that only a silent server is given up, regardless of the number of keys.
             connection.Heard = () => late.CancelAfter(_patience);
+            var keys = new RedisKeys(connection, separator);
             var pairs = new List<KeyValuePair<string, string>>();
             foreach (string key in request.Keys)
             {
-                await AddAsync(connection, GoText.FromUtf16(key), pairs, limit.Token);
+                pairs.AddRange(await keys.ReadAsync(GoText.FromUtf16(key), limit.Token));
             }
 
             return pairs;
@@ -49,7 +48,18 @@ internal sealed class RedisBackend(ImmutableArray<string> nodes, string? passwor
         var pause = _firstPause;
         while (true)
         {
-            var (connection, failure) = await TrySubscribeAsync(cancel);
+            var (connection, failure, isRefused) = await TrySubscribeAsync(cancel);
+            if (isRefused && failure is not null)
+            {
+                for (int look = 0; look < LooksAfterRefusal; look++)
+                {
+                    yield return BackendChange.Polled(failure);
+                    await Task.Delay(_look, time, cancel);
+                }
+
+                continue;
+            }
+
             using (connection)
             {
                 Task<object?>? notice = null;
@@ -74,87 +84,28 @@ internal sealed class RedisBackend(ImmutableArray<string> nodes, string? passwor
         // Each request closes its own connection.
     }
 
-    private static bool IsFailure(Exception failure) => failure is SocketException or IOException or RedisException;
+    private static bool IsFailure(Exception failure) => failure is IOException or RedisException;
 
     private static string Describe(Exception failure) => failure is OperationCanceledException ? "no answer in time" : failure.Message;
 
-    private async Task<RedisConnection> ConnectAsync(CancellationToken cancel)
+    /// <summary>A refusal need not concern the keys, because ACLs limit channels and commands apart from them.</summary>
+    private async Task<(RedisConnection? Connection, string? Failure, bool IsRefused)> TrySubscribeAsync(CancellationToken cancel)
     {
-        Exception? last = null;
-        foreach (string node in nodes)
-        {
-            try
-            {
-                return await RedisConnection.ConnectAsync(RedisAddress.Parse(node), password, cancel);
-            }
-            catch (SocketException refused)
-            {
-                last = new IOException($"{node}: {refused.Message}", refused);
-            }
-        }
-
-        throw last ?? new ConfdException("redis: no node");
-    }
-
-    private async Task AddAsync(RedisConnection connection, string key, List<KeyValuePair<string, string>> pairs, CancellationToken cancel)
-    {
-        string name = NameOf(key);
-        switch (await connection.AskAsync(cancel, "TYPE", name))
-        {
-            case "string" when await connection.AskAsync(cancel, "GET", name) is string value:
-                pairs.Add(new(key, value));
-                break;
-            case "hash" when await connection.AskAsync(cancel, "HGETALL", name) is object?[] fields:
-                pairs.AddRange(fields.Chunk(2).Select(field => new KeyValuePair<string, string>($"{key}/{field[0]}", field[1] as string ?? "")));
-                break;
-            default:
-                await AddBelowAsync(connection, key, pairs, cancel);
-                break;
-        }
-    }
-
-    private async Task AddBelowAsync(RedisConnection connection, string key, List<KeyValuePair<string, string>> pairs, CancellationToken cancel)
-    {
-        string pattern = key == "/" ? "*" : Escape(NameOf(key + "/")) + "*";
-        string cursor = "0";
-        do
-        {
-            if (await connection.AskAsync(cancel, "SCAN", cursor, "MATCH", pattern, "COUNT", "1000") is not object?[] { Length: 2 } page)
-            {
-                throw new RedisException("redis sent an invalid answer to SCAN");
-            }
-
-            cursor = page[0] as string ?? "0";
-            string[] names = [.. (page[1] as object?[] ?? []).OfType<string>()];
-            // Only strings have a value of their own. MGET returns nothing for other types, and upstream confd ignores them too.
-            if (names.Length > 0 && await connection.AskAsync(cancel, ["MGET", .. names]) is object?[] values)
-            {
-                pairs.AddRange(names.Zip(values.Select(value => value as string)).Where(pair => pair.Second is not null)
-                    .Select(pair => new KeyValuePair<string, string>(KeyOf(pair.First), pair.Second!)));
-            }
-        }
-        while (cursor != "0");
-    }
-
-    private async Task<(RedisConnection? Connection, string? Failure)> TrySubscribeAsync(CancellationToken cancel)
-    {
+        using var late = new CancellationTokenSource(_patience, time);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        RedisConnection? connection = null;
         try
         {
-            var connection = await ConnectAsync(cancel);
-            try
-            {
-                await connection.AskAsync(cancel, "PSUBSCRIBE", "__keyevent@*__:*");
-                return (connection, null);
-            }
-            catch
-            {
-                connection.Dispose();
-                throw;
-            }
+            connection = await nodes.ConnectAsync(limit.Token);
+            await connection.AskAsync(limit.Token, "PSUBSCRIBE", "__keyevent@*__:*");
+            return (connection, null, false);
         }
-        catch (Exception failure) when (IsFailure(failure))
+        catch (Exception failure) when (IsFailure(failure) || failure is OperationCanceledException)
         {
-            return (null, $"redis: {Describe(failure)}");
+            connection?.Dispose();
+            cancel.ThrowIfCancellationRequested();
+            bool isRefused = connection is not null && failure is RedisException { Code: RedisException.NoPermission or "ERR" };
+            return (null, $"redis: {Describe(failure)}", isRefused);
         }
     }
 
@@ -173,14 +124,4 @@ internal sealed class RedisBackend(ImmutableArray<string> nodes, string? passwor
             return $"redis: {Describe(failure)}";
         }
     }
-
-    private string NameOf(string key) => separator.Length == 0 || separator == "/" ? key
-        : key.TrimStart('/').Replace("/", GoText.FromUtf16(separator), StringComparison.Ordinal);
-
-    private string KeyOf(string name) => separator.Length == 0 || separator == "/" ? name
-        : "/" + name.Replace(GoText.FromUtf16(separator), "/", StringComparison.Ordinal);
-
-    /// <summary>Escapes a key for use in a pattern.</summary>
-    private static string Escape(string name) =>
-        string.Concat(name.Select(c => c is '*' or '?' or '[' or ']' or '\\' ? $"\\{c}" : c.ToString()));
 }

@@ -1,46 +1,34 @@
 using System.Globalization;
+using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
-using Coreutil.Confd.Settings;
 using Coreutil.Core.Go;
+using Coreutil.Core.Tls;
 
 namespace Coreutil.Confd.Backends;
 
 /// <summary>A connection with redis's protocol (RESP 2). Texts are byte strings. A reply is a string, a long, an array of replies, or null.</summary>
 internal sealed class RedisConnection : IDisposable
 {
-    private readonly Socket _socket;
-    private readonly NetworkStream _stream;
+    private readonly Stream _stream;
     private readonly byte[] _buffer = new byte[16384];
     private int _at;
     private int _end;
+    private bool _hasAnswered;
 
-    private RedisConnection(Socket socket)
-    {
-        _socket = socket;
-        _stream = new NetworkStream(socket);
-    }
+    private RedisConnection(Stream stream) => _stream = stream;
 
     /// <summary>Called after each data packet from the server.</summary>
     public Action Heard { get; set; } = () => { };
 
-    /// <summary>Connects to <c>host:port</c>, <c>host:port/database</c> or the path of a socket.</summary>
-    public static async Task<RedisConnection> ConnectAsync(RedisAddress address, string? password, CancellationToken cancel)
+    /// <summary>Connects, logs in and selects the database.</summary>
+    public static async Task<RedisConnection> ConnectAsync(RedisAddress address, TlsFiles tls, CancellationToken cancel)
     {
-        var socket = address.Path is not null
-            ? new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
-            : new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        var plain = await OpenAsync(address, cancel);
+        var connection = new RedisConnection(address.UsesTls ? await tls.ConnectAsync(plain, address.Host, cancel) : plain);
         try
         {
-            await (address.Path is { } path
-                ? socket.ConnectAsync(new UnixDomainSocketEndPoint(path), cancel)
-                : socket.ConnectAsync(address.Host, address.Port, cancel));
-            var connection = new RedisConnection(socket);
-            if (!string.IsNullOrEmpty(password))
-            {
-                await connection.AskAsync(cancel, "AUTH", GoText.FromUtf16(password));
-            }
-
+            await connection.LogInAsync(address, cancel);
             if (address.Database != 0)
             {
                 await connection.AskAsync(cancel, "SELECT", address.Database.ToString(CultureInfo.InvariantCulture));
@@ -50,15 +38,24 @@ internal sealed class RedisConnection : IDisposable
         }
         catch
         {
-            socket.Dispose();
+            connection.Dispose();
             throw;
         }
     }
 
     public async Task<object?> AskAsync(CancellationToken cancel, params string[] words)
     {
-        await SendAsync(cancel, words);
-        return await ReadAsync(cancel);
+        try
+        {
+            await SendAsync(cancel, words);
+            return await ReadAsync(cancel);
+        }
+        catch (IOException closed) when (!_hasAnswered)
+        {
+            // Redis closes the connection without a reason in both cases.
+            string need = _stream is SslStream ? "a client certificate that it trusts" : "TLS";
+            throw new IOException($"{closed.GetBaseException().Message} (if this repeats, the server may need {need})");
+        }
     }
 
     public async Task SendAsync(CancellationToken cancel, params string[] words)
@@ -105,14 +102,52 @@ internal sealed class RedisConnection : IDisposable
         }
     }
 
-    public void Dispose()
+    public void Dispose() => _stream.Dispose();
+
+    private static async Task<Stream> OpenAsync(RedisAddress address, CancellationToken cancel)
     {
-        _stream.Dispose();
-        _socket.Dispose();
+        var socket = address.Path is not null
+            ? new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
+            : new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            await (address.Path is { } path
+                ? socket.ConnectAsync(new UnixDomainSocketEndPoint(path), cancel)
+                : socket.ConnectAsync(address.Host, address.Port, cancel));
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
     }
 
     private static long Number(string text) =>
         long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number) ? number : throw new RedisException("the answer does not follow redis's protocol");
+
+    private async Task LogInAsync(RedisAddress address, CancellationToken cancel)
+    {
+        // Before version 6, redis has only the default user and takes no name.
+        bool isDefaultUser = address.User is "" or "default";
+        if (isDefaultUser && address.Password.Length == 0)
+        {
+            return;
+        }
+
+        try
+        {
+            string[] login = isDefaultUser ? [address.Password] : [address.User, address.Password];
+            await AskAsync(cancel, ["AUTH", .. login]);
+        }
+        catch (RedisException refusal)
+        {
+            // A server that does not know the command repeats its arguments, and so the password.
+            string reason = refusal.Message.Split(", with args")[0];
+            string user = isDefaultUser ? "default" : GoText.ToUtf16(address.User);
+            throw new RedisException($"{address} refuses the login of the user {user}: {reason}");
+        }
+    }
 
     private async Task<string> ReadTextAsync(long length, CancellationToken cancel)
     {
@@ -149,6 +184,7 @@ internal sealed class RedisConnection : IDisposable
                 throw new IOException("the server closed the connection");
             }
 
+            _hasAnswered = true;
             Heard();
         }
 
@@ -157,35 +193,10 @@ internal sealed class RedisConnection : IDisposable
 }
 
 /// <summary>An error with the server's own text.</summary>
-internal sealed class RedisException(string message, Exception? inner = null) : Exception(message, inner);
-
-/// <summary>The address of a redis server: the path of a socket, or host and port, and the number of the database.</summary>
-internal sealed record RedisAddress(string Host, int Port, int Database, string? Path)
+internal sealed class RedisException(string message, Exception? inner = null) : Exception(message, inner)
 {
-    private const int UsualPort = 6379;
+    public const string NoPermission = "NOPERM";
 
-    public static RedisAddress Parse(string node)
-    {
-        if (node.StartsWith('/'))
-        {
-            return new RedisAddress("", 0, 0, node);
-        }
-
-        if (node.Contains('@', StringComparison.Ordinal))
-        {
-            string hidden = NodeAddress.WithoutPassword(node);
-            throw new ConfdException($"node {hidden} has a login, which this confd does not read: set password and basic_auth instead");
-        }
-
-        string rest = node.StartsWith("redis://", StringComparison.Ordinal) ? node["redis://".Length..] : node;
-        string[] parts = rest.TrimEnd('/').Split('/');
-        int colon = parts[0].LastIndexOf(':');
-        int port = UsualPort;
-        int database = 0;
-        bool isGood = parts.Length <= 2 && (colon < 0 || int.TryParse(parts[0][(colon + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out port))
-            && (parts.Length < 2 || int.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out database));
-        return isGood
-            ? new RedisAddress(colon < 0 ? parts[0] : parts[0][..colon], port, database, null)
-            : throw new ConfdException($"node {node} is not a redis address such as host:6379/0");
-    }
+    /// <summary>The first word, which names the kind of a server's error.</summary>
+    public string Code => Message.Split(' ')[0];
 }

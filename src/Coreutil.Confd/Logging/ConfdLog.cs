@@ -125,6 +125,9 @@ public static partial class ConfdLog
     [LoggerMessage(90, LogLevel.Warning, "{Warning}")]
     public static partial void CertificateIsFaulty(this ILogger log, string warning);
 
+    [LoggerMessage(91, LogLevel.Warning, "Cannot watch {Prefix}, so confd reads the keys every 5 seconds: {Reason}")]
+    public static partial void Polling(this ILogger log, string prefix, string reason);
+
     [LoggerMessage(39, LogLevel.Information, "Resource {Path} failed")]
     public static partial void ResourceFailed(this ILogger log, string path);
 

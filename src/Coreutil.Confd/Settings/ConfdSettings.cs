@@ -83,7 +83,7 @@ public sealed record ConfdSettings
     /// <summary>The address where /metrics and /status are served, as host:port.</summary>
     public string? MetricsAddress { get; init; }
 
-    /// <summary>The URL scheme of nodes from an SRV record, and of consul.</summary>
+    /// <summary>The URL scheme of nodes from an SRV record, and of consul. For redis, https selects TLS.</summary>
     public string Scheme { get; init; } = "http";
 
     /// <summary>The SRV record that contains the nodes, such as <c>_etcd._tcp.example.org.</c>. Empty: none.</summary>

@@ -27,7 +27,7 @@ public static class ForkRules
         ["mock-data"] = "\"confd file --file FILE --onetime --noop\" renders the templates with the keys of a file",
         ["metrics-addr"] = "--metrics-address serves other metrics, and /status in place of /health and /ready",
         ["client-insecure"] = "name the server's authority with --client-ca-keys",
-        ["auth-token"] = "consul takes its token from CONSUL_HTTP_TOKEN",
+        ["auth-token"] = "consul takes its token from CONSUL_HTTP_TOKEN or CONSUL_HTTP_TOKEN_FILE",
         ["auth-type"] = OtherBackend,
         ["app-id"] = OtherBackend,
         ["user-id"] = OtherBackend,

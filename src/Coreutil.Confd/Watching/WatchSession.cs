@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Coreutil.Confd.Backends;
 using Coreutil.Confd.Logging;
@@ -25,6 +26,7 @@ internal sealed class WatchSession
     private readonly ILogger _log;
     private readonly TimeProvider _time;
     private readonly Action _onReady;
+    private readonly ConcurrentDictionary<IBackend, bool> _polled = new();
     private int _unready;
 
     /// <param name="resources">The resources of conf.d.</param>
@@ -114,6 +116,11 @@ internal sealed class WatchSession
                     {
                         _log.Failed(failure);
                         continue;
+                    }
+
+                    if (change.ReasonToPoll is { } reason && _polled.TryAdd(backend, true))
+                    {
+                        _log.Polling(prefix, reason);
                     }
 
                     pause = _firstPause;

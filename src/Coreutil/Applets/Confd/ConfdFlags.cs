@@ -28,8 +28,8 @@ internal sealed class ConfdFlags
     private readonly Option<string> _key = Text("client-key", "the client key");
     private readonly Option<string> _authorities = Text("client-ca-keys", "client ca keys");
     private readonly Option<bool> _basicAuth = Flag("basic-auth", "Use Basic Auth to authenticate (only used with -backend=consul and -backend=etcd)");
-    private readonly Option<string> _username = Text("username", "the username to authenticate as (only used with -basic-auth)");
-    private readonly Option<string> _password = Text("password", "the password to authenticate with (only used with -basic-auth)");
+    private readonly Option<string> _username = Text("username", "the username to authenticate as (with -basic-auth, or for redis)");
+    private readonly Option<string> _password = Text("password", "the password to authenticate with (with -basic-auth, or for redis)");
     private readonly Option<string[]> _file = List("file", "the YAML file to watch for changes (only used with -backend=file)");
     private readonly Option<string> _filter = Text("filter", "files filter (only used with -backend=file)", "*");
     private readonly Option<string> _scheme = Text("scheme", "the backend URI scheme for nodes retrieved from DNS SRV records (http or https)", "http");
@@ -87,8 +87,10 @@ internal sealed class ConfdFlags
         // Start scripts often pass such a variable on as a flag, and upstream confd reads those of the certificates too.
         var unread = ForkFlags.Variables(context).Where(set => !set.Flag.StartsWith("client-", StringComparison.Ordinal)
             && !All.Any(option => option.Name == "--" + set.Flag && IsGiven(parsed, option)));
+        bool hasUnreadToken = settings.Backend == "consul" && _unused.Any(flag => flag.Name == "--auth-token" && IsGiven(parsed, flag));
         return
         [
+            .. hasUnreadToken ? [ForkRules.Refusal("auth-token", "-auth-token")] : Array.Empty<string>(),
             .. WordsOf(parsed).Select(word => $"{CallWords.Describe(word)}, so it has no effect"),
             .. unread.Select(set => ForkRules.NotRead($"the variable {set.Variable}")),
         ];
@@ -108,8 +110,10 @@ internal sealed class ConfdFlags
         bool isForkForm = IsForkForm(parsed);
         string backend = CallWords.BackendOf(WordsOf(parsed)) ?? Pick(parsed, _backend, toml.Text("backend"));
         bool usesBasicAuth = Pick(parsed, _basicAuth, toml.Flag("basic_auth"));
-        bool isRedisOfFork = isForkForm && backend == "redis";
-        string? password = usesBasicAuth || isRedisOfFork ? Pick(parsed, _password, toml.Text("password")) : null;
+        string? username = usesBasicAuth || backend == "redis" ? Pick(parsed, _username, toml.Text("username")) : null;
+
+        // Upstream confd ignores a password without -basic-auth, and a redis without a password would refuse it.
+        bool logsInToRedis = backend == "redis" && (isForkForm || username is { Length: > 0 });
         var settings = new ConfdSettings
         {
             IsForkForm = isForkForm,
@@ -125,8 +129,8 @@ internal sealed class ConfdFlags
             IsDryRun = (AsksForDiff(parsed) && !isForkForm) || Pick(parsed, _dryRun, toml.Flag("noop")),
             IsSyncOnly = Pick(parsed, _syncOnly, toml.Flag("sync-only")),
             KeepsStagedFiles = Pick(parsed, _keepStageFile, toml.Flag("keepstagefile")),
-            Username = usesBasicAuth || backend == "redis" ? Pick(parsed, _username, toml.Text("username")) : null,
-            Password = isRedisOfFork && password is "" ? null : password,
+            Username = username,
+            Password = usesBasicAuth || logsInToRedis ? Pick(parsed, _password, toml.Text("password")) : null,
             ClientCertificate = Filled(Pick(parsed, _certificate, toml.Text("client_cert"))) ?? context.Variable("CONFD_CLIENT_CERT"),
             ClientKey = Filled(Pick(parsed, _key, toml.Text("client_key"))) ?? context.Variable("CONFD_CLIENT_KEY"),
             CertificateAuthorities = Filled(Pick(parsed, _authorities, toml.Text("client_cakeys"))) ?? context.Variable("CONFD_CLIENT_CAKEYS"),

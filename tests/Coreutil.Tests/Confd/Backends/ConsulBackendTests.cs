@@ -1,5 +1,8 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
 using System.Text;
 using Coreutil.Confd.Backends;
 using Coreutil.Confd.Settings;
@@ -11,7 +14,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Coreutil.Tests.Confd.Backends;
 
 /// <summary>
-/// Tests against a server that follows consul's documentation of /v1/kv and of blocking queries. No package registry here provides consul itself.
+/// Tests against a server that follows https://developer.hashicorp.com/consul/api-docs/kv and .../api-docs/features/blocking.
+/// Debian 12 has no package of Consul.
 /// </summary>
 public sealed class ConsulBackendTests
 {
@@ -22,7 +26,7 @@ public sealed class ConsulBackendTests
     {
         var store = new DocumentedStore();
         await using var server = await LoopbackServer.StartAsync(store.AnswerAsync);
-        using var backend = new ConsulBackend(new EtcdClientOptions { Endpoints = [server.Url] }, token: "secret", TimeProvider.System);
+        using var backend = Open(TimeProvider.System, server.Url);
         store.Set("app/a", "1");
 
         await using var changes = backend.WatchAsync("/app", Cancel).GetAsyncEnumerator(Cancel);
@@ -39,7 +43,7 @@ public sealed class ConsulBackendTests
 
     // Consul's documentation of blocking queries: if the index goes backwards, the client must start again at index 0.
     [Fact]
-    public async Task A_blocking_query_continues_from_the_last_index_and_restarts_if_the_index_goes_backwards()
+    public async Task A_blocking_query_continues_from_the_last_index_after_a_pause_and_restarts_if_the_index_goes_backwards()
     {
         var asked = new ConcurrentQueue<string>();
         var indexes = new Queue<string>(["10", "10", "12", "5", "5"]);
@@ -51,17 +55,23 @@ public sealed class ConsulBackendTests
                 await Task.Delay(Timeout.Infinite, context.RequestAborted);
             }
 
+            context.Response.StatusCode = 404;
             context.Response.Headers["X-Consul-Index"] = index;
         });
         using var backend = Open(server);
         await using var watch = new WatchReader(backend, "/app", _time);
 
-        for (int changes = 0; changes < 4; changes++)
+        // Each answer is followed by a pause, also the second one, which reports no change.
+        foreach (int pauses in (int[])[2, 1, 1, 1])
         {
             Assert.Equal(new BackendChange(null), await watch.NextAsync());
+            _ = watch.Next;
+            for (int pause = 0; pause < pauses; pause++)
+            {
+                await _time.PassAsync(TimeSpan.FromMilliseconds(100));
+            }
         }
 
-        _ = watch.Next;
         await _time.UntilAwaitedAsync(TimeSpan.FromMinutes(6));
         Assert.Equal(["", "10", "10", "12", "", "5"], Until(asked, 6));
     }
@@ -72,7 +82,7 @@ public sealed class ConsulBackendTests
         bool isAway = true;
         await using var server = await LoopbackServer.StartAsync(context =>
         {
-            context.Response.StatusCode = isAway ? 500 : 200;
+            context.Response.StatusCode = isAway ? 500 : 404;
             context.Response.Headers["X-Consul-Index"] = "3";
             return Task.CompletedTask;
         });
@@ -87,7 +97,53 @@ public sealed class ConsulBackendTests
             await _time.PassAsync(TimeSpan.FromSeconds(5));
             Assert.Equal(new BackendChange(null), await watch.NextAsync());
             isAway = true;
+            _ = watch.Next;
+            await _time.PassAsync(TimeSpan.FromMilliseconds(100));
         }
+    }
+
+    // A proxy removes the index, or the token may not list the common directory of a resource's keys.
+    [Theory]
+    [InlineData(200, """[{"Key":"app/a","Value":null}]""", "consul: the answer lacks the header X-Consul-Index")]
+    [InlineData(403, "Permission denied", "consul: Unexpected response code: 403 (Permission denied)")]
+    public async Task A_watch_that_cannot_block_polls_with_pauses(int status, string body, string reason)
+    {
+        await using var server = await LoopbackServer.StartAsync(context =>
+        {
+            context.Response.StatusCode = status;
+            return context.Response.WriteAsync(body, context.RequestAborted);
+        });
+        using var backend = Open(server);
+        await using var watch = new WatchReader(backend, "/app", _time);
+
+        foreach (int milliseconds in (int[])[100, 200, 400, 800, 1600, 3200, 5000, 5000])
+        {
+            Assert.Equal(BackendChange.Polled(reason), await watch.NextAsync());
+            _ = watch.Next;
+            await _time.PassAsync(TimeSpan.FromMilliseconds(milliseconds));
+        }
+    }
+
+    [Fact]
+    public async Task Reads_and_watches_go_on_at_the_next_node_and_stay_there()
+    {
+        int asked = 0;
+        await using var other = await LoopbackServer.StartAsync(context =>
+        {
+            Interlocked.Increment(ref asked);
+            context.Response.StatusCode = 404;
+            return Task.CompletedTask;
+        });
+        await using var server = await LoopbackServer.StartAsync(new FakeConsul("app/a").AnswerAsync);
+        using var closed = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        closed.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        var away = new Uri($"http://127.0.0.1:{((IPEndPoint)closed.LocalEndPoint!).Port}");
+        using var backend = Open(_time, away, other.Url, server.Url);
+        await using var watch = new WatchReader(backend, "/app", _time);
+
+        Assert.Equal(new BackendChange(null), await watch.NextAsync());
+        Assert.Equal([new("/app/a", "1")], await backend.GetValuesAsync(new KeyRequest(["/app"]), Cancel));
+        Assert.Equal(1, asked);
     }
 
     [Fact]
@@ -110,8 +166,7 @@ public sealed class ConsulBackendTests
         await using var server = await LoopbackServer.StartAsync(context =>
         {
             asked = context.Features.Get<IHttpRequestFeature>()!.RawTarget;
-            context.Response.StatusCode = 404;
-            return Task.CompletedTask;
+            return new FakeConsul("a b/c?d#e").AnswerAsync(context);
         });
         using var backend = Open(server);
 
@@ -120,7 +175,13 @@ public sealed class ConsulBackendTests
         Assert.Equal("/v1/kv/a%20b/c%3Fd%23e?recurse", asked);
     }
 
-    private ConsulBackend Open(LoopbackServer server) => new(new EtcdClientOptions { Endpoints = [server.Url] }, token: null, _time);
+    private ConsulBackend Open(LoopbackServer server) => Open(_time, server.Url);
+
+    private static ConsulBackend Open(TimeProvider time, params ImmutableArray<Uri> nodes)
+    {
+        var token = new ConsulToken(ImmutableDictionary<string, string>.Empty.Add("CONSUL_HTTP_TOKEN", "secret"));
+        return new(new ConsulNodes(new EtcdClientOptions { Endpoints = nodes }, token, time), time, Assert.Fail);
+    }
 
     private static string[] Until(ConcurrentQueue<string> asked, int count)
     {

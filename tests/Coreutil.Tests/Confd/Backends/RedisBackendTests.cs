@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using Coreutil.Confd.Backends;
@@ -52,7 +53,7 @@ public sealed class RedisBackendTests : IDisposable
     [Fact]
     public async Task A_connection_sends_its_password_and_selects_its_database()
     {
-        using var backend = new RedisBackend([$"{_redis.Address}/3"], "secret", "", _time);
+        using var backend = Open("", $"redis://:secret@{_redis.Address}/3");
 
         await backend.GetValuesAsync(new KeyRequest(["/a"]), Cancel);
 
@@ -72,7 +73,7 @@ public sealed class RedisBackendTests : IDisposable
         using var away = new FakeRedis();
         string gone = away.Address;
         away.Dispose();
-        using var backend = new RedisBackend([gone, _redis.Address], null, "", _time);
+        using var backend = Open("", gone, _redis.Address);
 
         Assert.Empty(await backend.GetValuesAsync(new KeyRequest(["/a"]), Cancel));
         _redis.IsRefusing = true;
@@ -85,7 +86,7 @@ public sealed class RedisBackendTests : IDisposable
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
-        using var backend = new RedisBackend([$"{silent.LocalEndpoint}"], null, "", _time);
+        using var backend = Open("", $"{silent.LocalEndpoint}");
 
         var reading = backend.GetValuesAsync(new KeyRequest(["/a"]), Cancel);
         await _time.PassAsync(TimeSpan.FromSeconds(10));
@@ -109,7 +110,7 @@ public sealed class RedisBackendTests : IDisposable
         };
 
         Assert.Equal(500, (await ReadAsync("", "/many")).Count);
-        Assert.Equal(["TYPE", "SCAN", "MGET", "SCAN", "MGET"], _redis.Asked.Select(asked => asked.Split(' ')[0]));
+        Assert.Equal(["TYPE", "HELLO", "SCAN", "MGET", "SCAN", "MGET"], _redis.Asked.Select(asked => asked.Split(' ')[0]));
     }
 
     [Fact]
@@ -153,13 +154,31 @@ public sealed class RedisBackendTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task A_silent_server_does_not_hold_a_watch()
+    {
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
+        silent.Start();
+        using var backend = Open("", $"{silent.LocalEndpoint}");
+        await using var watch = new WatchReader(backend, "/", _time);
+
+        _ = watch.Next;
+        await _time.PassAsync(TimeSpan.FromSeconds(10));
+
+        Assert.Equal("redis: no answer in time", (await watch.NextAsync()).Failure);
+    }
+
     private async Task<IReadOnlyList<KeyValuePair<string, string>>> ReadAsync(string separator, string key)
     {
         using var backend = Open(separator);
         return await backend.GetValuesAsync(new KeyRequest([key]), Cancel);
     }
 
-    private RedisBackend Open(string separator) => new([_redis.Address], null, separator, _time);
+    private RedisBackend Open(string separator, params ImmutableArray<string> nodes)
+    {
+        var settings = new ConfdSettings { Environment = ImmutableDictionary<string, string>.Empty };
+        return new(new RedisNodes(settings, nodes.IsEmpty ? [_redis.Address] : nodes, _ => { }), separator, _time);
+    }
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 }
