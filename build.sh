@@ -122,6 +122,7 @@ want_peers() {
     haproxy=haproxy socat=socat || true
   want_patroni
   want_other_headers
+  unpack_packages etcd-3.5 trixie amd64 etcd-server etcd-client || true
 }
 
 # The first installation of PostgreSQL also creates a database and starts it. This temporary setting prevents that.

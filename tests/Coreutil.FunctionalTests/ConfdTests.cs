@@ -217,11 +217,13 @@ public sealed class ConfdTests : IDisposable
     }
 
     // The default backend keeps working when a server no longer offers v2.
-    [Fact]
-    public async Task The_etcd_backend_follows_a_server_that_has_only_the_v3_API_through_a_crash_and_a_pause()
+    [Theory]
+    [InlineData(EtcdVersion.V34)]
+    [InlineData(EtcdVersion.V35)]
+    public async Task The_etcd_backend_follows_a_server_that_has_only_the_v3_API_through_a_crash_and_a_pause(EtcdVersion version)
     {
-        int port = FreePorts.Next();
-        var (etcd, url) = await Daemon.StartDebianEtcdAsync(_directory["etcd3"], hasV2: false, port);
+        var command = new DebianEtcd(version);
+        var (etcd, url) = await Daemon.StartAsync(command, _directory["etcd3"]);
         await PutV3Async(url, "/app/a", "1"u8.ToArray());
         Write("t", "{{range gets \"/app/*\"}}{{.Key}}={{.Value}};{{end}}", "keys = [\"/app\"]");
         await using var confd = await WatchAsync("t", "/app/a=1;", "-backend", "etcd", "-node", url);
@@ -230,7 +232,7 @@ public sealed class ConfdTests : IDisposable
         await UntilAsync(confd, "t", "/app/a=2;");
         await etcd.EndAsync("KILL");
         await etcd.DisposeAsync();
-        (etcd, _) = await Daemon.StartDebianEtcdAsync(_directory["etcd3"], hasV2: false, port);
+        (etcd, _) = await Daemon.StartAsync(command, _directory["etcd3"]);
         await using var restarted = etcd;
         await PutV3Async(url, "/app/b", "3"u8.ToArray());
         await UntilAsync(confd, "t", "/app/a=2;/app/b=3;");
@@ -415,36 +417,8 @@ public sealed class ConfdTests : IDisposable
         Assert.True(reply.IsSuccessStatusCode, $"PUT {url}: {await reply.Content.ReadAsStringAsync(Cancel)}");
     }
 
-    private async Task<(Daemon Daemon, string Url)> StartDebiansEtcdAsync(string scheme, params string[] arguments)
-    {
-        const string Program = "/usr/bin/etcd";
-        Assert.SkipUnless(File.Exists(Program), "Debian's etcd-server is not installed here");
-        string url = $"{scheme}://127.0.0.1:{FreePorts.Next()}";
-        string peer = $"http://127.0.0.1:{FreePorts.Next()}";
-        int probe = url.LastIndexOf(':') + 1;
-        var daemon = await Daemon.StartAsync(
-            Program,
-            [
-                "--name", "d", "--data-dir", _directory["debian"], "--enable-v2", "--listen-client-urls", url, "--advertise-client-urls", url,
-                "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", $"d={peer}", .. arguments,
-            ],
-            () => IsOpenAsync(int.Parse(url[probe..], CultureInfo.InvariantCulture)));
-        return (daemon, url);
-    }
-
-    private static async Task<bool> IsOpenAsync(int port)
-    {
-        using var client = new TcpClient();
-        try
-        {
-            await client.ConnectAsync(IPAddress.Loopback, port, Cancel);
-            return true;
-        }
-        catch (SocketException)
-        {
-            return false;
-        }
-    }
+    private Task<(Daemon Daemon, string Url)> StartDebiansEtcdAsync(string scheme, params string[] flags) =>
+        Daemon.StartAsync(new DebianEtcd { HasV2 = true, Url = DebianEtcd.FreeUrl(scheme), Flags = flags }, _directory["debian"]);
 
     private Task<Outcome> ConfdAsync(params string[] arguments) =>
         Published.RunAsync(Published.Link("confd"), ["-confdir", _directory["confd"], .. arguments]);

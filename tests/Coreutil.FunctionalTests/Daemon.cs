@@ -70,30 +70,8 @@ internal sealed class Daemon : IAsyncDisposable
         return (daemon, url);
     }
 
-    /// <summary>Skips the test if Debian's etcd is missing, and returns its path.</summary>
-    public static string DebianEtcd()
-    {
-        Assert.SkipUnless(File.Exists("/usr/bin/etcd"), "Debian's etcd-server is not installed here, and apt-get could not bring it");
-        return "/usr/bin/etcd";
-    }
-
-    /// <summary>Starts Debian's etcd.</summary>
-    /// <param name="dataDirectory">The data of the member.</param>
-    /// <param name="hasV2">False: it offers only the v3 API, as by default.</param>
-    /// <param name="port">The client port. Null for a free one.</param>
-    public static async Task<(Daemon Daemon, string Url)> StartDebianEtcdAsync(string dataDirectory, bool hasV2 = true, int? port = null)
-    {
-        string url = $"http://127.0.0.1:{port ?? FreePorts.Next()}";
-        string peer = $"http://127.0.0.1:{FreePorts.Next()}";
-        var daemon = await StartAsync(
-            DebianEtcd(),
-            [
-                $"--enable-v2={hasV2}", "--name", "m", "--data-dir", dataDirectory, "--listen-client-urls", url, "--advertise-client-urls", url,
-                "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", $"m={peer}",
-            ],
-            () => SucceedsAsync($"{url}/health"));
-        return (daemon, url);
-    }
+    public static async Task<(Daemon Daemon, string Url)> StartAsync(DebianEtcd etcd, string dataDirectory) =>
+        (await StartAsync(etcd.Program, etcd.Arguments(dataDirectory), () => SucceedsAsync(etcd.HealthUrl)), etcd.Url);
 
     public static async Task<bool> SucceedsAsync(string url)
     {

@@ -132,7 +132,9 @@ public sealed class EtcdctlTests : IDisposable
     [InlineData(true)]
     public async Task A_tree_is_dumped_and_loaded_again_with_its_TTLs(bool isDebians)
     {
-        var (daemon, url) = isDebians ? await Daemon.StartDebianEtcdAsync(_directory["debian"]) : await Daemon.StartEtcdAsync(_directory["from"]);
+        var (daemon, url) = isDebians
+            ? await Daemon.StartAsync(new DebianEtcd { HasV2 = true }, _directory["debian"])
+            : await Daemon.StartEtcdAsync(_directory["from"]);
         await using (daemon)
         {
             var (other, copy) = await Daemon.StartEtcdAsync(_directory["to"]);

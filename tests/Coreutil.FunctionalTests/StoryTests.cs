@@ -28,7 +28,7 @@ public sealed partial class StoryTests
     public async Task The_story_runs_on_an_existing_etcd_3_and_leaves_only_other_keys_there()
     {
         using var directory = new TemporaryDirectory();
-        var (etcd, url) = await Daemon.StartDebianEtcdAsync(directory["etcd"], hasV2: false);
+        var (etcd, url) = await Daemon.StartAsync(new DebianEtcd(), directory["etcd"]);
         await using var store = etcd;
         using var ports = await NodePorts.TakeAsync();
 

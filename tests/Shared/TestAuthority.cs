@@ -7,6 +7,9 @@ namespace Coreutil.Tests.Shared;
 /// <summary>A certificate authority for one test. It is a root, or signed by another authority.</summary>
 internal sealed class TestAuthority : IDisposable
 {
+    public const string ServerAuth = "1.3.6.1.5.5.7.3.1";
+    public const string ClientAuth = "1.3.6.1.5.5.7.3.2";
+
     private static readonly DateTimeOffset _from = DateTimeOffset.UtcNow.AddDays(-1);
     private readonly ECDsa _key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
     private readonly X509Certificate2 _certificate;
@@ -23,15 +26,20 @@ internal sealed class TestAuthority : IDisposable
     public string Pem => _certificate.ExportCertificatePem() + "\n";
 
     /// <summary>A certificate for servers and clients, with its key.</summary>
-    public (string Certificate, string Key) Issue(string name, DateTimeOffset? until = null, byte[]? serial = null)
+    public (string Certificate, string Key) Issue(string name, DateTimeOffset? until = null, byte[]? serial = null) =>
+        IssueTo($"CN={name}", "127.0.0.1", [ServerAuth, ClientAuth], until, serial);
+
+    /// <summary>A certificate for localhost and this address, with its key.</summary>
+    public (string Certificate, string Key) IssueTo(
+        string subject, string address, string[] uses, DateTimeOffset? until = null, byte[]? serial = null)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256);
+        var request = new CertificateRequest(subject, key, HashAlgorithmName.SHA256);
         var names = new SubjectAlternativeNameBuilder();
         names.AddDnsName("localhost");
-        names.AddIpAddress(IPAddress.Loopback);
+        names.AddIpAddress(IPAddress.Parse(address));
         request.CertificateExtensions.Add(names.Build());
-        request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.1"), new Oid("1.3.6.1.5.5.7.3.2")], false));
+        request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([.. uses.Select(use => new Oid(use))], false));
         using var issued = request.Create(_certificate, _from, until ?? _from.AddDays(2), serial ?? RandomNumberGenerator.GetBytes(8));
         return (issued.ExportCertificatePem() + "\n", key.ExportPkcs8PrivateKeyPem() + "\n");
     }

@@ -33,14 +33,9 @@ public sealed class JoiningTests
     [Fact]
     public async Task A_real_etcd_can_be_the_store_of_a_discovery()
     {
-        Assert.SkipUnless(File.Exists("/usr/bin/etcd"), "Debian's etcd (package etcd-server) is not here");
         await using var cluster = await TestCluster.PrepareAsync(4);
         string url = $"http://{cluster.Network.Gateway}:{FreePorts.Next()}";
-        string peer = $"http://127.0.0.1:{FreePorts.Next()}";
-        await using var store = await Daemon.StartAsync(
-            "/usr/bin/etcd",
-            ["--enable-v2", "--data-dir", cluster.Directory("store"), "--listen-client-urls", url, "--advertise-client-urls", url, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", $"default={peer}"],
-            () => Daemon.SucceedsAsync($"{url}/health"));
+        await using var store = (await Daemon.StartAsync(new DebianEtcd { HasV2 = true, Url = url }, cluster.Directory("store"))).Daemon;
         string token = $"{url}/v2/keys/_etcd/registry/some-token";
         using var size = new FormUrlEncodedContent([KeyValuePair.Create("value", "3")]);
         using var made = await Daemon.Http.PutAsync(new Uri($"{token}/_config/size"), size);

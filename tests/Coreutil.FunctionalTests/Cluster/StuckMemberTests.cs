@@ -39,7 +39,7 @@ public sealed class StuckMemberTests(ITestOutputHelper output) : IAsyncDisposabl
     [InlineData(StoreKind.Etcd3, Fault.Frozen)]
     public async Task Every_watch_leaves_the_member_and_gets_each_event_once(StoreKind store, Fault fault)
     {
-        _cluster = Keep(await TestCluster.PrepareAsync(3, store == StoreKind.Etcd3 ? Daemon.DebianEtcd() : null));
+        _cluster = Keep(await TestCluster.PrepareAsync(3, store == StoreKind.Etcd3 ? DebianEtcd.Find() : null));
         var disk = fault == Fault.FullDisk ? Keep(await SmallDisk.MountAsync(Stuck.DataDirectory, "24m")) : null;
         await StartMembersAsync();
         var relays = _cluster.Members.Skip(1).Select(member => Keep(new LateRelay(member.ClientUrl))).ToList();

@@ -79,8 +79,7 @@ public sealed partial class EtcdDifferentialTests : IDisposable
     {
         if (peer == Peer.Debian)
         {
-            Assert.SkipUnless(File.Exists("/usr/bin/etcd"), "Debian's etcd-server is not installed here, and apt-get could not bring it");
-            return ("/usr/bin/etcd", ["--enable-v2=true"]);
+            return (DebianEtcd.Find(), ["--enable-v2=true"]);
         }
 
         string? originals = Environment.GetEnvironmentVariable("ORIGINALS");

@@ -101,16 +101,8 @@ public sealed class EtcdTests : IDisposable
     [Fact]
     public async Task Etcdctl_works_against_Debians_etcd_too()
     {
-        Assert.SkipUnless(File.Exists("/usr/bin/etcd"), "Debian's etcd-server is not installed here, and apt-get could not bring it");
-        string url = $"http://127.0.0.1:{FreePorts.Next()}";
-        string peer = $"http://127.0.0.1:{FreePorts.Next()}";
-        await using var real = await Daemon.StartAsync(
-            "/usr/bin/etcd",
-            [
-                "--enable-v2=true", "--data-dir", _directory["real"], "--listen-client-urls", url, "--advertise-client-urls", url,
-                "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", $"default={peer}",
-            ],
-            () => Daemon.SucceedsAsync($"{url}/health"));
+        var (etcd, url) = await Daemon.StartAsync(new DebianEtcd { HasV2 = true }, _directory["real"]);
+        await using var real = etcd;
         var environment = new Dictionary<string, string> { ["ETCDCTL_ENDPOINTS"] = url };
 
         foreach (var (arguments, output) in ((string Arguments, string Output)[])

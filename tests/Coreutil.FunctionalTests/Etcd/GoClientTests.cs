@@ -17,7 +17,7 @@ public sealed partial class GoClientTests : IDisposable
     public async Task Upstream_etcdctl_prints_the_same_for_this_etcd_and_for_a_real_one()
     {
         string etcdctl = await UnpackAsync("etcd-client", "usr/bin/etcdctl");
-        var (real, realUrl) = await Daemon.StartDebianEtcdAsync(_directory["real"]);
+        var (real, realUrl) = await Daemon.StartAsync(new DebianEtcd { HasV2 = true }, _directory["real"]);
         await using var first = real;
         var (own, ownUrl) = await Daemon.StartEtcdAsync(_directory["own"]);
         await using var second = own;

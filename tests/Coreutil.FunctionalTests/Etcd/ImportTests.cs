@@ -52,7 +52,7 @@ public sealed class ImportTests : IAsyncDisposable
     /// <summary>Without the indexes that the backup lacks, the swap would be refused, and the entry would get another name.</summary>
     private async Task<string> WriteOldStoreAsync()
     {
-        var (old, url) = await Daemon.StartDebianEtcdAsync(_directory["old"]);
+        var (old, url) = await Daemon.StartAsync(new DebianEtcd { HasV2 = true }, _directory["old"]);
         await using (old)
         {
             string set = (await EtcdctlAsync(url, "-o extended set /app/counter 1")).Of("set");

@@ -15,7 +15,7 @@ public sealed class Etcd3ClusterTests : IDisposable
     [Fact]
     public async Task No_failure_of_a_member_disturbs_a_unit()
     {
-        string program = Daemon.DebianEtcd();
+        string program = DebianEtcd.Find();
         await using var network = await ClusterNetwork.CreateAsync(3);
         ClusterMember[] members =
         [

@@ -11,6 +11,9 @@ public enum StoreKind
 
     /// <summary>Debian's etcd 3.4, which offers only the v3 API by default.</summary>
     Etcd3,
+
+    /// <summary>The same with etcd 3.5.</summary>
+    Etcd35,
 }
 
 /// <summary>An etcd and three machines of a fleet, all on this host. The etcd can be stopped and started again.</summary>
@@ -56,9 +59,17 @@ internal sealed class FleetCluster : IAsyncDisposable
         return cluster;
     }
 
-    public async Task StartEtcdAsync() => (_etcd, _) = _store == StoreKind.BuiltIn
-        ? await Daemon.StartEtcdAsync(_directory["etcd"], _port, _arguments)
-        : await Daemon.StartDebianEtcdAsync(_directory["etcd"], hasV2: false, _port);
+    public async Task StartEtcdAsync()
+    {
+        if (_store == StoreKind.BuiltIn)
+        {
+            (_etcd, _) = await Daemon.StartEtcdAsync(_directory["etcd"], _port, _arguments);
+            return;
+        }
+
+        var version = _store == StoreKind.Etcd35 ? EtcdVersion.V35 : EtcdVersion.V34;
+        (_etcd, _) = await Daemon.StartAsync(new DebianEtcd(version) { Url = Etcd }, _directory["etcd"]);
+    }
 
     /// <summary>Stops etcd for a while. Its connections stay open, and it answers nothing.</summary>
     public async Task PauseEtcdAsync(TimeSpan pause)

@@ -239,4 +239,4 @@ public abstract class FleetFeatureTests(StoreKind store) : IDisposable
 
 public sealed class FleetFeatureOnBuiltInEtcdTests() : FleetFeatureTests(StoreKind.BuiltIn);
 
-public sealed class FleetFeatureOnEtcd3Tests() : FleetFeatureTests(StoreKind.Etcd3);
+public sealed class FleetFeatureOnEtcd35Tests() : FleetFeatureTests(StoreKind.Etcd35);

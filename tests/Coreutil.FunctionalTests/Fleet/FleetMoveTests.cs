@@ -18,7 +18,7 @@ public sealed class FleetMoveTests : IDisposable
         await cluster[0].Process.UntilAsync(async () => (await cluster.MainPidsAsync(_units)).Count == 6, TimeSpan.FromSeconds(30), "not all units run");
         var before = await cluster.MainPidsAsync(_units);
 
-        var (etcd3, url) = await Daemon.StartDebianEtcdAsync(_directory["etcd3"], hasV2: false);
+        var (etcd3, url) = await Daemon.StartAsync(new DebianEtcd(), _directory["etcd3"]);
         await using (etcd3)
         {
             await MoveAsync(cluster, cluster.Etcd, url);
@@ -30,6 +30,44 @@ public sealed class FleetMoveTests : IDisposable
 
             await MoveAsync(cluster, url, cluster.Etcd);
             await UntilUndisturbedAsync(cluster, before);
+        }
+    }
+
+    // With --v2-deprecation=write-only, etcd 3.5 checks its v2 store like 3.6 (etcd-io/etcd, server/storage/util.go).
+    [Fact]
+    public async Task After_a_move_from_v2_to_v3_the_v2_store_is_empty_and_passes_the_check_of_etcd_3_6()
+    {
+        var both = new DebianEtcd(EtcdVersion.V35) { HasV2 = true, Flags = ["--snapshot-count=1"] };
+        var (etcd, url) = await Daemon.StartAsync(both, _directory["etcd"]);
+        try
+        {
+            await using var machine = new FleetMachine(_directory["m"], new string('a', 32), url);
+            await machine.StartAsync();
+            await machine.UntilRegisteredAsync();
+            await File.WriteAllTextAsync(_directory["a.service"], "[Service]\nExecStart=/bin/sleep 1000\n");
+            Assert.Equal(0, (await machine.FleetctlAsync("start", _directory["a.service"])).ExitCode);
+            var before = await machine.MainPidsAsync("a.service");
+            Assert.Single(before);
+            await EtcdctlAsync("--endpoints", url, "set", "/app/greeting", "hello");
+
+            await MoveToV3Async(machine, url);
+
+            Assert.Equal("", (await EtcdctlAsync("--endpoints", url, "--etcd-api", "v2", "dump")).Output);
+            var hidden = await Published.RunAsync(Published.Link("etcdctl"), ["--endpoints", url, "--etcd-api=v2", "ls", "/_coreos.com"]);
+            Assert.Contains("Key not found", hidden.Error, StringComparison.Ordinal);
+
+            await etcd.EndAsync("TERM");
+            var onlyV3 = both with { HasV2 = false, Flags = ["--v2-deprecation=write-only"] };
+            var (upgraded, _) = await Daemon.StartAsync(onlyV3, _directory["etcd"]);
+            await etcd.DisposeAsync();
+            etcd = upgraded;
+            await machine.UntilRegisteredAsync();
+            Assert.Equal("hello\n", (await EtcdctlAsync("--endpoints", url, "get", "/app/greeting")).Output);
+            Assert.Equal(before, await machine.MainPidsAsync("a.service"));
+        }
+        finally
+        {
+            await etcd.DisposeAsync();
         }
     }
 
@@ -61,6 +99,25 @@ public sealed class FleetMoveTests : IDisposable
             closed = await Published.RunAsync(Published.Link("etcdctl"), ["--endpoints", from, "set", "/_coreos.com/fleet/machines", $"moved to {to}"]);
         }
         while (closed.ExitCode != 0);
+    }
+
+    private async Task MoveToV3Async(FleetMachine machine, string url)
+    {
+        string[] v2 = ["--endpoints", url, "--etcd-api", "v2"];
+        string[] v3 = ["--endpoints", url, "--etcd-api", "v3"];
+        await machine.EndAsync("TERM");
+        await File.WriteAllTextAsync(_directory["keys"], (await EtcdctlAsync([.. v2, "dump", "/", "/_coreos.com/fleet"])).Output);
+        await EtcdctlAsync([.. v3, "load", _directory["keys"]]);
+        await CloseAsync(url, "v3");
+        await machine.StartAsync();
+        await machine.UntilRegisteredAsync();
+        await EtcdctlAsync([.. v2, "rm", "--recursive", "/_coreos.com/fleet"]);
+        await EtcdctlAsync([.. v2, "rmdir", "/_coreos.com"]);
+        await EtcdctlAsync([.. v2, "rm", "--recursive", "/app"]);
+
+        // etcd checks its last snapshot, and takes one after more than --snapshot-count writes.
+        await EtcdctlAsync([.. v3, "set", "/app/first", "1"]);
+        await EtcdctlAsync([.. v3, "set", "/app/second", "2"]);
     }
 
     private async Task MoveAsync(FleetCluster cluster, string from, string to)

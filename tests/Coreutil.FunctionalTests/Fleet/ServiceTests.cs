@@ -27,7 +27,7 @@ public sealed class ServiceTests
     public async Task No_operation_loses_a_request_or_stops_the_last_healthy_instance(string store)
     {
         await using var network = await HostNetwork.StartAsync();
-        var hosts = await StartAsync(network, store == "etcd 3" ? Daemon.DebianEtcd() : Published.Binary);
+        var hosts = await StartAsync(network, store == "etcd 3" ? DebianEtcd.Find() : Published.Binary);
         var first = hosts[0];
         await first.ShellAsync($"{Files}\nfleetctl load db && fleetctl scale app 3");
         await first.ShellAsync("systemd-run confd -watch -backend etcd -node http://127.0.0.1:2379");

@@ -19,6 +19,11 @@ internal sealed class FakeRepository : IDisposable
             Write(file, File.ReadAllText(Path.Combine(Published.Root, file)));
         }
 
+        // An ordinary user can download packages too, so the fake user below does not prevent it.
+        const string Source = ". scripts/debian.sh\n";
+        const string NoDownload = "unpack_packages() { echo \"unpack $1\" >>calls; return 1; }\n";
+        Write("build.sh", File.ReadAllText(_directory["written/build.sh"]).Replace(Source, Source + NoDownload, StringComparison.Ordinal));
+
         string testProgram = File.ReadAllText(Path.Combine(Published.Root, "tests", Functional, "Scripts", "fake-tests.sh"));
         Write($"tests/{Unit}/bin/Release/{Unit}", testProgram);
         Write($"tests/{Functional}/bin/Release/{Functional}", testProgram);
@@ -36,7 +41,7 @@ internal sealed class FakeRepository : IDisposable
         Plan(Functional, "Any.Works Pass");
     }
 
-    /// <summary>The calls of dotnet as "dotnet VERB", and each run of a test as "ASSEMBLY.CLASS.METHOD".</summary>
+    /// <summary>The calls of dotnet as "dotnet VERB", downloads as "unpack NAME", and runs of tests as "ASSEMBLY.CLASS.METHOD".</summary>
     public string[] Calls => File.ReadAllLines(_directory["tree/calls"]);
 
     public void Dispose() => _directory.Dispose();

@@ -71,6 +71,15 @@ public sealed class TestVerbTests : IDisposable
             phase => Assert.Matches($@"\n +\d+ s  {phase}", output));
     }
 
+    [Fact]
+    public async Task The_whole_suite_asks_for_etcd_3_5_before_its_first_test_and_runs_without_it()
+    {
+        (await _repository.BuildAsync("test")).Of("test");
+
+        var beforeTests = _repository.Calls.TakeWhile(call => !call.StartsWith(Unit, StringComparison.Ordinal));
+        Assert.Contains("unpack etcd-3.5", beforeTests);
+    }
+
     [Theory]
     [InlineData("Pass", 0, "today\ntoday\ntoday\n")]
     [InlineData("Fail", 1, "")]

@@ -21,9 +21,7 @@ internal sealed class NspawnHost : IAsyncDisposable
         _script = script;
     }
 
-    public static string Root => Path.Combine(
-        Environment.GetEnvironmentVariable("XDG_CACHE_HOME") ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".cache"),
-        "coreutil", "bookworm-systemd");
+    public static string Root => CacheDirectory.Of("bookworm-systemd");
 
     public static bool IsPossible => Environment.UserName == "root" && Directory.Exists(Root) && File.Exists("/usr/bin/systemd-nspawn");
 

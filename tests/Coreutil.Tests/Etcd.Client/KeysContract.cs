@@ -3,6 +3,7 @@ using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Client.Detection;
 using Coreutil.Etcd.Server;
 using Coreutil.Tests.Etcd.Server;
+using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Etcd.Client;
 
@@ -223,28 +224,28 @@ public sealed class BuiltInEtcdKeysTests : KeysContract
     }
 }
 
-/// <summary>A real etcd 3 with the v2 API.</summary>
-public sealed class RealEtcdV2KeysTests : KeysContract
+/// <summary>A real etcd 3, with the v2 API or with only the v3 API.</summary>
+public abstract class RealEtcdKeysContract(EtcdVersion version, ApiVersion api) : KeysContract
 {
     private RealEtcd? _etcd;
 
-    protected override ApiVersion Expected => ApiVersion.V2;
+    protected override ApiVersion Expected => api;
 
-    private protected override async Task<EtcdHttpClient> StartAsync() => (_etcd = await RealEtcd.StartAsync(hasV2: true)).Connect();
+    protected override bool HasDirectories => api == ApiVersion.V2;
+
+    private protected override async Task<EtcdHttpClient> StartAsync()
+    {
+        _etcd = await RealEtcd.StartAsync(new DebianEtcd(version) { HasV2 = api == ApiVersion.V2 });
+        return _etcd.Connect();
+    }
 
     private protected override ValueTask StopAsync() => _etcd?.DisposeAsync() ?? ValueTask.CompletedTask;
 }
 
-/// <summary>A real etcd 3 that has only the v3 API.</summary>
-public sealed class RealEtcdV3KeysTests : KeysContract
-{
-    private RealEtcd? _etcd;
+public sealed class Etcd34V2KeysTests() : RealEtcdKeysContract(EtcdVersion.V34, ApiVersion.V2);
 
-    protected override ApiVersion Expected => ApiVersion.V3;
+public sealed class Etcd34V3KeysTests() : RealEtcdKeysContract(EtcdVersion.V34, ApiVersion.V3);
 
-    protected override bool HasDirectories => false;
+public sealed class Etcd35V2KeysTests() : RealEtcdKeysContract(EtcdVersion.V35, ApiVersion.V2);
 
-    private protected override async Task<EtcdHttpClient> StartAsync() => (_etcd = await RealEtcd.StartAsync(hasV2: false)).Connect();
-
-    private protected override ValueTask StopAsync() => _etcd?.DisposeAsync() ?? ValueTask.CompletedTask;
-}
+public sealed class Etcd35V3KeysTests() : RealEtcdKeysContract(EtcdVersion.V35, ApiVersion.V3);

@@ -4,17 +4,17 @@ using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Etcd.Client;
 
-/// <summary>A real etcd 3 of the distribution, with an empty data directory.</summary>
+/// <summary>A running <see cref="DebianEtcd"/> with an empty data directory.</summary>
 internal sealed class RealEtcd : IAsyncDisposable
 {
-    private const string Program = "/usr/bin/etcd";
     private readonly Process _process;
 
-    private RealEtcd(Uri url, string[] arguments)
+    private RealEtcd(DebianEtcd etcd)
     {
-        Url = url;
-        string[] all = ["--data-dir", Data, "--log-level", "error", .. arguments];
-        var start = new ProcessStartInfo(Program, all) { RedirectStandardError = true };
+        string program = etcd.Program;
+        Url = new(etcd.Url);
+        Data = Directory.CreateTempSubdirectory("real-etcd-").FullName;
+        var start = new ProcessStartInfo(program, [.. etcd.Arguments(Data), "--log-level", "error"]) { RedirectStandardError = true };
         start.Environment["ETCD_UNSUPPORTED_ARCH"] = "";
         _process = Process.Start(start)!;
         _process.ErrorDataReceived += (_, _) => { };
@@ -23,22 +23,20 @@ internal sealed class RealEtcd : IAsyncDisposable
 
     public Uri Url { get; }
 
-    public string Data { get; } = Directory.CreateTempSubdirectory("real-etcd-").FullName;
+    public string Data { get; }
+
+    /// <summary>The beginning of a command for this server, with time limits for a busy machine.</summary>
+    public string Etcdctl => $"etcdctl --timeout 1m --total-timeout 1m --endpoints {Url.OriginalString}";
 
     /// <param name="hasV2">True: the server also offers the v2 API.</param>
-    public static async Task<RealEtcd> StartAsync(bool hasV2, params string[] flags)
+    public static Task<RealEtcd> StartAsync(bool hasV2, params string[] flags) =>
+        StartAsync(new DebianEtcd { HasV2 = hasV2, Flags = flags });
+
+    public static async Task<RealEtcd> StartAsync(DebianEtcd command)
     {
-        Assert.SkipUnless(File.Exists(Program), "Debian's etcd-server is not installed here, and apt-get could not bring it");
-        string url = $"http://127.0.0.1:{FreePorts.Next()}";
-        string peer = $"http://127.0.0.1:{FreePorts.Next()}";
-        var etcd = new RealEtcd(
-            new(url),
-            [
-                $"--enable-v2={hasV2}", "--name", "m", "--listen-client-urls", url, "--advertise-client-urls", url,
-                "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", $"m={peer}", .. flags,
-            ]);
+        var etcd = new RealEtcd(command);
         using var http = new HttpClient();
-        for (var waited = Stopwatch.StartNew(); !await IsHealthyAsync(http, $"{url}/health"); await Task.Delay(50))
+        for (var waited = Stopwatch.StartNew(); !await IsHealthyAsync(http, command.HealthUrl); await Task.Delay(50))
         {
             Assert.True(waited.Elapsed < TimeSpan.FromMinutes(1), "etcd does not start");
         }

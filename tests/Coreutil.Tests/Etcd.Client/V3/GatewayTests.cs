@@ -2,11 +2,12 @@ using System.Net;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Client.V3;
+using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Etcd.Client.V3;
 
 /// <summary>Users, roles, members and logins of a real etcd 3.</summary>
-public sealed class GatewayTests : IAsyncLifetime
+public abstract class GatewayTests(EtcdVersion version) : IAsyncLifetime
 {
     private RealEtcd _etcd = null!;
     private EtcdHttpClient _root = null!;
@@ -15,7 +16,7 @@ public sealed class GatewayTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _etcd = await RealEtcd.StartAsync(hasV2: false);
+        _etcd = await RealEtcd.StartAsync(new DebianEtcd(version));
         _root = _etcd.Connect("root", "pw");
     }
 
@@ -23,6 +24,7 @@ public sealed class GatewayTests : IAsyncLifetime
     {
         _root?.Dispose();
         await (_etcd?.DisposeAsync() ?? ValueTask.CompletedTask);
+        GC.SuppressFinalize(this);
     }
 
     [Fact]
@@ -151,3 +153,7 @@ public sealed class GatewayTests : IAsyncLifetime
 
     private static async Task RefusesAsync<T>(Func<Task<T>> ask) => Assert.Equal(EtcdErrorCode.Unauthorized, (await Assert.ThrowsAsync<EtcdException>(ask)).Error.Code);
 }
+
+public sealed class Etcd34GatewayTests() : GatewayTests(EtcdVersion.V34);
+
+public sealed class Etcd35GatewayTests() : GatewayTests(EtcdVersion.V35);
