@@ -69,6 +69,9 @@ public sealed class EtcdApiException(string message, int status, Exception? inne
     /// <summary>The gRPC code of a refusal by etcd's v3 gateway. 0 for other servers.</summary>
     internal int GatewayCode { get; init; }
 
+    /// <summary>etcd's v3 gateway has refused the login, or the client lacks a right.</summary>
+    public bool IsDenied { get; init; }
+
     internal static EtcdApiException From(EtcdReply reply)
     {
         try

@@ -74,9 +74,10 @@ public sealed class EtcdHttpClient : IDisposable
                 }
 
                 var reply = await SendToAsync(endpoint, request, cancel);
+                bool hasFailed = reply.Status >= 500 || MemberRefusal.IsUnableToServe(reply);
 
                 // A member may refuse to write a protected key over this connection. Try the other endpoints, because one may be a socket for root.
-                if (reply.Status < 500 && (reply.Status != (int)HttpStatusCode.Forbidden || request.IsRefusalFinal || ++forbidden == count))
+                if (!hasFailed && (reply.Status != (int)HttpStatusCode.Forbidden || request.IsRefusalFinal || ++forbidden == count))
                 {
                     if (firstRefusing is { } refusing && reply.Status != (int)HttpStatusCode.Forbidden)
                     {
@@ -242,8 +243,12 @@ public sealed class EtcdHttpClient : IDisposable
     }
 
     /// <summary>Upstream etcd's client says "has no leader" for every status 500, and drops the server's reason.</summary>
-    internal static string DescribeRefusal(EtcdReply reply) =>
-        ServerReason.After($"client: etcd member {Show(reply.Endpoint)} returns server error [{TextOf(reply.Status)}]", reply);
+    internal static string DescribeRefusal(EtcdReply reply)
+    {
+        string status = $"client: etcd member {Show(reply.Endpoint)} returns server error [{TextOf(reply.Status)}]";
+        string text = ServerReason.After(status, reply);
+        return MemberRefusal.IsBrokenTlsGateway(reply) ? $"{text}; {MemberRefusal.CertificateAdvice}" : text;
+    }
 
     /// <summary>With 502 to 504 a member or proxy says that the cluster is unavailable.</summary>
     private static bool HasOwnReason(EtcdReply reply) => reply.Status is not (>= 502 and <= 504) && ServerReason.Of(reply) is not null;
@@ -277,6 +282,9 @@ public sealed class EtcdHttpClient : IDisposable
 
         if (request.Json is { } json)
         {
+            // etcd 3 recognizes a request of its gateway only by this header. Without it, the common name in the certificate of the server
+            // becomes the user (etcd-io/etcd, server/auth/store.go, AuthInfoFromTLS).
+            message.Headers.TryAddWithoutValidation("Accept", "application/json");
             message.Content = new StringContent(json, Encoding.UTF8) { Headers = { ContentType = new("application/json") } };
         }
         else if (!request.Form.IsDefault)

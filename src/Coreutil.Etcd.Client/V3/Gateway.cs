@@ -27,7 +27,8 @@ public sealed class Gateway(EtcdHttpClient http)
     {
         try
         {
-            using var members = await SendAsync(MemberList, _ => { }, cancel);
+            // A refusal is an answer too, so this needs no login.
+            using var members = GatewayFailure.Read(await PostAsync(MemberList, "{}", _token, TimeSpan.Zero, cancel));
             return true;
         }
         catch (EtcdApiException)

@@ -63,8 +63,7 @@ internal static class GatewayFailure
         refused switch
         {
             { GatewayCode: OutOfRange } => new(EtcdErrorCode.EventIndexCleared, refused.Message, 0),
-            { Status: HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden } => new(EtcdErrorCode.Unauthorized, refused.Message, 0),
-            _ when IsAboutToken(refused.Message) || refused.Message.Contains("authentication failed", StringComparison.Ordinal) => new(EtcdErrorCode.Unauthorized, refused.Message, 0),
+            { IsDenied: true } => new(EtcdErrorCode.Unauthorized, refused.Message, 0),
             _ => new(EtcdErrorCode.RaftInternal, refused.Message, 0),
         },
         refused);
@@ -74,8 +73,11 @@ internal static class GatewayFailure
         using (answer)
         {
             var root = answer.RootElement;
-            return new(GatewayJson.Text(root, root.TryGetProperty("message"u8, out _) ? "message" : "error"), reply.Status)
+            string message = GatewayJson.Text(root, root.TryGetProperty("message"u8, out _) ? "message" : "error");
+            bool isAboutLogin = IsAboutToken(message) || message.Contains("authentication failed", StringComparison.Ordinal);
+            return new(message, reply.Status)
             {
+                IsDenied = isAboutLogin || (HttpStatusCode)reply.Status is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden,
                 GatewayCode = root.GetProperty("code"u8).TryGetInt32(out int code) ? code : 0,
             };
         }

@@ -54,7 +54,13 @@ public sealed class GatewayMembers(EtcdHttpClient http) : IMembersApi
     }
 
     private static Member Read(JsonElement member) => new(
-        GatewayJson.Number(member, "ID"), GatewayJson.Text(member, "name"), GatewayJson.Texts(member, "peerURLs"), GatewayJson.Texts(member, "clientURLs"));
+        GatewayJson.Number(member, "ID"),
+        GatewayJson.Text(member, "name"),
+        GatewayJson.Texts(member, "peerURLs"),
+        GatewayJson.Texts(member, "clientURLs"))
+    {
+        IsLearner = member.TryGetProperty("isLearner"u8, out var isLearner) && isLearner.GetBoolean(),
+    };
 
     /// <summary>Writes an ID as a decimal number. Users and the v2 API write it in hexadecimal digits.</summary>
     private static void WriteId(Utf8JsonWriter writer, string name, string id) => writer.WriteString(

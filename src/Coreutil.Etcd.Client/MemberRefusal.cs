@@ -1,0 +1,36 @@
+using System.Net;
+
+namespace Coreutil.Etcd.Client;
+
+/// <summary>Recognizes the refusals of etcd 3 whose cause is the member, and not the request.</summary>
+internal static class MemberRefusal
+{
+    public const string CertificateAdvice =
+        "etcd's gateway cannot connect to its own server: if this lasts, check that the certificate of etcd has the use clientAuth too";
+
+    private const string OfTheServer = "etcdserver:";
+
+    /// <summary>
+    /// True if another member may accept the request. etcd 3.5 gives these refusals the status 503, and 3.6 the status 400
+    /// (etcd-io/etcd, api/v3rpc/rpctypes/error.go). The member has not carried out the request.
+    /// </summary>
+    public static bool IsUnableToServe(EtcdReply reply) =>
+        reply.Status == (int)HttpStatusCode.BadRequest
+        && ServerReason.Of(reply) is $"{OfTheServer} rpc not supported for learner" or $"{OfTheServer} not capable";
+
+    /// <summary>
+    /// The gateway is a client of its own server, and shows it the server's certificate. If that fails, the reason comes from gRPC, and
+    /// may be as short as "connection closed".
+    /// </summary>
+    public static bool IsBrokenTlsGateway(EtcdReply reply)
+    {
+        bool isUnavailableOverTls = reply.Status == (int)HttpStatusCode.ServiceUnavailable && reply.Endpoint.Scheme == Uri.UriSchemeHttps;
+        bool hasCodeOfGrpc = reply.Body.AsSpan().IndexOf("code\":"u8) >= 0;
+        if (!isUnavailableOverTls || !hasCodeOfGrpc)
+        {
+            return false;
+        }
+
+        return ServerReason.Of(reply) is { } reason && !reason.StartsWith(OfTheServer, StringComparison.Ordinal);
+    }
+}
