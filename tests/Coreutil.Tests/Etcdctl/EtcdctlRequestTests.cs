@@ -460,7 +460,8 @@ public sealed class EtcdctlRequestTests
             isSynced: true);
 
         Assert.Equal((0, "v\n", ""), result);
-        Assert.Equal(["GET /v2/members ", "GET /v2/machines ", "GET /published/v2/keys/a?quorum=false&recursive=false&sorted=false "], _asked);
+        string[] sync = ["GET /v2/members ", "GET /v2/machines ", "GET /published/version "];
+        Assert.Equal([.. sync, "GET /published/v2/keys/a?quorum=false&recursive=false&sorted=false "], _asked);
     }
 
     [Fact]
@@ -515,7 +516,8 @@ public sealed class EtcdctlRequestTests
             isSynced: true);
 
         Assert.Equal((0, "v\n", ""), result);
-        Assert.Equal(["GET /v2/members ", "GET /published/v2/keys/a?quorum=false&recursive=false&sorted=false "], _asked);
+        string[] sync = ["GET /v2/members ", "GET /published/version "];
+        Assert.Equal([.. sync, "GET /published/v2/keys/a?quorum=false&recursive=false&sorted=false "], _asked);
     }
 
     private async Task<(int ExitCode, string Output, string Error)> RunAsync(

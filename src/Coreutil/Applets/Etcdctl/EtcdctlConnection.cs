@@ -6,9 +6,7 @@ using Coreutil.Core.Files;
 using Coreutil.Core.Go;
 using Coreutil.Core.Net;
 using Coreutil.Core.Tls;
-using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
-using Coreutil.Etcd.Client.V3;
 
 namespace Coreutil.Applets.Etcdctl;
 
@@ -37,10 +35,17 @@ internal sealed class EtcdctlConnection(EtcdctlSession session, ParseResult pars
         using var given = Open(settings, api);
         try
         {
-            (var published, api) = await PublishedAsync(given, api, cancel);
+            (var published, api) = await EndpointSync.PublishedAsync(given.Http, api, cancel);
+            if (published.IsEmpty)
+            {
+                throw NothingPublished(settings.Endpoints);
+            }
+
             Trace($"got endpoints({Join(published)}) after sync");
-            WriteEndpoints(published);
-            return Open(settings with { Endpoints = published, EndpointTimeout = endpointTimeout ?? settings.EndpointTimeout }, api);
+            var synced = settings with { Endpoints = published, EndpointTimeout = endpointTimeout ?? settings.EndpointTimeout };
+            var client = await OpenUsableAsync(synced, given.Http, api, cancel);
+            WriteEndpoints(client.Http.Endpoints);
+            return client;
         }
         catch (OperationCanceledException ended)
         {
@@ -84,55 +89,31 @@ internal sealed class EtcdctlConnection(EtcdctlSession session, ParseResult pars
     public static string Lines(EtcdUnavailableException unreachable) =>
         unreachable.Headline + string.Concat(unreachable.Errors.Select((error, number) => $"\nerror #{number}: {error}"));
 
-    /// <summary>Returns the endpoints that the members publish, and the API that has answered.</summary>
-    private static async Task<(ImmutableArray<Uri> Endpoints, ApiVersion Api)> PublishedAsync(EtcdctlClient given, ApiVersion api, CancellationToken cancel)
+    private static EtcdctlFailure NothingPublished(ImmutableArray<Uri> given) => new(
+        "etcd cluster has no published client endpoints.\n"
+            + $"Try '--no-sync' if you want to access non-published client endpoints({Join(given)}).\n"
+            + "Error:  client: no endpoints available\n",
+        EtcdctlExit.ServerError);
+
+    /// <summary>Returns a client for the published endpoints, or for the given ones if only these answer.</summary>
+    private async Task<EtcdctlClient> OpenUsableAsync(
+        EtcdClientOptions published, EtcdHttpClient given, ApiVersion api, CancellationToken cancel)
     {
-        (var urls, api) = await UrlsAsync(given, api, cancel);
-        Uri[] published = [.. urls.Select(EtcdctlEndpoints.Parse).OfType<Uri>()];
-        if (published.Length == 0)
-        {
-            throw new EtcdctlFailure(
-                "etcd cluster has no published client endpoints.\n"
-                    + $"Try '--no-sync' if you want to access non-published client endpoints({Join(given.Http.Endpoints)}).\n"
-                    + "Error:  client: no endpoints available\n",
-                EtcdctlExit.ServerError);
-        }
-
-        // Distribute the clients over the members.
-        Random.Shared.Shuffle(published);
-        return ([.. published], api);
-    }
-
-    private static async Task<(IEnumerable<string> Urls, ApiVersion Api)> UrlsAsync(EtcdctlClient given, ApiVersion api, CancellationToken cancel)
-    {
-        if (api == ApiVersion.V3)
-        {
-            return (UrlsOf(await new GatewayMembers(given.Http).ListAsync(cancel)), ApiVersion.V3);
-        }
-
-        var members = new MembersApi(given.Http);
+        var client = Open(published, api);
+        bool isUsable = false;
         try
         {
-            return (UrlsOf(await members.ListAsync(cancel)), ApiVersion.V2);
+            isUsable = await EndpointSync.IsUsableAsync(client.Http, given, cancel);
+            return isUsable ? client : Open(published with { Endpoints = given.Endpoints }, api);
         }
-        catch (EtcdApiException)
+        finally
         {
-            // etcd 0.4 has no members API, but a list of its machines.
-            if (await members.MachinesAsync(cancel) is { } machines)
+            if (!isUsable)
             {
-                return (machines, ApiVersion.V2);
+                client.Dispose();
             }
-
-            if (api == ApiVersion.Auto && await new Gateway(given.Http).IsServedAsync(cancel))
-            {
-                return await UrlsAsync(given, ApiVersion.V3, cancel);
-            }
-
-            throw;
         }
     }
-
-    private static IEnumerable<string> UrlsOf(IEnumerable<Member> members) => members.SelectMany(member => member.ClientUrls);
 
     /// <summary>Returns the API from the option or the variable.</summary>
     private ApiVersion Api()

@@ -68,9 +68,11 @@ internal static class ClusterHealthCommand
         catch (Exception failure) when (failure is EtcdUnavailableException or EtcdApiException or EtcdProtocolException)
         {
             await session.Context.Out.WriteLineAsync("cluster may be unhealthy: failed to list members");
-            if (failure is EtcdApiException)
+            if (failure is EtcdApiException refused)
             {
-                throw EtcdctlFailure.Error(failure.Message, EtcdctlExit.ServerError);
+                bool needsUser = refused.IsDenied && !client.Http.HasUser;
+                string advice = needsUser ? "; this etcd lists its members only for a user: give --username" : "";
+                throw EtcdctlFailure.Error(refused.Message + advice, EtcdctlExit.ServerError);
             }
 
             throw;

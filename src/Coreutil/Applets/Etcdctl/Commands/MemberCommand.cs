@@ -30,7 +30,7 @@ internal static class MemberCommand
             async (members, _, limit) =>
             {
                 var all = await members.ListAsync(limit);
-                ulong leader = await LeaderAsync(members, limit);
+                ulong? leader = await LeaderAsync(members, session.Context.Error, limit);
                 session.Answer(
                     parsed,
                     string.Concat(all.Select(member => Line(member, leader) + "\n")),
@@ -154,20 +154,33 @@ internal static class MemberCommand
         }
     }
 
-    internal static string Line(Member member, ulong leader) => member.Name.Length == 0
-        ? $"{member.IdText}[unstarted]: peerURLs={string.Join(',', member.PeerUrls)}"
-        : $"{member.IdText}: name={member.Name} peerURLs={string.Join(',', member.PeerUrls)} clientURLs={string.Join(',', member.ClientUrls)} "
-            + $"isLeader={(member.Id == leader ? "true" : "false")}";
+    internal static string Line(Member member, ulong? leader)
+    {
+        string peers = $"peerURLs={string.Join(',', member.PeerUrls)}";
+        if (member.Name.Length == 0)
+        {
+            return $"{member.IdText}[unstarted]: {peers}";
+        }
+
+        string line = $"{member.IdText}: name={member.Name} {peers} clientURLs={string.Join(',', member.ClientUrls)}";
+        return leader is null ? line : $"{line} isLeader={(member.Id == leader ? "true" : "false")}";
+    }
 
     /// <summary>Returns the --initial-cluster of the new member. The cluster does not know the name of this member yet.</summary>
     internal static string InitialCluster(ImmutableArray<Member> members, Member added, string name) => string.Join(
         ',', members.SelectMany(member => member.PeerUrls.Select(url => $"{(member.Id == added.Id ? name : member.Name)}={url}")));
 
-    private static async Task<ulong> LeaderAsync(IMembersApi members, CancellationToken cancel)
+    /// <summary>Returns null if this user may not know the leader. Some releases of etcd 3 tell it only to root.</summary>
+    private static async Task<ulong?> LeaderAsync(IMembersApi members, TextWriter error, CancellationToken cancel)
     {
         try
         {
             return (await members.LeaderAsync(cancel)).Id;
+        }
+        catch (EtcdApiException refused) when (refused.IsDenied)
+        {
+            await error.WriteLineAsync($"etcdctl: the leader is not shown: {refused.Message}; to see it, log in with the role root");
+            return null;
         }
         catch (Exception none) when (none is EtcdApiException or EtcdUnavailableException)
         {
@@ -189,7 +202,7 @@ internal static class MemberCommand
         writer.WriteString("id"u8, id);
     }
 
-    private static void WriteMembers(Utf8JsonWriter writer, ImmutableArray<Member> members, ulong leader)
+    private static void WriteMembers(Utf8JsonWriter writer, ImmutableArray<Member> members, ulong? leader)
     {
         writer.WriteStartArray("members"u8);
         foreach (var member in members)
@@ -199,7 +212,11 @@ internal static class MemberCommand
             writer.WriteString("name"u8, member.Name);
             Member.WriteUrls(writer, "peerURLs", member.PeerUrls);
             Member.WriteUrls(writer, "clientURLs", member.ClientUrls);
-            writer.WriteBoolean("isLeader"u8, member.Id == leader);
+            if (leader is not null)
+            {
+                writer.WriteBoolean("isLeader"u8, member.Id == leader);
+            }
+
             writer.WriteEndObject();
         }
 
