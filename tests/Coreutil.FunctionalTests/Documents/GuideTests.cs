@@ -30,7 +30,7 @@ public sealed class GuideTests
     [Fact]
     public Task Keys_templates_and_programs_migrate() => FollowAsync(1, async network =>
     {
-        await StartDebianEtcdAsync(network, "--enable-v2");
+        await StartDebianEtcdAsync(network, EtcdVersion.V34, "--enable-v2");
         await network["n1"].ShellAsync("""
             mkdir -p /etc/confd/{conf.d,templates}
             printf '[template]\nsrc = "app.tmpl"\ndest = "/etc/app.conf"\nkeys = ["/app"]\n' >/etc/confd/conf.d/app.toml
@@ -44,7 +44,20 @@ public sealed class GuideTests
     public Task A_fleet_moves_to_etcd_3() => FollowAsync(1, async network =>
     {
         await network["n1"].ShellAsync($@"{SetUp} && cd && printf '[Service]\nExecStart=/bin/sleep 1000\n' >web.service && fleetctl start web");
-        await StartDebianEtcdAsync(network, "");
+        var files = new EtcdCertificates(Directory.CreateDirectory(network.Directory["certificates"]).FullName, "10.0.0.9");
+        foreach (string name in (string[])["ca.pem", "client.pem", "client.key"])
+        {
+            string text = await File.ReadAllTextAsync(files[name]);
+            await network["n1"].ShellAsync($"umask 077; mkdir -p /etc/etcd3; echo '{text}' >/etc/etcd3/{name}");
+        }
+
+        await network["n1"].ShellAsync("""
+            mkdir -p /etc/confd/{conf.d,templates}
+            printf '[template]\nsrc = "greeting.tmpl"\ndest = "/run/greeting"\nkeys = ["/greeting"]\n' >/etc/confd/conf.d/greeting.toml
+            echo '{{getv "/greeting"}}' >/etc/confd/templates/greeting.tmpl
+            """);
+        string flags = $"{string.Join(' ', files.ServerFlags)} --listen-client-urls http://10.0.0.9:2379,https://10.0.0.9:2381";
+        await StartDebianEtcdAsync(network, EtcdVersion.V35, flags, network.Directory["certificates"]);
     }, "docs/etcd3.md");
 
     private static async Task FollowAsync(int hosts, Func<HostNetwork, Task> prepare, params string[] pages)
@@ -60,9 +73,10 @@ public sealed class GuideTests
         }
     }
 
-    private static async Task StartDebianEtcdAsync(HostNetwork network, string flags)
+    private static async Task StartDebianEtcdAsync(HostNetwork network, EtcdVersion version, string flags, params string[] binds)
     {
-        var host = await network.BootAsync(9, binds: $"{Daemon.DebianEtcd()}:/usr/bin/etcd");
-        await host.ShellAsync($"systemd-run -p Type=notify etcd {flags} --listen-client-urls http://10.0.0.9:2379 --advertise-client-urls http://10.0.0.9:2379");
+        const string Url = "http://10.0.0.9:2379";
+        var host = await network.BootAsync(9, binds: [$"{DebianEtcd.Find(version)}:/usr/bin/etcd", .. binds]);
+        await host.ShellAsync($"systemd-run -p Type=notify etcd --listen-client-urls {Url} --advertise-client-urls {Url} {flags}");
     }
 }
