@@ -32,7 +32,7 @@ public enum LeaveMode
 /// <param name="Containers">The containers of the units.</param>
 /// <param name="Time">The clock.</param>
 /// <param name="Log">The log.</param>
-internal sealed record MemberGround(IKeysApi Keys, IUnitManager Manager, DockerContainers Containers, TimeProvider Time, ILogger Log)
+internal sealed record MemberGround(IKeysApi Keys, IUnitManager Manager, MachineContainers Containers, TimeProvider Time, ILogger Log)
 {
     /// <summary>The identifier of this boot. Null: ask the kernel.</summary>
     public string? Boot { get; init; }

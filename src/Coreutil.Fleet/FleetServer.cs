@@ -24,7 +24,7 @@ public sealed class FleetServer : IAsyncDisposable
     private readonly ILogger _log;
     private readonly string _id;
     private readonly EtcdHttpClient _http;
-    private readonly DockerContainers _containers;
+    private readonly MachineContainers _containers;
     private readonly FleetMember _member;
     private readonly MachineForwarder _forwarder;
     private readonly FleetApi _api;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
@@ -6,8 +7,8 @@ using Coreutil.Fleet.Scheduling;
 namespace Coreutil.Fleet.Agent;
 
 /// <summary>A fleet unit on this machine: the hash of its unit file, and whether its start was requested.</summary>
-/// <param name="Container">The name of the container that the unit runs, or null.</param>
-public sealed record LocalUnit(string Hash, bool IsLaunched, string? Container = null)
+/// <param name="Container">The container that the unit runs, or null.</param>
+public sealed record LocalUnit(string Hash, bool IsLaunched, ContainerReference? Container = null)
 {
     /// <summary>The text that has this hash.</summary>
     public string? Text { get; init; }
@@ -18,7 +19,7 @@ public sealed record LocalUnit(string Hash, bool IsLaunched, string? Container =
     /// <summary>The longest time that a stop of this unit can take.</summary>
     public TimeSpan LongestStop { get; init; }
 
-    /// <summary>The main command uses Docker. Otherwise the container may be a preparation that has ended.</summary>
+    /// <summary>The main command uses Docker or Podman. Otherwise the container may be a preparation that has ended.</summary>
     public bool IsInContainer { get; init; }
 
     public ServiceSettings Service { get; init; }

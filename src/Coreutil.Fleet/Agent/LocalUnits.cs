@@ -58,11 +58,11 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
     {
         var file = new UnitFile(UnitText.Read(text));
         var requirements = XFleetRequirements.Read(name, file);
-        return new(UnitText.HashOf(text), IsLaunched: false, UnitContainer.NameOf(name, file, specifiers))
+        return new(UnitText.HashOf(text), IsLaunched: false, UnitContainer.Find(name, file, specifiers))
         {
             Text = text,
             IsGlobal = requirements.IsGlobal,
-            IsInContainer = file.ListValues("Service", "ExecStart").Any(command => command.Contains("docker", StringComparison.Ordinal)),
+            IsInContainer = UnitContainer.IsMain(file),
             Service = requirements.Service,
             Needs = requirements.Needs,
             IsOneTime = requirements.IsOneTime,

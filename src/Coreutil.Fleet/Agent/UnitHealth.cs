@@ -140,7 +140,7 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         { Status: "running", Health: null or "healthy" } => null,
         { Status: "running", Health: var health } => $"has a container that is {health}",
         _ when unit.Container is null || !unit.IsInContainer || (state.State.SubState == "exited" && unit.Service is { Check: null, Key: null }) => null,
-        _ => $"has no running container {unit.Container} in Docker",
+        _ => $"has no running container {unit.Container.Name} in {unit.Container.Engine}",
     };
 
     private string? Check(LocalUnit unit, PublishedState state)

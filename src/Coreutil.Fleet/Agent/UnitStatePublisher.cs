@@ -13,7 +13,8 @@ namespace Coreutil.Fleet.Agent;
 /// engine removes them together with their machine. This class removes only keys of its own machine.
 /// </summary>
 public sealed class UnitStatePublisher(
-    IRegistry registry, AssignmentWatch watch, IUnitManager manager, LocalUnits units, DockerContainers containers, UnitHealth health, string machineId,
+    IRegistry registry, AssignmentWatch watch, IUnitManager manager, LocalUnits units, MachineContainers containers,
+    UnitHealth health, string machineId,
     TimeSpan agentTtl, TimeProvider time, ILogger log)
 {
     private static readonly TimeSpan _longestPause = TimeSpan.FromSeconds(1);
@@ -139,7 +140,7 @@ public sealed class UnitStatePublisher(
     private async Task PublishAsync(IReadOnlyCollection<KeyValuePair<string, LocalUnit>> current, RegistryLayout layout, CancellationToken cancel)
     {
         var states = await manager.ReadStatesAsync([.. current.Select(unit => unit.Key)], cancel);
-        var running = containers.Follow([.. units.Current.Values.Select(unit => unit.Container).OfType<string>()]);
+        var running = containers.Follow([.. units.Current.Values.Select(unit => unit.Container).OfType<ContainerReference>()]);
         foreach (var (name, unit) in current)
         {
             // The state was read after the unit. If the agent has started or stopped the unit since, the two may not belong together.

@@ -4,9 +4,9 @@ namespace Coreutil.Fleet.Containers;
 
 internal static partial class ContainerLog
 {
-    [LoggerMessage(32, LogLevel.Warning, "Docker does not answer on {Endpoint}, the state of the units' containers is unknown: {Cause}")]
-    public static partial void DockerLost(this ILogger log, string endpoint, string cause);
+    [LoggerMessage(32, LogLevel.Warning, "{Engine} does not answer on {Endpoint}, the state of the units' containers is unknown: {Cause}")]
+    public static partial void EngineLost(this ILogger log, ContainerEngine engine, string endpoint, string cause);
 
-    [LoggerMessage(33, LogLevel.Information, "Docker answers on {Endpoint}")]
-    public static partial void DockerAnswers(this ILogger log, string endpoint);
+    [LoggerMessage(33, LogLevel.Information, "{Engine} answers on {Endpoint}")]
+    public static partial void EngineAnswers(this ILogger log, ContainerEngine engine, string endpoint);
 }

@@ -3,44 +3,72 @@ using System.Collections.Frozen;
 namespace Coreutil.Fleet.Containers;
 
 /// <summary>
-/// Finds the container that a docker command runs. <c>run</c> and <c>create</c> name it with <c>--name</c>, <c>start</c> with its argument. Flags are parsed
-/// like in pflag, the library of docker's client.
+/// Finds the container that a command of docker or podman runs. <c>run</c> and <c>create</c> name it with <c>--name</c>, <c>start</c> with
+/// its argument. Flags are parsed like in pflag, the library of both clients.
 /// </summary>
 internal static class DockerCommand
 {
     // These flags take no value. All others do, so a new Docker option with a value needs no change here.
-    private static readonly FrozenSet<string> _globalSwitches = FrozenSet.Create(StringComparer.Ordinal, "debug", "tls", "tlsverify", "version", "help");
+    // Each list has Docker's switches, then Podman's. One list serves both, because no switch of one takes a value in the other.
+    private static readonly FrozenSet<string> _globalSwitches = FrozenSet.Create(
+        StringComparer.Ordinal,
+        "debug", "tls", "tlsverify", "version", "help",
+        "noout", "remote", "syslog", "trace", "transient-store");
+
     private static readonly FrozenSet<string> _runSwitches = FrozenSet.Create(
         StringComparer.Ordinal,
         "detach", "disable-content-trust", "help", "init", "interactive", "no-healthcheck", "oom-kill-disable", "privileged", "publish-all", "quiet", "read-only", "rm",
-        "sig-proxy", "tty", "use-api-socket");
+        "sig-proxy", "tty", "use-api-socket",
+        "env-host", "http-proxy", "no-hostname", "no-hosts", "passwd", "read-only-tmpfs", "replace", "rmi", "rootfs", "syslog",
+        "tls-verify", "unsetenv-all");
 
-    private static readonly FrozenSet<string> _startSwitches = FrozenSet.Create(StringComparer.Ordinal, "attach", "interactive", "help");
+    private static readonly FrozenSet<string> _startSwitches = FrozenSet.Create(
+        StringComparer.Ordinal,
+        "attach", "interactive", "help",
+        "sig-proxy", "syslog");
+
+    // These flags make Podman use another store than a plain call does. Those of one letter mean this only before the subcommand.
+    private static readonly FrozenSet<string> _storeFlags = FrozenSet.Create(
+        StringComparer.Ordinal, "connection", "context", "host", "remote", "root", "runroot", "transient-store", "url");
 
     /// <param name="words">The client's arguments, without its own name.</param>
-    /// <returns>The container's name. Null if the command runs no container, or if Docker generates the name.</returns>
-    public static string? ContainerOf(ReadOnlySpan<string> words)
+    /// <param name="selectsStore">True if a flag selects another store or machine, should the client be Podman.</param>
+    /// <returns>The container's name. Null if the command runs no container, or if the engine generates the name.</returns>
+    public static string? ContainerOf(ReadOnlySpan<string> words, out bool selectsStore)
     {
-        words = SkipFlags(words, _globalSwitches, "Dv", out _);
+        var flags = new List<string>();
+        var command = SkipFlags(words, _globalSwitches, "Dvr", flags, out _);
+        bool isRemote = words[..^command.Length].ToArray().Any(word => word is ['-', 'r' or 'c' or 'H', ..]);
+        string? name = NameIn(command, flags);
+        selectsStore = isRemote || flags.Any(_storeFlags.Contains);
+        return name;
+    }
+
+    private static string? NameIn(ReadOnlySpan<string> words, List<string> flags)
+    {
         if (words is ["container", ..])
         {
-            words = SkipFlags(words[1..], _globalSwitches, "", out _);
+            words = SkipFlags(words[1..], _globalSwitches, "", flags, out _);
         }
 
         switch (words)
         {
             case ["run" or "create", .. var rest]:
-                SkipFlags(rest, _runSwitches, "ditPq", out string? name);
+                SkipFlags(rest, _runSwitches, "ditPq", flags, out string? name);
                 return IsName(name) ? name : null;
             case ["start", .. var rest]:
-                return SkipFlags(rest, _startSwitches, "ai", out _) is [var container, ..] && IsName(container) ? container : null;
+                return SkipFlags(rest, _startSwitches, "ai", flags, out _) is [var container, ..] && IsName(container) ? container : null;
             default:
                 return null;
         }
     }
 
-    /// <summary>Skips all flags. <paramref name="name"/> is the value of the last <c>--name</c>, which Docker uses.</summary>
-    private static ReadOnlySpan<string> SkipFlags(ReadOnlySpan<string> words, FrozenSet<string> switches, string shortSwitches, out string? name)
+    /// <summary>
+    /// Skips all flags, and adds the names of the long ones to <paramref name="flags"/>. <paramref name="name"/> is the value of the last
+    /// <c>--name</c>, which the engine uses.
+    /// </summary>
+    private static ReadOnlySpan<string> SkipFlags(
+        ReadOnlySpan<string> words, FrozenSet<string> switches, string shortSwitches, List<string> flags, out string? name)
     {
         name = null;
         while (words is [['-', _, ..] or ['$', not '{', ..], ..])
@@ -68,6 +96,7 @@ internal static class DockerCommand
 
             int equals = flag.IndexOf('=', StringComparison.Ordinal);
             string option = equals < 0 ? flag[2..] : flag[2..equals];
+            flags.Add(option);
             if (equals < 0 && switches.Contains(option))
             {
                 continue;
@@ -82,7 +111,7 @@ internal static class DockerCommand
 
     private static ReadOnlySpan<string> Rest(ReadOnlySpan<string> words) => words.IsEmpty ? words : words[1..];
 
-    /// <summary>Docker's own rule for names. It also rejects words with unknown variables.</summary>
-    private static bool IsName(string? name) => name is [var first, _, ..] && char.IsAsciiLetterOrDigit(first)
+    /// <summary>The engines' own rule for names. It also rejects words with unknown variables.</summary>
+    private static bool IsName(string? name) => name is [var first, ..] && char.IsAsciiLetterOrDigit(first)
         && !name.AsSpan().ContainsAnyExcept("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-");
 }

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
-using Coreutil.Core.Net;
+using System.Net.Sockets;
 using Docker.DotNet;
 using Docker.DotNet.Models;
 using Docker.DotNet.NativeHttp;
@@ -10,17 +10,20 @@ using Microsoft.Extensions.Logging;
 namespace Coreutil.Fleet.Containers;
 
 /// <summary>
-/// Tracks the containers of this machine's units with Docker's event stream. It contacts Docker only if a unit runs a container. While Docker does not answer,
-/// the containers are unknown, nothing waits for them, and the connection is tried again.
+/// Tracks containers with the event stream of Docker's API, which Podman offers too. It contacts the engine only if a unit runs a container
+/// there. While the engine does not answer, the containers are unknown, nothing waits for them, and the connection is tried again.
 /// </summary>
-public sealed class DockerContainers : IDisposable
+internal sealed class DockerContainers : IDisposable
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan _retry = TimeSpan.FromSeconds(2);
-    private static readonly string[] _events =
-        ["create", "start", "restart", "die", "stop", "pause", "unpause", "rename", "destroy", "health_status"];
+    private static readonly TimeSpan _moment = TimeSpan.FromSeconds(1);
 
-    private readonly string _endpoint;
+    // Podman says "remove" for "destroy", and Podman 4.3 "died" for "die". Both engines accept a name that they do not know.
+    private static readonly string[] _events =
+        ["create", "start", "restart", "die", "died", "stop", "pause", "unpause", "rename", "destroy", "remove", "health_status"];
+
+    private readonly EngineSocket _socket;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly DockerClient _docker;
@@ -31,16 +34,15 @@ public sealed class DockerContainers : IDisposable
     private ImmutableDictionary<string, Container> _known = ImmutableDictionary.Create<string, Container>(StringComparer.Ordinal);
     private string? _lastFailure;
 
-    public DockerContainers(Uri endpoint, TimeProvider time, ILogger log)
+    public DockerContainers(EngineSocket socket, TimeProvider time, ILogger log)
     {
-        (_endpoint, _time, _log) = (endpoint.OriginalString, time, log);
+        (_socket, _time, _log) = (socket, time, log);
         DockerJson.Install();
 
         // The library's own transport for unix sockets leaks a socket each time a connection fails.
-        string path = endpoint.LocalPath;
         _docker = new DockerClientBuilder().WithEndpoint(new("http://docker")).WithTimeout(Timeout.InfiniteTimeSpan).WithTransportOptions(new NativeHttpTransportOptions
         {
-            ConfigureHandler = handler => handler.ConnectCallback = (_, cancel) => UnixSocket.ConnectAsync(path, cancel),
+            ConfigureHandler = handler => handler.ConnectCallback = (_, cancel) => socket.ConnectAsync(cancel),
         }).Build();
     }
 
@@ -69,7 +71,7 @@ public sealed class DockerContainers : IDisposable
         }
         catch (Exception failure) when (!cancel.IsCancellationRequested)
         {
-            return $"{name}: not known, Docker does not answer on {_endpoint}: {Describe(failure)}";
+            return $"{name}: not known, {_socket.Engine} does not answer on {_socket.Description}: {Describe(failure)}";
         }
     }
 
@@ -118,12 +120,6 @@ public sealed class DockerContainers : IDisposable
         // Start the stream before reading any container. It then includes events that occur during the reads.
         string since = _time.GetUtcNow().ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture);
         await WithinPatienceAsync(_docker.System.PingAsync, cancel);
-        if (_lastFailure is not null)
-        {
-            _log.DockerAnswers(_endpoint);
-            _lastFailure = null;
-        }
-
         lock (_gate)
         {
             Refresh(_followed);
@@ -138,9 +134,11 @@ public sealed class DockerContainers : IDisposable
                 ["event"] = _events.ToDictionary(name => name, _ => true),
             },
         };
-        var stream = _docker.System.MonitorEventsAsync(parameters, new EventSink(OnEvent), together.Token);
+        var stream = _docker.System.MonitorEventsAsync(parameters, new EventSink(message => OnEvent(message, cancel)), together.Token);
         var refreshing = RefreshAsync(together.Token);
-        await Task.WhenAny(stream, refreshing);
+        var ending = Task.WhenAny(stream, refreshing);
+        await TellRecoveryAsync(ending, together.Token);
+        await ending;
         await together.CancelAsync();
         await Task.WhenAll(stream, refreshing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancel.ThrowIfCancellationRequested();
@@ -148,16 +146,31 @@ public sealed class DockerContainers : IDisposable
         throw stream.Exception?.GetBaseException() is DockerApiException refused ? refused : new IOException("it ended the stream of events", stream.Exception);
     }
 
-    private void OnEvent(Message message)
+    private void OnEvent(Message message, CancellationToken cancel)
     {
         lock (_gate)
         {
             // A unit may refer to its container by its ID, or by the beginning of the ID.
             string name = message.Actor.Attributes.TryGetValue("name", out string? named) ? named : "";
-            Refresh(_followed.Where(followed => followed == name || message.Actor.ID.StartsWith(followed, StringComparison.Ordinal)));
+            string[] names = [.. _followed.Where(one => one == name || message.Actor.ID.StartsWith(one, StringComparison.Ordinal))];
 
-            // A renamed container no longer has its old name.
-            Refresh(message.Actor.Attributes.TryGetValue("oldName", out string? old) ? _followed.Where(followed => $"/{followed}" == old || followed == old) : []);
+            // A renamed container has lost its old name, and Podman does not tell which one that was.
+            Refresh(message.Action == "rename" ? _followed : names);
+
+            // Podman 4.3 sends this event before it saves the result of the check, and the next check may be minutes away.
+            if (_socket.Engine == ContainerEngine.Podman && message.Action == "health_status" && names.Length > 0)
+            {
+                _ = RefreshLaterAsync(names, cancel);
+            }
+        }
+    }
+
+    private async Task RefreshLaterAsync(string[] names, CancellationToken cancel)
+    {
+        await Task.Delay(_moment, _time, cancel);
+        lock (_gate)
+        {
+            Refresh(names);
         }
     }
 
@@ -242,17 +255,44 @@ public sealed class DockerContainers : IDisposable
         }
     }
 
-    // Prefer the text of the socket error. The outer exception only tells that the stream ended.
-    private static string Describe(Exception failure) => failure.GetBaseException() is System.Net.Sockets.SocketException socket
-        ? socket.SocketErrorCode == System.Net.Sockets.SocketError.AddressNotAvailable ? "there is no such socket" : socket.Message
-        : failure.Message;
+    // Prefer the text of the socket error, or of the failed connection. The outer exception only tells that the stream ended.
+    private static string Describe(Exception failure)
+    {
+        if (failure.GetBaseException() is SocketException socket)
+        {
+            return socket.SocketErrorCode == SocketError.AddressNotAvailable ? "there is no such socket" : socket.Message;
+        }
+
+        return failure is HttpRequestException { InnerException: IOException cause } ? cause.Message : failure.Message;
+    }
+
+    // A Podman that keeps no events answers each ping and then ends the stream at once, so its stream must last for a moment.
+    private async Task TellRecoveryAsync(Task ending, CancellationToken cancel)
+    {
+        if (_lastFailure is null)
+        {
+            return;
+        }
+
+        if (_socket.Engine == ContainerEngine.Podman)
+        {
+            await Task.WhenAny(ending, Task.Delay(_moment, _time, cancel));
+            if (ending.IsCompleted || cancel.IsCancellationRequested)
+            {
+                return;
+            }
+        }
+
+        _log.EngineAnswers(_socket.Engine, _socket.Description);
+        _lastFailure = null;
+    }
 
     // Log a repeated failure only once.
     private void TellFailure(string message)
     {
         if (_lastFailure is null)
         {
-            _log.DockerLost(_endpoint, message);
+            _log.EngineLost(_socket.Engine, _socket.Description, message);
         }
 
         _lastFailure = message;

@@ -34,8 +34,11 @@ internal sealed partial class DockerJson : IJsonTypeInfoResolver
 
     private static PortBinding ReadBinding(JsonNode? binding) => new() { HostIP = Text(binding?["HostIp"]), HostPort = Text(binding?["HostPort"]) };
 
-    private static Message ReadEvent(JsonNode message) =>
-        new() { Actor = new() { ID = Text(message["Actor"]?["ID"]), Attributes = Map(message["Actor"]?["Attributes"], Text) } };
+    private static Message ReadEvent(JsonNode message) => new()
+    {
+        Action = Text(message["Action"]),
+        Actor = new() { ID = Text(message["Actor"]?["ID"]), Attributes = Map(message["Actor"]?["Attributes"], Text) },
+    };
 
     private static string Text(JsonNode? node) => (string?)node ?? "";
 

@@ -3,17 +3,26 @@ using Docker.DotNet.Models;
 
 namespace Coreutil.Fleet.Containers;
 
-/// <summary>Converts Docker's answer to an inspection.</summary>
+/// <summary>Converts the answer of Docker or Podman to an inspection.</summary>
 internal static class InspectedContainer
 {
     public static Container Read(string name, ContainerInspectResponse response) => new(
         name,
-        response.State?.Status ?? "",
+        ReadStatus(response.State?.Status ?? ""),
         // Without a health check, Docker reports no health or "none".
         response.State?.Health?.Status is { Length: > 0 } health and not "none" ? health : null,
         response.RestartCount,
         [.. (response.NetworkSettings?.Ports ?? new Dictionary<string, IList<PortBinding>>()).SelectMany(port => ReadPort(port.Key, port.Value))
             .OrderBy(port => port.ContainerPort).ThenBy(port => port.Protocol, StringComparer.Ordinal).ThenBy(port => port.HostIp, StringComparer.Ordinal).ThenBy(port => port.HostPort)]);
+
+    /// <summary>Podman has more states than Docker, and Podman 4 shows them in Docker's API too.</summary>
+    private static string ReadStatus(string status) => status switch
+    {
+        "configured" or "initialized" => "created",
+        "stopping" => "running",
+        "stopped" => "exited",
+        _ => status,
+    };
 
     /// <param name="port"><c>8080/tcp</c>.</param>
     /// <param name="bindings">Null if the port is exposed but not published.</param>
@@ -24,7 +33,9 @@ internal static class InspectedContainer
         {
             if (TryReadNumber(halves[0], out int inside) && TryReadNumber(binding.HostPort, out int outside))
             {
-                yield return new(binding.HostIP ?? "", outside, inside, halves.ElementAtOrDefault(1) ?? "tcp");
+                // Podman leaves the address empty for a port on all addresses.
+                string address = string.IsNullOrEmpty(binding.HostIP) ? "0.0.0.0" : binding.HostIP;
+                yield return new(address, outside, inside, halves.ElementAtOrDefault(1) ?? "tcp");
             }
         }
     }

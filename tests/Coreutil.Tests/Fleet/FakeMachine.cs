@@ -65,7 +65,7 @@ internal sealed class FakeMachine : IAsyncDisposable
 
     public LocalUnits Units { get; }
 
-    public DockerContainers Containers { get; }
+    public MachineContainers Containers { get; }
 
     public HttpChecks Checks { get; }
 

@@ -15,7 +15,7 @@ namespace Coreutil.Fleet.Api.Server;
 /// </summary>
 /// <param name="restart">Restarts a unit of this machine. Returns false if the unit has not been started again.</param>
 internal sealed class LocalUnitHandler(
-    IRegistry registry, IUnitManager manager, LocalUnits units, DockerContainers containers, MachineForwarder forwarder, string machineId,
+    IRegistry registry, IUnitManager manager, LocalUnits units, MachineContainers containers, MachineForwarder forwarder, string machineId,
     Func<string, CancellationToken, Task<bool>> restart)
 {
     private const int DefaultLines = 10;

@@ -88,7 +88,7 @@ public sealed class LocalUnitsTests : IDisposable
         var after = (await units.ReadAsync(Cancel))[Unit];
 
         Assert.NotEqual(before, after.Hash);
-        Assert.Equal("app", after.Container);
+        Assert.Equal("app", after.Container?.Name);
     }
 
     [Fact]

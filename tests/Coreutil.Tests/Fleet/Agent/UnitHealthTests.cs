@@ -40,7 +40,8 @@ public sealed class UnitHealthTests : IAsyncDisposable
     [InlineData("running", "unhealthy", "has a container that is unhealthy")]
     [InlineData("created", null, "has no running container c in Docker")]
     public void An_active_unit_is_only_as_healthy_as_its_container(string status, string? health, string? trouble) =>
-        Assert.Equal(trouble, ObserveLater(new("00", IsLaunched: true, "c") { IsInContainer = true }, new("c", status, health, 0, [])));
+        Assert.Equal(trouble, ObserveLater(
+            new("00", IsLaunched: true, new(ContainerEngine.Docker, "c")) { IsInContainer = true }, new("c", status, health, 0, [])));
 
     [Fact]
     public void The_container_of_a_preparation_need_not_run() =>

@@ -20,6 +20,9 @@ public sealed class ContainerTests
         """{"Name":"/app-1","RestartCount":2,"State":{"Status":"exited","ExitCode":2},"NetworkSettings":{"Ports":{}}}""", "app-1 exited, restarts 2")]
     [InlineData( // exposed but not published, with a health check that the image disables
         """{"Name":"/app-1","State":{"Status":"running","Health":{"Status":"none"}},"NetworkSettings":{"Ports":{"8080/tcp":null}}}""", "app-1 running, restarts 0")]
+    [InlineData( // Podman 4.3, before it has cleaned up
+        """{"State":{"Status":"stopped","Health":{"Status":""}},"NetworkSettings":{"Ports":{"81/tcp":[{"HostIp":"","HostPort":"353"}]}}}""",
+        "app-1 exited, restarts 0, ports 0.0.0.0:353->81/tcp")]
     [InlineData("""{"Name":"/app-1"}""", "app-1 , restarts 0")]
     public void A_response_of_Docker_is_parsed(string answer, string shown)
     {
@@ -31,11 +34,11 @@ public sealed class ContainerTests
     [Fact]
     public async Task Without_Docker_the_missing_socket_is_reported()
     {
-        using var docker = new DockerContainers(new("unix:///nowhere/docker.sock"), new SteppedTime(), NullLogger.Instance);
+        using var docker = new MachineContainers(new("unix:///nowhere/docker.sock"), new SteppedTime(), NullLogger.Instance);
 
         Assert.Equal(
-            "app-1: not known, Docker does not answer on unix:///nowhere/docker.sock: there is no such socket",
-            await docker.DescribeAsync("app-1", TestContext.Current.CancellationToken));
+            "Docker: app-1: not known, Docker does not answer on unix:///nowhere/docker.sock: there is no such socket",
+            await docker.DescribeAsync(new(ContainerEngine.Docker, "app-1"), TestContext.Current.CancellationToken));
     }
 
     [Fact]
@@ -73,6 +76,6 @@ public sealed class ContainerTests
     [InlineData("● a.service\n   Active: inactive (dead)\n", "● a.service\n   Active: inactive (dead)\n   Docker: app up\n")] // an older systemd
     public void The_container_is_the_last_line_of_the_header(string status, string expected)
     {
-        Assert.Equal(expected, ContainerLine.Insert(status, "app up"));
+        Assert.Equal(expected, ContainerLine.Insert(status, "Docker: app up"));
     }
 }

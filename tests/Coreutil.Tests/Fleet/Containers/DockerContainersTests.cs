@@ -22,10 +22,11 @@ public sealed class DockerContainersTests : IAsyncDisposable
     private readonly Task _running;
     private FleetApiServer? _docker;
     private HttpResponse? _events;
+    private bool _keepsEvents = true;
 
     public DockerContainersTests()
     {
-        _containers = new(Address, _time, _log);
+        _containers = new(EngineSocket.OfDocker(Address), _time, _log);
         _running = _containers.RunAsync(_stop.Token);
     }
 
@@ -121,13 +122,13 @@ public sealed class DockerContainersTests : IAsyncDisposable
         await UntilAsync("running");
         _states.Clear();
         _states["app-old"] = "running";
-        await TellAsync("rename", "app-old", before: "/app");
+        await TellAsync("rename", "app-old");
         await UntilAsync(null);
 
         await Eventually.IsTrueAsync(() => _containers.Follow(["app-old"]).ContainsKey("app-old"), "the new name is not known");
         _states.Clear();
         _states["app"] = "running";
-        await TellAsync("rename", "app", before: "/app-old");
+        await TellAsync("rename", "app");
         await Eventually.IsTrueAsync(() => _containers.Follow(["app-old"]).IsEmpty, "the old name is known");
     }
 
@@ -167,6 +168,44 @@ public sealed class DockerContainersTests : IAsyncDisposable
         Assert.Equal("app: no such container", await _containers.DescribeAsync("app", TestContext.Current.CancellationToken));
     }
 
+    // Podman 4.3 sends the event of a health check before it saves the result.
+    [Fact]
+    public async Task A_container_of_Podman_is_read_once_more_after_a_health_check()
+    {
+        _states["app"] = "running";
+        await StartDockerAsync();
+        using var podman = new DockerContainers(EngineSocket.OfDocker(Address) with { Engine = ContainerEngine.Podman }, _time, _log);
+        var running = podman.RunAsync(_stop.Token);
+        await Eventually.IsTrueAsync(() => podman.Follow(_app).ContainsKey("app"), "the container is not read");
+        _states["app"] = "paused";
+        await TellAsync("health_status", "app");
+        await Eventually.IsTrueAsync(() => podman.Follow(_app)["app"].Status == "paused", "the event is ignored");
+
+        _states["app"] = "exited";
+        await _time.PassAsync(TimeSpan.FromSeconds(1));
+
+        await Eventually.IsTrueAsync(() => podman.Follow(_app)["app"].Status == "exited", "the container is not read again");
+        await _stop.CancelAsync();
+        await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    [Fact]
+    public async Task A_Podman_that_keeps_no_events_is_logged_once()
+    {
+        _keepsEvents = false;
+        await StartDockerAsync();
+        using var podman = new DockerContainers(EngineSocket.OfDocker(Address) with { Engine = ContainerEngine.Podman }, _time, _log);
+        var running = podman.RunAsync(_stop.Token);
+        podman.Follow(_app);
+
+        await _time.PassAsync(TimeSpan.FromSeconds(2));
+        await _time.UntilAwaitedAsync(TimeSpan.FromSeconds(2));
+
+        Assert.Equal((1, 0), (_log.Count("Podman does not answer"), _log.Count("Podman answers")));
+        await _stop.CancelAsync();
+        await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
     private Task UntilAsync(string? status) => Eventually.IsTrueAsync(
         () => _containers.Follow(_app).GetValueOrDefault("app")?.Status == status,
         $"the container is not {status ?? "gone"}");
@@ -177,10 +216,11 @@ public sealed class DockerContainersTests : IAsyncDisposable
         _docker = await FleetApiServer.StartAsync(new FleetConfig { Listen = [Address] }, AnswerAsync, NullLogger.Instance, CancellationToken.None);
     }
 
-    private async Task TellAsync(string action, string name, string before = "")
+    private async Task TellAsync(string action, string name)
     {
         await Eventually.IsTrueAsync(() => _events is not null, "the events are not requested");
-        await _events!.WriteAsync($$$$"""{"Type":"container","Action":"{{{{action}}}}","Actor":{"ID":"0123","Attributes":{"name":"{{{{name}}}}","oldName":"{{{{before}}}}"}}}""" + "\n");
+        await _events!.WriteAsync(
+            $$$$"""{"Type":"container","Action":"{{{{action}}}}","Actor":{"ID":"0123","Attributes":{"name":"{{{{name}}}}"}}}""" + "\n");
         await _events!.Body.FlushAsync();
     }
 
@@ -192,6 +232,8 @@ public sealed class DockerContainersTests : IAsyncDisposable
         {
             case [.., "_ping"]:
                 await http.Response.WriteAsync("OK");
+                break;
+            case [.., "events"] when !_keepsEvents:
                 break;
             case [.., "events"]:
                 await http.Response.StartAsync();

@@ -89,6 +89,6 @@ public sealed class UnitContainerTests
     public void A_sidekick_has_no_container() =>
         Assert.Null(NameOf("[Service]\nExecStart=/bin/sh -c 'while true; do etcdctl set /services/app \"$(docker port app80 80)\" --ttl 60; sleep 45; done'\n"));
 
-    private static string? NameOf(string text) => UnitContainer.NameOf(
-        "app@80.service", Assert.IsType<UnitFileResult.Parsed>(UnitFileParser.Parse(text)).File, new() { HostName = "host" });
+    private static string? NameOf(string text) => UnitContainer.Find(
+        "app@80.service", Assert.IsType<UnitFileResult.Parsed>(UnitFileParser.Parse(text)).File, new() { HostName = "host" })?.Name;
 }

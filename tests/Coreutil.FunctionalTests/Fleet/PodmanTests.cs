@@ -1,0 +1,78 @@
+using Coreutil.FunctionalTests.Units;
+
+namespace Coreutil.FunctionalTests.Fleet;
+
+/// <summary>
+/// Units that run containers in Debian's Podman. The host has a real systemd, because Podman runs its health checks as timers of systemd.
+/// Its podman.socket is off.
+/// </summary>
+public sealed class PodmanTests
+{
+    // The test host has no cgroup controllers, and may not raise limits. Its root is an overlay, so it can hold no other one.
+    private const string Install = """
+        set -e
+        cp -a /podman/etc /podman/usr /; cp -a /podman/lib /usr/
+        printf '[containers]\npids_limit=0\ndefault_ulimits=[]\n' >/etc/containers/containers.conf
+        printf '[storage]\ndriver="vfs"\ngraphroot="/var/lib/podman"\nrunroot="/run/containers"\n' >/etc/containers/storage.conf
+        echo hello >/image/index.html; tar -C /image -c . | podman import --quiet - box
+        coreutil --install /usr/bin; systemctl start fleet
+        """;
+
+    // Podman writes the first two units itself. The third calls the docker of the package podman-docker.
+    private const string Units = """
+        set -e
+        mkdir /units; cd /units
+        podman create --name web -p 80 --health-cmd '["/busybox", "cat", "/index.html"]' --health-interval 2s --health-retries 1 \
+          box /busybox httpd -f
+        podman generate systemd --new --name --stop-timeout 0 web >web.service; podman rm web
+        printf '[X-Fleet]\nAnnounce=/web\n' >>web.service
+        podman create --name kept --network none box /busybox sleep 1000
+        podman generate systemd --name --stop-timeout 0 --restart-policy no kept >kept.service
+        printf '[Service]\nExecStart=/usr/bin/docker run --replace --network none --name shim box /busybox sleep 1000\n' >shim.service
+        grep -x Type=notify web.service; grep -x Type=forking kept.service; grep podman /usr/bin/docker
+        until fleetctl list-machines --no-legend | grep .; do sleep 0.2; done
+        fleetctl start web.service kept.service shim.service
+        """;
+
+    private static string Packages => Path.Combine(Path.GetDirectoryName(NspawnHost.Root)!, "podman-4");
+
+    [Fact]
+    public async Task Units_show_the_state_health_and_ports_of_their_containers()
+    {
+        Assert.SkipUnless(Directory.Exists(Packages), $"Podman is missing: {Packages} (./build.sh test makes it)");
+        Assert.SkipUnless(File.Exists("/bin/busybox"), "busybox is missing: install busybox-static");
+        await using var network = await HostNetwork.StartAsync();
+        var host = await network.BootAsync(1, binds: [.. HostNetwork.Installed, $"{Packages}:/podman", "/bin/busybox:/image/busybox"]);
+        await host.ShellAsync(Install);
+        await host.ShellAsync(Units);
+
+        string port = (await host.ShellAsync("podman port web 80 | cut -d: -f2")).Trim();
+        string healthy = $"web running (healthy), restarts 0, ports 0.0.0.0:{port}->80/tcp";
+        await UntilContainerAsync(host, "web", healthy);
+        await UntilContainerAsync(host, "kept", "kept running, restarts 0");
+        await UntilContainerAsync(host, "shim", "shim running, restarts 0");
+        Assert.Contains($"     Podman: {healthy}\n", await host.ShellAsync("fleetctl status web"), StringComparison.Ordinal);
+        Assert.Contains(port, await host.UntilAsync("etcdctl get /web"), StringComparison.Ordinal);
+        Assert.Equal("hello\n", await host.ShellAsync($"curl -fsS --max-time 10 http://10.0.0.1:{port}/"));
+        Assert.DoesNotContain("answer on", await host.ShellAsync("journalctl -u fleet"), StringComparison.Ordinal);
+
+        await host.ShellAsync("podman exec web /busybox rm /index.html");
+        await UntilContainerAsync(host, "web", healthy.Replace("healthy", "unhealthy", StringComparison.Ordinal));
+        await host.UntilAsync("! etcdctl get /web");
+
+        await host.ShellAsync("podman kill shim");
+        await UntilContainerAsync(host, "shim", "shim exited, restarts 0");
+        await host.ShellAsync("podman rm shim");
+        await UntilContainerAsync(host, "shim", "-");
+
+        // fleetd starts the service again, and has missed nothing.
+        await host.ShellAsync("pkill -KILL -x -P $(systemctl show --value -p MainPID fleet) podman && fleetctl stop kept");
+        await UntilContainerAsync(host, "kept", "kept exited, restarts 0");
+
+        Assert.Equal("", await host.ShellAsync("systemctl stop fleet && find /tmp -name 'fleetd-podman-*'"));
+        Assert.Equal("web\n", await host.ShellAsync("podman ps --format '{{.Names}}'"));
+    }
+
+    private static Task<string> UntilContainerAsync(NspawnHost host, string unit, string expected) => host.UntilAsync(
+        $"fleetctl list-units --fields=unit,container | tr -s '\\t' | tee /dev/stderr | grep -xF '{unit}.service\t{expected}'");
+}
