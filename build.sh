@@ -141,6 +141,9 @@ want_patroni() {
 make_host_root() {
   make_root bookworm-systemd bookworm \
     systemd,systemd-sysv,dbus,iproute2,procps,openssh-server,sudo,curl,docker.io,docker-registry,nginx-light || true
+  # Only a test host gets Podman, because its package would enable services on this machine.
+  unpack_packages podman-4 bookworm "$(dpkg --print-architecture)" podman podman-docker conmon golang-github-containers-common \
+    containernetworking-plugins libgpgme11 libassuan0 libsubid4 libglib2.0-0 || true
 }
 
 # ---- verbs ----------------------------------------------------------------------------------------------------------
