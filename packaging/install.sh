@@ -89,6 +89,16 @@ unpack() {
   (cd "$tree" && find . ! -type d | cut -c3- | sort) >"$work/files"
 }
 
+# Flatcar has its own etcdctl and coreos-cloudinit in /usr/bin, which comes before /opt/bin in PATH.
+warn_of_hidden_names() {
+  sed -n "s#^$prefix/bin/##p" "$list" | while IFS= read -r name; do
+    first=$(command -v "$name") || continue
+    if [ "$(readlink -f "$first")" != "$(readlink -f "/$prefix/bin/$name")" ]; then
+      echo "install.sh: warning: $name runs $first, another program: call /$prefix/bin/$name, or put /$prefix/bin first in PATH" >&2
+    fi
+  done
+}
+
 install_all() {
   [ -n "$source" ] || fail "the source is missing: name the .tar.gz, a directory with it, or its URL"
   if ! $has_etcd && grep -qs '/etcd.service$' "$list" && exists "$root/etc/systemd/system/multi-user.target.wants/etcd.service"; then
@@ -120,6 +130,7 @@ install_all() {
   cp "$work/files" "$list"
   reload
   echo "coreutil is installed in $root/$prefix/bin."
+  [ -n "$root" ] || warn_of_hidden_names
   if [ -z "$root" ] && $has_etcd; then echo "'coreutil setup' starts the services, or restarts them after an upgrade."; fi
 }
 

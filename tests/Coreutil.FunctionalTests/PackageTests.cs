@@ -134,6 +134,23 @@ public sealed class PackageTests : IDisposable
         Assert.Equal("installed without etcd\nwould remove the etcd\nnot installed by this script\n", output);
     }
 
+    // flatcar/baselayout, env.d/00basic: /opt/bin is last in PATH.
+    [Fact]
+    public async Task The_script_warns_of_a_name_that_another_program_hides()
+    {
+        await using var network = await HostNetwork.StartAsync();
+        var host = await network.BootAsync(1, binds: $"{await Published.Release}:/release");
+
+        string warnings = await host.ShellAsync("""
+            cp /usr/bin/false /usr/bin/etcdctl && mount --rbind -o ro /usr /usr
+            PATH=/usr/sbin:/usr/bin:/opt/bin /release/install.sh /release 2>&1 >/dev/null
+            """);
+
+        Assert.Equal(
+            "install.sh: warning: etcdctl runs /usr/bin/etcdctl, another program: call /opt/bin/etcdctl, or put /opt/bin first in PATH\n",
+            warnings);
+    }
+
     // The other machines take the units over. They would run twice.
     [Theory]
     [InlineData("/release/install.sh /release", "/release/install.sh --uninstall")]
