@@ -3,10 +3,12 @@ using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Agent;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Engine;
+using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Health;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
+using Coreutil.Fleet.Supplies;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 using Microsoft.Extensions.Logging;
@@ -36,6 +38,9 @@ internal sealed record MemberGround(IKeysApi Keys, IUnitManager Manager, Machine
 {
     /// <summary>The identifier of this boot. Null: ask the kernel.</summary>
     public string? Boot { get; init; }
+
+    /// <summary>The key for secrets. Null: the machine has none.</summary>
+    public SecretKey? Key { get; init; }
 
     public Random Random { get; init; } = Random.Shared;
 
@@ -87,13 +92,19 @@ internal sealed class FleetMember
         _checks = new(_time, ground.Check);
         var health = new UnitHealth(_checks, new(ground.Keys, paths, _id, config.AgentTtl, _time), _id, () => Presence.PublicIp, _time, _log);
         _promise = config.Fence ? new(Registry, Units, _id, config.FenceMargin) : null;
-        _publisher = new(Registry, Watch, ground.Manager, Units, ground.Containers, health, _id, config.AgentTtl, _time, _log)
+        var open = new OpenRuns(Path.Combine(config.StateDirectory, "runs"), ground.Boot);
+        var runs = new UnitRuns(Registry, ground.Manager, Units, open, _id, _time, _log);
+        var repairs = new UnitRepairs(_time);
+        var credentials = new CredentialFiles(Path.GetFullPath(Path.Combine(config.CredentialsDirectory, _id)), ground.Key, Registry);
+        var cache = new FetchCache(Path.GetFullPath(config.FetchDirectory), config.FetchLimit, _time);
+        var files = new UnitFiles(Registry, Units, new(credentials, cache, Registry, _id, _time, _log), open, _time);
+        _publisher = new(Registry, Watch, ground.Manager, Units, ground.Containers, health, runs, repairs, _id, config.AgentTtl, _time, _log)
         {
             Promise = _promise,
         };
-        var stops = new UnitStops(Watch, ground.Manager, Units, health, _publisher, _time, _log);
+        var stops = new UnitStops(Watch, ground.Manager, Units, health, _publisher, runs, _time, _log);
         Agent = new(
-            Registry, Watch, ground.Manager, Units, _publisher, new(Registry, _publisher, _promise, _id), stops, known,
+            Registry, Watch, ground.Manager, Units, _publisher, new(Registry, _publisher, _promise, _id), stops, files, runs, repairs, known,
             new(_id, config.Fence ? config.AgentTtl + config.FenceMargin : null), _time, _log);
     }
 

@@ -11,6 +11,7 @@ using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
+using Coreutil.Fleet.Supplies;
 using Coreutil.Units;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
@@ -42,13 +43,14 @@ public sealed class FleetServer : IAsyncDisposable
     {
         (_log, _time) = (log, time);
         string instance = LocalInstance.Read(config.StateDirectory);
+        var key = ReadSecretKey(config);
         _id = ReadMachine().Id;
         _http = Connect(config, log, onRequest);
         _forwarder = new(config);
         _containers = new(config.DockerEndpoint, time, log);
         var home = new RegistryHome(_http, new(config.EtcdKeyPrefix), config.EtcdApi, time);
         var keys = new GuardedKeys(home.Keys(isMember: true), _http.Choice, config.AgentTtl, time);
-        _member = new(config, ReadMachine, new(keys, manager, _containers, time, log));
+        _member = new(config, ReadMachine, new(keys, manager, _containers, time, log) { Key = key });
         var registry = _member.Registry;
 
         // EngineLease.IsHeld does not fit here, because it is false during each renewal.
@@ -69,13 +71,14 @@ public sealed class FleetServer : IAsyncDisposable
             new(registry, manager, _member.Units, _containers, _forwarder, _id, _member.Agent.RestartAsync),
             new(registry, _member.Agent.LastFailureOf, _id),
             new(registry, etcd, async cancel => !_isStopped && await IsAvailableAsync(config.EtcdRequestTimeout, cancel), time),
-            Metrics);
+            Metrics,
+            key);
         _api = new(parts, cancel => IsAvailableAsync(config.EtcdRequestTimeout, cancel), log);
 
         MachineState ReadMachine()
         {
             var machine = LocalMachine.Read(config, instance);
-            return machine with { ApiAddress = AdvertisedAddress.Of(config, machine.PublicIp) };
+            return machine with { ApiAddress = AdvertisedAddress.Of(config, machine.PublicIp), SecretKeyId = key?.Id };
         }
     }
 
@@ -235,6 +238,19 @@ public sealed class FleetServer : IAsyncDisposable
             }
 
             await first;
+        }
+    }
+
+    private static SecretKey? ReadSecretKey(FleetConfig config)
+    {
+        string file = config.SecretKeyFile ?? FleetConfig.DefaultSecretKeyFile;
+        try
+        {
+            return config.SecretKeyFile is null && !File.Exists(file) ? null : SecretKey.Read(file);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new FleetStartException($"cannot use secret_key_file {file}: {failure.Reason()}", failure);
         }
     }
 

@@ -8,6 +8,8 @@ using Coreutil.Core.Files;
 using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Processes;
 using Coreutil.Supervisor.Requests;
+using Coreutil.Supervisor.Supervision;
+using Coreutil.Supervisor.Units;
 using Coreutil.Units;
 
 namespace Coreutil.Supervisor;
@@ -23,6 +25,8 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
     private bool _isOlder;
 
     private WaitedStarts Waited => LazyInitializer.EnsureInitialized(ref field, () => new(CallAsync));
+
+    private TimerStamps Stamps => TimerUnit.StampsIn(Path.GetDirectoryName(socketPath) ?? "");
 
     /// <summary>Starts unitd in its own session if none answers, and waits until it answers.</summary>
     /// <exception cref="UnitdException">unitd did not start. The message names its log.</exception>
@@ -100,6 +104,17 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
             },
             StringComparer.Ordinal);
     }
+
+    public async Task<LastRun> ReadLastRunAsync(string service, CancellationToken cancel) =>
+        (await ReadRowAsync(service, cancel))?.Run ?? default;
+
+    public async Task<TimerTimes> ReadTimerAsync(string timer, CancellationToken cancel)
+    {
+        var times = (await ReadRowAsync(timer, cancel))?.Timer;
+        return new(times?.Last ?? Stamps.Read(timer), times?.Next);
+    }
+
+    public void SetLastTrigger(string timer, DateTimeOffset time) => Stamps.Write(timer, time);
 
     public async Task<ImmutableDictionary<string, string>> ReadLoadedUnitsAsync(CancellationToken cancel) =>
         (await CallAsync(new UnitdRequest { Verb = "loaded" }, cancel)).Texts;
@@ -197,6 +212,9 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
             await Task.Delay(TimeSpan.FromMilliseconds(50), time, cancel);
         }
     }
+
+    private async Task<UnitRow?> ReadRowAsync(string name, CancellationToken cancel) =>
+        (await CallAsync(new UnitdRequest { Verb = "states", Names = [name] }, cancel)).Units.FirstOrDefault();
 
     private async Task<bool> AnswersAsync(CancellationToken cancel)
     {

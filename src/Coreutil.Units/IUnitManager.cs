@@ -33,6 +33,14 @@ public interface IUnitManager
     /// <summary>Returns the states of the units with one call. The state of an unknown unit is <c>not-found</c>.</summary>
     Task<ImmutableDictionary<string, UnitState>> ReadStatesAsync(ImmutableArray<string> names, CancellationToken cancel);
 
+    Task<LastRun> ReadLastRunAsync(string service, CancellationToken cancel);
+
+    /// <summary>A timer that is not active has only the time that <c>Persistent=true</c> has saved.</summary>
+    Task<TimerTimes> ReadTimerAsync(string timer, CancellationToken cancel);
+
+    /// <summary>Sets the time from which the next start of a timer with <c>Persistent=true</c> catches up.</summary>
+    void SetLastTrigger(string timer, DateTimeOffset time);
+
     /// <summary>Returns the names and normalised texts of the fleet units on this machine, read from the units directory.</summary>
     Task<ImmutableDictionary<string, string>> ReadLoadedUnitsAsync(CancellationToken cancel);
 

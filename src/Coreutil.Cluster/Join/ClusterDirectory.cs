@@ -23,6 +23,12 @@ public sealed class ClusterDirectory(string dataDirectory)
     /// <summary>The cluster that this node joined, as it was then. Null: the node may begin its own cluster.</summary>
     public string? JoinedCluster => Read("joined");
 
+    /// <summary>
+    /// The file from which fleetd derives the key for secrets. It is the authority with its private key, because every member of every
+    /// release has got that file at its join.
+    /// </summary>
+    public string SecretKeyFile => AuthorityFile;
+
     private string AuthorityFile => Path.Combine(_path, "authority.pem");
 
     /// <summary>The authority's certificate without its key, for programs that only check certificates.</summary>

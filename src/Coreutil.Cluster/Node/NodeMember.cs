@@ -91,6 +91,8 @@ public sealed class NodeMember(NodeRequest request)
         Listen = [new Uri($"unix://{Path.Combine(request.DataDirectory, "fleet.sock")}")],
         UnitManager = UnitManagerKind.Embedded,
         StateDirectory = request.DataDirectory,
+        SecretKeyFile = Files.SecretKeyFile,
+        FetchDirectory = Environment.IsPrivilegedProcess ? new FleetConfig().FetchDirectory : Path.Combine(request.DataDirectory, "fetched"),
         MachineId = ReadMachineId(),
         LeaveRunning = request.LeavesRunning,
     };

@@ -42,4 +42,13 @@ internal static partial class AgentLog
 
     [LoggerMessage(31, LogLevel.Error, "Server monitor triggered: Monitor timed out before successful heartbeat ({Cause}); units go on as they are")]
     public static partial void HeartbeatFailed(this ILogger log, string cause);
+
+    [LoggerMessage(101, LogLevel.Information, "Unit({Unit}) {Outcome}")]
+    public static partial void RunEnded(this ILogger log, string unit, string outcome);
+
+    [LoggerMessage(102, LogLevel.Information, "Unit({Unit}) has Once=true and does not run again, because it {Outcome}")]
+    public static partial void RunNotRepeated(this ILogger log, string unit, string outcome);
+
+    [LoggerMessage(103, LogLevel.Warning, "Unit({Unit}) has skipped {Count} of its runs, because no machine could claim them in time")]
+    public static partial void RunsSkipped(this ILogger log, string unit, int count);
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units;
 using Microsoft.Extensions.Logging;
@@ -17,7 +18,8 @@ public sealed record AgentSettings(string MachineId, TimeSpan? Fence);
 /// </summary>
 public sealed class AgentLoop(
     IRegistry registry, AssignmentWatch watch, IUnitManager manager, LocalUnits units, UnitStatePublisher publisher, UnitClaims claims,
-    UnitStops stops, KnownRegistry known, AgentSettings settings, TimeProvider time, ILogger log)
+    UnitStops stops, UnitFiles files, UnitRuns runs, UnitRepairs repairs, KnownRegistry known, AgentSettings settings, TimeProvider time,
+    ILogger log)
 {
     private const int Writers = 32;
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(5);
@@ -40,6 +42,7 @@ public sealed class AgentLoop(
 
     public async Task RunAsync(CancellationToken cancel)
     {
+        repairs.OnDue = Wake;
         try
         {
             for (; ; )
@@ -90,8 +93,10 @@ public sealed class AgentLoop(
     /// <summary>Unloads every fleet unit of this machine, all at the same time. Upstream fleet does the same when it ends normally.</summary>
     public async Task PurgeAsync(CancellationToken cancel)
     {
-        await CarryOutAsync(new(IsStandby: false, []), isPurge: true, cancel);
+        var nothing = new Assignment(IsStandby: false, []);
+        await CarryOutAsync(nothing, isPurge: true, cancel);
         await Task.WhenAll(Stopping.Values).WaitAsync(cancel);
+        await TidyAsync(nothing, cancel);
         await ReloadIfDueAsync(cancel);
         await publisher.PublishAsync(cancel);
     }
@@ -199,9 +204,11 @@ public sealed class AgentLoop(
         }
 
         bool isNew = !ReferenceEquals(Interlocked.Exchange(ref _orders, orders), orders);
-        AgentTask[] tasks = [.. AgentTasks.Plan(orders.Units, local).Where(task => !busy.ContainsKey(task.UnitName))];
+        var planned = AgentTasks.Plan(orders.Units, local);
+        var possible = await files.PostponeAsync(planned, orders, _failures, Wake, cancel);
+        AgentTask[] tasks = [.. possible.Where(task => !busy.ContainsKey(task.UnitName))];
         _hasFailedStop = false;
-        ForgetFailures(tasks);
+        ForgetFailures(planned);
 
         // The later tasks of a unit that is still stopping run in another pass.
         var stopping = busy.Keys.ToHashSet(StringComparer.Ordinal);
@@ -209,6 +216,7 @@ public sealed class AgentLoop(
         var skipped = new HashSet<string>(stopping, StringComparer.Ordinal);
         await RunAllAsync(tasks.OfType<AgentTask.Load>(), skipped, cancel);
         await ReloadIfDueAsync(cancel);
+        await RetryTriggersAsync(tasks.OfType<AgentTask.Load>().Select(load => load.UnitName).Except(skipped).ToHashSet());
 
         // A stop that waits for no delay is queued before the starts, because they may need the ports of its unit.
         var stopsByDelay = tasks.OfType<AgentTask.Stop>().ToLookup(task => stops.HasKeys(task.UnitName));
@@ -217,10 +225,36 @@ public sealed class AgentLoop(
         if (tasks.OfType<AgentTask.Start>().Any())
         {
             skipped.UnionWith(stops.FindHeld(stopping));
+            skipped.UnionWith(AgentTasks.FindEarly(orders.Units, units.Current));
             await RunAllAsync(tasks.OfType<AgentTask.Start>(), skipped, cancel);
         }
 
+        BeginAll(repairs.TakeDue().Where(repair => !Stopping.ContainsKey(repair.UnitName)), stopping, cancel);
+        await TidyAsync(orders, cancel);
+
         return (isNew && await WithdrawLeftAsync(orders, cancel)) || tasks.Length > 0;
+    }
+
+    /// <summary>A timer, socket or path fails to start without its service. It gets another start when that service has arrived.</summary>
+    private async Task RetryTriggersAsync(HashSet<string> loaded)
+    {
+        string[] started = loaded.Count == 0 ? [] : [.. units.TriggersOf(loaded.Contains).Where(IsStarted)];
+        if (started.Length > 0)
+        {
+            await _failures.TryAsync(new("record the triggers"), () => units.Interrupt(started));
+            Wake();
+        }
+
+        bool IsStarted(string name) => units.Current.GetValueOrDefault(name) is { IsStarted: true };
+    }
+
+    private async Task TidyAsync(Assignment orders, CancellationToken cancel)
+    {
+        await _failures.TryAsync(new("remove unused secrets and downloads"), () => files.Clean(orders));
+        if (watch.IsLive)
+        {
+            await _failures.TryAsync(new("publish what units wait for"), () => files.TellAsync(cancel));
+        }
     }
 
     /// <summary>Forgets failures whose tasks are no longer planned.</summary>
@@ -259,8 +293,6 @@ public sealed class AgentLoop(
                 {
                     log.RegistryFollowed(epoch!);
                 }
-
-                return Task.CompletedTask;
             });
         }
 
@@ -386,12 +418,18 @@ public sealed class AgentLoop(
         {
             case AgentTask.Unload unload:
                 await stops.UnloadAsync(name, unload.IsReplacing, IsCutOff, cancel);
+                repairs.Forget(name);
                 return true;
             case AgentTask.Load load:
-                await LoadAsync(name, load.Hash, cancel);
+                await LoadAsync(load, cancel);
                 return true;
             case AgentTask.Stop:
-                return await stops.StopAsync(name, () => IsLaunchWanted(name), cancel);
+                bool hasStopped = await stops.StopAsync(name, () => IsLaunchWanted(name), cancel);
+                repairs.Forget(name);
+                return hasStopped;
+            case AgentTask.Repair:
+                await stops.RestartAsync(name, cancel);
+                return true;
             case AgentTask.Start:
                 return await StartAsync(name, cancel);
             default:
@@ -402,19 +440,17 @@ public sealed class AgentLoop(
     private bool IsLaunchWanted(string name) =>
         Volatile.Read(ref _orders)?.Units.Any(unit => unit.Name == name && unit.TargetState == TargetState.Launched) == true;
 
-    private async Task LoadAsync(string name, string hash, CancellationToken cancel)
+    private async Task LoadAsync(AgentTask.Load load, CancellationToken cancel)
     {
+        string name = load.UnitName;
         if (!IsLaunchWanted(name))
         {
             // The launch key of an earlier boot would otherwise show the unit as launched, because no stop follows.
             await registry.ClearLaunchedAsync(name, settings.MachineId, cancel);
         }
 
-        // The instances of a template share one text.
-        string text = units.Current.Values.FirstOrDefault(unit => unit.Hash == hash)?.Text
-            ?? await registry.ReadUnitAsync(hash, cancel)
-            ?? throw new InvalidDataException("its unit file is not in the registry");
-        await manager.LoadAsync(name, text, cancel);
+        var (text, loaded) = files.Of(load);
+        await manager.LoadAsync(name, loaded, cancel);
         if (units.Add(name, text) is { IsWaiting: true, IsGlobal: false } && IsLaunchWanted(name))
         {
             // A waiting unit counts as launched, and no start follows that would publish this.
@@ -446,7 +482,7 @@ public sealed class AgentLoop(
 
         bool isAwaited = units.Current.Values.Any(other => other.Interruption?.WaitsFor.Contains(name) == true);
         _refused.OnTried(name);
-        await units.LaunchAsync(name, cancel);
+        await runs.StartAsync(name, unit, cancel);
         _refused.OnStarted(name);
         if (isAwaited)
         {

@@ -24,6 +24,14 @@ public sealed record LocalUnit(string Hash, bool IsLaunched, ContainerReference?
 
     public ServiceSettings Service { get; init; }
 
+    public ApplicationSettings Application { get; init; } = ApplicationSettings.None;
+
+    /// <summary>The unit that this timer, socket or path starts.</summary>
+    public string? Triggered { get; init; }
+
+    /// <summary>The unit is a timer that catches up on a firing that it has missed.</summary>
+    public bool IsPersistent { get; init; }
+
     /// <summary>The units whose stop also stops this unit.</summary>
     public ImmutableArray<string> Needs { get; init; } = [];
 

@@ -15,6 +15,9 @@ public abstract record AgentTask(string UnitName, string Reason)
     public sealed record Stop(string UnitName, string Reason) : AgentTask(UnitName, Reason);
 
     public sealed record Start(string UnitName, string Reason) : AgentTask(UnitName, Reason);
+
+    /// <summary>A restart for <c>CheckRestartSec=</c>.</summary>
+    public sealed record Repair(string UnitName, string Reason) : AgentTask(UnitName, Reason);
 }
 
 /// <summary>
@@ -33,6 +36,22 @@ public static class AgentTasks
                 .OrderBy(Phase), // The sort is stable, so the names stay in order.
         ];
     }
+
+    /// <summary>
+    /// Returns the units that must not start yet, because another unit of the orders is not loaded: the service of a timer, socket or
+    /// path, or a unit that a job needs. The start would fail, and nothing would repeat it.
+    /// </summary>
+    public static IEnumerable<string> FindEarly(IEnumerable<DesiredUnit> desired, IReadOnlyDictionary<string, LocalUnit> current)
+    {
+        var missing = desired.Where(unit => unit.TargetState != TargetState.Inactive && !current.ContainsKey(unit.Name))
+            .Select(unit => unit.Name).ToHashSet(StringComparer.Ordinal);
+        return current.Where(unit => IsEarly(unit.Value)).Select(unit => unit.Key);
+
+        bool IsEarly(LocalUnit unit) =>
+            (unit.Triggered is { } service && missing.Contains(service)) || (unit.Application.IsJob && unit.Needs.Any(missing.Contains));
+    }
+
+    public static AgentTask StopOf(string name) => new AgentTask.Stop(name, "unit currently launched but desired state is loaded");
 
     private static AgentTask[] PlanUnit(string name, DesiredUnit? wanted, LocalUnit? local)
     {
@@ -61,7 +80,7 @@ public static class AgentTasks
             return local.NeedsStart ? [start] : [];
         }
 
-        return local.IsLaunched ? [new AgentTask.Stop(name, "unit currently launched but desired state is loaded")] : [];
+        return local.IsLaunched ? [StopOf(name)] : [];
     }
 
     private static int Phase(AgentTask task) => task switch

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Supplies;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
@@ -41,7 +42,7 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
             var known = Current;
             var units = texts.Where(unit => known.ContainsKey(unit.Key) || !before.ContainsKey(unit.Key)).ToImmutableSortedDictionary(
                 unit => unit.Key,
-                unit => Recall(unit.Key, unit.Value, states.GetValueOrDefault(unit.Key, UnitState.NotFound)),
+                unit => Recall(unit.Key, LoadedText.SourceOf(unit.Value), states.GetValueOrDefault(unit.Key, UnitState.NotFound)),
                 StringComparer.Ordinal);
             Volatile.Write(ref _units, units);
 
@@ -64,11 +65,18 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
             IsGlobal = requirements.IsGlobal,
             IsInContainer = UnitContainer.IsMain(file),
             Service = requirements.Service,
+            Application = requirements.Application,
+            Triggered = requirements.Triggered,
+            IsPersistent = TimerSchedule.IsPersistent(file),
             Needs = requirements.Needs,
             IsOneTime = requirements.IsOneTime,
             LongestStop = StopTime.LongestOf(file) + (requirements.Service.Key is null ? TimeSpan.Zero : UnitHealth.LongestRemoval + requirements.Service.Delay),
         };
     }
+
+    /// <summary>Returns the timers, sockets and paths that start one of these units.</summary>
+    public string[] TriggersOf(Func<string, bool> isAmong) =>
+        [.. Current.Where(unit => unit.Value.Triggered is { } triggered && isAmong(triggered)).Select(unit => unit.Key)];
 
     /// <summary>Adds, replaces or removes a unit that is not interrupted.</summary>
     /// <exception cref="IOException">The launch record cannot be written.</exception>

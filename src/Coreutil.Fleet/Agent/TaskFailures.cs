@@ -36,11 +36,17 @@ public sealed class TaskFailures(ILogger log)
     }
 
     /// <summary>Returns false if the work has failed.</summary>
-    public async Task<bool> TryAsync(Attempt what, Func<Task> work)
+    /// <param name="isWhole">False: the work is only a part of the attempt, so its success does not end an earlier failure.</param>
+    public async Task<bool> TryAsync(Attempt what, Func<Task> work, bool isWhole = true)
     {
         try
         {
             await work();
+            if (!isWhole)
+            {
+                return true;
+            }
+
             lock (_lock)
             {
                 _failures.Remove(what);
@@ -64,4 +70,10 @@ public sealed class TaskFailures(ILogger log)
             return false;
         }
     }
+
+    public Task<bool> TryAsync(Attempt what, Action work) => TryAsync(what, () =>
+    {
+        work();
+        return Task.CompletedTask;
+    });
 }

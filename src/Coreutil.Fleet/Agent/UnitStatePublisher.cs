@@ -13,9 +13,8 @@ namespace Coreutil.Fleet.Agent;
 /// engine removes them together with their machine. This class removes only keys of its own machine.
 /// </summary>
 public sealed class UnitStatePublisher(
-    IRegistry registry, AssignmentWatch watch, IUnitManager manager, LocalUnits units, MachineContainers containers,
-    UnitHealth health, string machineId,
-    TimeSpan agentTtl, TimeProvider time, ILogger log)
+    IRegistry registry, AssignmentWatch watch, IUnitManager manager, LocalUnits units, MachineContainers containers, UnitHealth health,
+    UnitRuns runs, UnitRepairs repairs, string machineId, TimeSpan agentTtl, TimeProvider time, ILogger log)
 {
     private static readonly TimeSpan _longestPause = TimeSpan.FromSeconds(1);
     private readonly Turns _turns = new();
@@ -69,6 +68,7 @@ public sealed class UnitStatePublisher(
             foreach (string gone in _published.Keys.Concat(_withdrawn).Where(name => !current.ContainsKey(name)).ToHashSet(StringComparer.Ordinal))
             {
                 await health.ForgetAsync(gone, cancel);
+                repairs.Forget(gone);
                 if (_runs.TryGetValue(gone, out var run))
                 {
                     // All machines of a global unit write this one key. The ones with trouble take precedence.
@@ -161,7 +161,8 @@ public sealed class UnitStatePublisher(
                 trouble = $"waits for the start of {string.Join(" and ", unit.Interruption!.WaitsFor)}, which it needs";
             }
 
-            state = state with { Trouble = trouble };
+            state = repairs.Observe(unit, state with { Trouble = trouble });
+            await runs.ObserveAsync(name, unit, cancel);
             NoteRun(unit, state);
 
             // A unit that was only stopped with another one stays launched, as in upstream fleet.

@@ -16,8 +16,8 @@ namespace Coreutil.Fleet.Agent;
 /// </list>
 /// </summary>
 public sealed class UnitStops(
-    AssignmentWatch watch, IUnitManager manager, LocalUnits units, UnitHealth health, UnitStatePublisher publisher, TimeProvider time,
-    ILogger log)
+    AssignmentWatch watch, IUnitManager manager, LocalUnits units, UnitHealth health, UnitStatePublisher publisher, UnitRuns runs,
+    TimeProvider time, ILogger log)
 {
     private static readonly TimeSpan _longestRestart = TimeSpan.FromSeconds(100);
     private static readonly TimeSpan _poll = TimeSpan.FromMilliseconds(100);
@@ -59,6 +59,7 @@ public sealed class UnitStops(
             units.Interrupt(StartedAgainAfter(name), waitFor: name);
         }
 
+        await runs.BeforeStopAsync(name, cancel);
         await manager.StopAsync(name, cancel);
         units.SetLaunched(name, isLaunched: false);
         return true;
@@ -84,6 +85,11 @@ public sealed class UnitStops(
 
             // A socket fails if its service cannot start. It gets another try with the service's next file.
             units.Interrupt(isReplacing ? Dependents.TriggersOf(name) : []);
+        }
+
+        if (watch.IsLive)
+        {
+            await runs.BeforeStopAsync(name, cancel);
         }
 
         await manager.UnloadAsync(name, cancel);
@@ -143,11 +149,7 @@ public sealed class UnitStops(
         }
 
         string[] running = [.. launched.Keys.Where(name => !HasEnded(name))];
-        await failures.TryAsync(new("record the fence"), () =>
-        {
-            units.Interrupt(running);
-            return Task.CompletedTask;
-        });
+        await failures.TryAsync(new("record the fence"), () => units.Interrupt(running));
         await Task.WhenAll(running.Select(name => failures.TryAsync(new("fence", name), async () =>
         {
             await manager.StopAsync(name, cancel);

@@ -44,6 +44,12 @@ public sealed record PlacementReport(string UnitName, string? MachineId, string 
     /// One sentence that says whether an operation may stop the unit now. Null if the unit should not run, or has no machine.
     /// </summary>
     public string? Stop { get; init; }
+
+    /// <summary>Returns the summary. For a unit without a machine, a line follows for each machine that does not fit.</summary>
+    public string Describe() => Summary + string.Concat(
+        from machine in Machines
+        where MachineId is null && machine.Obstacle is not null
+        select $"\n  {machine.MachineId}: {machine.Obstacle}");
 }
 
 /// <summary>Lost machines and waiting units. The lists of fleet 1.0 leave them out.</summary>
@@ -67,6 +73,14 @@ public sealed class FleetApiException(string message, Exception? inner = null) :
 {
     /// <summary>The next step for the user, or null if the message already names it.</summary>
     public string? Advice { get; init; }
+
+    internal static void ThrowIfRefused(string? reason)
+    {
+        if (reason is not null)
+        {
+            throw new FleetApiException(reason);
+        }
+    }
 }
 
 /// <summary>
@@ -76,6 +90,8 @@ public sealed class FleetApiException(string message, Exception? inner = null) :
 public interface IFleetApi
 {
     IOperationsApi Operations { get; }
+
+    ISecretsApi Secrets { get; }
 
     Task<ImmutableArray<MachineEntry>> ListMachinesAsync(CancellationToken cancel);
 

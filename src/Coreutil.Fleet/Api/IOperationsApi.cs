@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 
@@ -42,6 +43,10 @@ public interface IOperationsApi
 
     /// <summary>Returns the last restart of the unit on the machine.</summary>
     Task<Restart> ReadRestartAsync(string unit, string machineId, CancellationToken cancel);
+
+    /// <summary>Returns the jobs and timers with their last runs.</summary>
+    /// <param name="unit">Selects one of them. Null: all.</param>
+    Task<RunReport[]> ListRunsAsync(string? unit, CancellationToken cancel);
 }
 
 /// <param name="Moved">The units that this rebalance has moved already. They stay where they are.</param>
@@ -49,7 +54,11 @@ public sealed record RebalanceRequest(StopLimits Limits, ImmutableArray<string> 
 
 public sealed record RestartRequest(string Id, string Machine, StopLimits Limits);
 
-public sealed record DeployRequest(ImmutableArray<DeployFile> Files, DeployPace Pace, bool IsDryRun = false, int? Undoes = null);
+public sealed record DeployRequest(ImmutableArray<DeployFile> Files, DeployPace Pace, bool IsDryRun = false, int? Undoes = null)
+{
+    /// <summary>A stored value that all units which use its secret get. Such a request has no files.</summary>
+    public SecretVersion? Secret { get; init; }
+}
 
 /// <summary>A unit file by its text, or by its hash if the registry has it.</summary>
 public sealed record DeployFile(string Name, string? Text = null, string? Hash = null);
@@ -78,6 +87,10 @@ public sealed record MoveReport(
 [JsonSerializable(typeof(RebalanceRequest))]
 [JsonSerializable(typeof(RestartRequest))]
 [JsonSerializable(typeof(Restart))]
+[JsonSerializable(typeof(RunReport[]))]
+[JsonSerializable(typeof(SecretEntry[]))]
+[JsonSerializable(typeof(SecretValue))]
+[JsonSerializable(typeof(SecretReceipt))]
 [JsonSerializable(typeof(Availability))]
 [JsonSerializable(typeof(MachineUse))]
 internal sealed partial class OperationsApiJson : JsonSerializerContext;

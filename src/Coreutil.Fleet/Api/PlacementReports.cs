@@ -17,12 +17,44 @@ internal static class PlacementReports
             summary,
             job.Requirements.Resources.Reserved is > 0 and var bytes ? $"it reserves {Resources.Size(bytes)}" : null,
             state.StateOf(job, job.TargetMachine)?.Trouble is { } trouble ? $"it {trouble}" : null,
+            ExplainWait(state, job),
+            ExplainRuns(state, job),
+            Repairs.Explain(state, job),
             state.Deployment is { } deployment ? new Rollout(deployment, state).Explain(job.Name) : null,
             MoveStages.Explain(state, job),
             Drains.Explain(state, job),
         ];
         return new(job.Name, job.TargetMachine, string.Join("; ", parts.OfType<string>()), machines) { Stop = ExplainStop(state, job) };
     }
+
+    /// <summary>Returns what the first machine of the unit waits for that does, or null.</summary>
+    private static string? ExplainWait(ClusterState state, Job job)
+    {
+        var board = new Board(state);
+        foreach (string machineId in board.MachinesOf(job).Where(state.Machines.ContainsKey))
+        {
+            if (state.NoteOf(job, machineId) is { } note)
+            {
+                return $"it {note.Text}";
+            }
+
+            if (Ties.FindAbsentService(job, machineId, state, board) is { Name: var service } absent)
+            {
+                string advice = absent.TargetState == TargetState.Inactive ? $"run 'fleetctl load {service}'" : $"see 'fleetctl why {service}'";
+                return $"it starts when {service} is loaded there: {advice}";
+            }
+        }
+
+        return null;
+    }
+
+    private static string? ExplainRuns(ClusterState state, Job job) => RunReport.Of(job, state) switch
+    {
+        { Activates: null, Last: { Result: RunResult.Running } } => "it is running",
+        { Activates: null, Last: { } run } => $"it {run.Outcome}; it runs again only with another file, or after 'fleetctl restart'",
+        { Last: { Result: RunResult.Failed or RunResult.Unknown } run } => $"its last run {run.Outcome}",
+        _ => null,
+    };
 
     private static string? ExplainStop(ClusterState state, Job job)
     {

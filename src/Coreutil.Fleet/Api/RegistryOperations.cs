@@ -4,6 +4,7 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units.Files;
+using static Coreutil.Fleet.Api.FleetApiException;
 
 namespace Coreutil.Fleet.Api;
 
@@ -20,16 +21,23 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
     {
         ThrowIfRefused(OperationRules.WhyBadPace(request.Pace));
         ThrowIfRefused(OperationRules.WhyTooMany(request.Files.Length));
-        var files = await ReadFilesAsync(request, cancel);
+        var given = await ReadFilesAsync(request, cancel);
         var snapshot = await ReadNativeAsync(cancel);
+        var secret = ReadSecretChange(request, snapshot);
+        var files = secret is null ? DeployFiles.Pin(given, snapshot) : DeployFiles.WithSecret(secret.To, snapshot);
         var (steps, refusal) = OperationRules.PlanDeployment(
-            snapshot, files, isRollback: request.Undoes is not null, request.IsDryRun, request.Pace.MaxUnavailable);
+            snapshot, files, isRollback: request.Undoes is not null || secret is not null, request.IsDryRun, request.Pace.MaxUnavailable);
         ThrowIfRefused(refusal);
 
         int number = snapshot.Deployments.Keys.LastOrDefault() + 1;
         ulong knownIndex = snapshot.Jobs.Values.Select(job => job.CreatedIndex).DefaultIfEmpty().Max();
-        var plan = new DeployPlan(time.GetUtcNow(), request.Pace, steps, request.Undoes, knownIndex);
+        var plan = new DeployPlan(time.GetUtcNow(), request.Pace, steps, request.Undoes, knownIndex) { Secret = secret };
         var deployment = new Deployment(number, plan, DeployProgress.Start);
+        if (!request.IsDryRun && steps.IsEmpty && secret is not null)
+        {
+            await RegistryCall.RunAsync(() => registry.SetCurrentSecretAsync(secret.To, cancel));
+        }
+
         if (request.IsDryRun || steps.IsEmpty)
         {
             return deployment;
@@ -161,6 +169,25 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
         (await read(cancel)).Restarts.GetValueOrDefault(Restart.NameOf(unit, machineId))
         ?? throw new FleetApiException($"the registry has no restart of {unit} on Machine({machineId})");
 
+    public async Task<RunReport[]> ListRunsAsync(string? unit, CancellationToken cancel)
+    {
+        var state = ClusterState.Of(await read(cancel));
+        return [.. state.Jobs.Values.Where(job => unit is null || job.Name == unit).Select(job => RunReport.Of(job, state)).OfType<RunReport>()];
+    }
+
+    private static SecretChange? ReadSecretChange(DeployRequest request, RegistrySnapshot snapshot)
+    {
+        if (request.Secret is not { } wanted)
+        {
+            return null;
+        }
+
+        ThrowIfRefused(request.Files.IsEmpty ? null : "a deployment changes either files or a secret");
+        return snapshot.Secrets.GetValueOrDefault(wanted.Name) is { Current: { } current } stored && stored.Times.ContainsKey(wanted.Id)
+            ? new(current, wanted)
+            : throw new FleetApiException($"this value of {wanted.Name} is not in the registry any more: use 'fleetctl secret set'");
+    }
+
     private async Task<MoveReport> SetDrainAsync(string machineId, Drain? drain, CancellationToken cancel)
     {
         var snapshot = await (drain is null ? read(cancel) : ReadNativeAsync(cancel));
@@ -229,12 +256,4 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
     private static Deployment Find(RegistrySnapshot snapshot, int number) =>
         snapshot.Deployments.GetValueOrDefault(number)
         ?? throw new FleetApiException($"deployment {number} is not in the registry: see 'fleetctl history'");
-
-    private static void ThrowIfRefused(string? reason)
-    {
-        if (reason is not null)
-        {
-            throw new FleetApiException(reason);
-        }
-    }
 }

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
 using Coreutil.Units.Files;
 using Microsoft.AspNetCore.Http;
 
@@ -8,8 +9,9 @@ namespace Coreutil.Fleet.Api;
 internal sealed record UnitChange(StoredUnit? Unit, TargetState Target)
 {
     /// <summary>Decides what a PUT changes, or why it is refused. The checks have upstream fleet's order.</summary>
-    public static UnitChange? Judge(string name, UnitBody body, Job? existing, out Refusal? refusal)
+    public static UnitChange? Judge(string name, UnitBody body, RegistrySnapshot snapshot, out Refusal? refusal)
     {
+        var existing = snapshot.Jobs.GetValueOrDefault(name);
         refusal = null;
         if (body.Name is { } bodyName && bodyName != name)
         {
@@ -46,6 +48,8 @@ internal sealed record UnitChange(StoredUnit? Unit, TargetState Target)
                 refusal = Refusal.BadRequest(badOptions!);
                 return null;
             }
+
+            unit = SecretPins.Apply(name, unit, snapshot.CurrentSecret);
         }
 
         bool isNew = unit is not null && unit.Hash != existing?.Unit.Hash;

@@ -49,7 +49,7 @@ internal sealed class BatchChooser(Deployment deployment, ClusterState state)
         else if (first.From is null)
         {
             // New units begin together, because they may need each other.
-            Take(open.TakeWhile(step => step.From is null), most: open.Length);
+            Take(open.TakeWhile(step => step.From is null && step.Stage == first.Stage), most: open.Length);
         }
         else if (IsLastOfGlobal(first))
         {

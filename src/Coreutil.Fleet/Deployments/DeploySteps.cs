@@ -12,7 +12,8 @@ public static class DeploySteps
 {
     /// <summary>
     /// Returns the steps in their order. New units come first, because the others may need them. Then follows one service after the other,
-    /// with its unhealthy instances first. Templates come last, so that no new instance gets an untested file.
+    /// with its unhealthy instances first. Templates come last, so that no new instance gets an untested file. Jobs divide this order into
+    /// stages (<see cref="JobStages"/>).
     /// </summary>
     /// <param name="files">The new files by unit name. A template stands for each of its instances that has no file of its own.</param>
     /// <param name="isRollback">A template stands only for the instances that have its present file.</param>
@@ -30,9 +31,10 @@ public static class DeploySteps
             var file = files.GetValueOrDefault(name) ?? files[Instance.ServiceOf(name)];
             var old = state.Jobs.GetValueOrDefault(name);
             var changed = (old ?? NewJob(name, file, FirstTarget(name, triggered))).With(file);
-            if ((changed.Requirements.FindContradiction() ?? WhyImpossible(old, changed, state)) is { } refusal)
+            string? refusal = changed.Requirements.FindContradiction() ?? WhyUnusable(changed, triggered);
+            if ((refusal ?? WhyImpossible(old, changed, state)) is { } reason)
             {
-                return ([], $"{name}: {refusal}");
+                return ([], $"{name}: {reason}");
             }
 
             jobs[name] = old?.Requirements.IsSticky == true ? changed.AsSticky() : changed;
@@ -42,7 +44,7 @@ public static class DeploySteps
             }
             else if (old.Version != changed.Version && !(isRollback && old.RunsOnce && !files.ContainsKey(name)))
             {
-                steps.AddRange([.. OnMachines(old, changed, board), DeployStep.Replacing(old, file.Hash)]);
+                steps.AddRange([.. OnMachines(old, changed, board), Replacing(old, changed)]);
             }
         }
 
@@ -56,7 +58,8 @@ public static class DeploySteps
             return ([], tooMany);
         }
 
-        var preferred = steps.OrderBy(step => step.Target == TargetState.Inactive).ThenBy(step => step.From is not null)
+        var preferred = new JobStages(jobs).Assign(steps)
+            .OrderBy(step => step.Target == TargetState.Inactive).ThenBy(step => step.Stage).ThenBy(step => step.From is not null)
             .ThenBy(step => Instance.ServiceOf(step.Unit), StringComparer.Ordinal).ThenBy(step => step.Machine is null)
             .ThenBy(step => !Readiness.IsDown(state, new(step.Unit, step.Machine)));
         return new StepOrder(state, jobs, maxUnavailable).Find(preferred);
@@ -71,6 +74,18 @@ public static class DeploySteps
         from id in old.IsGlobal ? board.MachinesOf(old) : []
         where old.Version.On(id) != changed.Unit.Hash && Placement.FindMismatch(changed, board.Machines[id], []) is null
         select DeployStep.Replacing(old, changed.Unit.Hash) with { From = old.Version.On(id), Machine = id };
+
+    /// <summary>A job that only gets another value of a secret does not run again, so its step is like that of a unit that is loaded.</summary>
+    private static DeployStep Replacing(Job old, Job changed)
+    {
+        var step = DeployStep.Replacing(old, changed.Unit.Hash);
+        if (!changed.Application.IsJob || old.TargetState != TargetState.Launched)
+        {
+            return step;
+        }
+
+        return changed.OnlyRun is null ? step with { RunsOnce = true } : step with { RunsOnce = false, Target = TargetState.Loaded };
+    }
 
     /// <summary>Returns the units that a timer, socket or path of the cluster or of the files starts.</summary>
     private static HashSet<string> FindTriggered(ClusterState state, IReadOnlyDictionary<string, StoredUnit> files)
@@ -90,6 +105,18 @@ public static class DeploySteps
         return triggered.Contains(name) ? TargetState.Loaded : TargetState.Launched;
     }
 
+    private static string? WhyUnusable(Job job, HashSet<string> triggered)
+    {
+        if (job.Application.MissingSecret is { } secret)
+        {
+            return SecretVersion.WhyMissing(secret);
+        }
+
+        return job.Application.IsJob && triggered.Contains(job.Name)
+            ? "with Once=true it runs once in all, and no timer, socket or path can start it: write Once=true into the timer"
+            : null;
+    }
+
     private static string? WhyImpossible(Job? old, Job changed, ClusterState state)
     {
         if (old is null or { TargetState: TargetState.Inactive })
@@ -100,6 +127,11 @@ public static class DeploySteps
         if (old.IsGlobal != changed.IsGlobal)
         {
             return "a deployment cannot change Global=: unload the unit first";
+        }
+
+        if (old.Version == changed.Version && old is { RunsOnce: true, OnlyRun: { Result: RunResult.Failed or RunResult.Unknown } run })
+        {
+            return $"it {run.Outcome}; change the file, or run it again with 'fleetctl restart'";
         }
 
         if (old.Version == changed.Version)

@@ -24,7 +24,7 @@ internal sealed class MovePlanner(ClusterState state)
     {
         { Requirements.IsSticky: true } => $"{job.Name} has Sticky=true",
         { Requirements.MachineId: not null } => $"{job.Name} has MachineID=",
-        { RunsOnce: true } => $"{job.Name} has Type=oneshot and would run again",
+        { RunsOnce: true, Application.IsJob: false } => $"{job.Name} has Type=oneshot and would run again",
         _ => null,
     }).FirstOrDefault(reason => reason is not null);
 

@@ -1,5 +1,6 @@
 using Coreutil.Core.Go;
 using Coreutil.Core.Tasks;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Microsoft.Extensions.Logging;
@@ -7,7 +8,7 @@ using Microsoft.Extensions.Logging;
 namespace Coreutil.Fleet.Deployments;
 
 /// <summary>
-/// Carries out the decisions for deployments, moves, drains and restarts, and measures their waiting times. Only the leading engine calls
+/// Carries out the decisions for deployments, moves, drains, restarts and repairs, and measures their waiting times. Only the leading engine calls
 /// it. A call ends with its first change of an operation, because <see cref="StopRule"/> must see that claim before it allows another one.
 /// </summary>
 internal sealed class OperationRunner(IRegistry registry, TimeProvider time, ILogger log)
@@ -25,6 +26,7 @@ internal sealed class OperationRunner(IRegistry registry, TimeProvider time, ILo
     {
         var (next, held) = Drains.Next(state);
         IsBusy = state.Deployment is not null || state.Move is not null || !state.Restarts.IsEmpty || !held.IsEmpty;
+        Job[] failing = [.. state.Jobs.Values.Where(job => Repairs.KeepsFailing(state, job))];
         _steadiness.BeginPass(sight);
 
         // All decisions come before the first write, so that each waiting time is measured in each pass.
@@ -35,6 +37,7 @@ internal sealed class OperationRunner(IRegistry registry, TimeProvider time, ILo
             .. state.Restarts.Select(restart => ContinueRestart(restart, state, cancel)),
             .. held.Select(drain => HaltIfLate(drain.Key, drain.Value, state, cancel)),
             next is null ? null : () => registry.ChangeMoveAsync(null, next, cancel),
+            .. failing.Select(job => Repair(job, state, cancel)),
         ];
         foreach (var write in writes.OfType<Func<Task<ulong>>>())
         {
@@ -70,6 +73,12 @@ internal sealed class OperationRunner(IRegistry registry, TimeProvider time, ILo
 
     private async Task<ulong> AdvanceAsync(Deployment deployment, DeployProgress next, CancellationToken cancel)
     {
+        if (next.IsOver && deployment.Plan.Secret is { } secret)
+        {
+            // This comes first, because no engine looks at a deployment that is over. After an abort in between, it is written again.
+            await registry.SetCurrentSecretAsync(next.Phase == DeployPhase.Done ? secret.To : secret.From, cancel);
+        }
+
         ulong index = await registry.AdvanceDeploymentAsync(deployment, next, cancel);
         if (index > 0 && next.Phase != deployment.Progress.Phase)
         {
@@ -110,7 +119,38 @@ internal sealed class OperationRunner(IRegistry registry, TimeProvider time, ILo
     {
         bool isHealthy = RestartStages.FindTrouble(restart, state) is null;
         var next = RestartStages.Next(restart, state, Measure($"restart {restart.Name}", (restart.Id, restart.Stage), isHealthy));
-        return ReferenceEquals(next, restart) ? null : () => registry.ChangeRestartAsync(restart, next, cancel);
+        return ReferenceEquals(next, restart) ? null : ChangeAsync;
+
+        async Task<ulong> ChangeAsync()
+        {
+            // A job runs again only because its run is removed here, while it is stopped.
+            if (next.Stage == RestartStage.Starting && state.Jobs[restart.Unit] is { OnlyRun: { } run })
+            {
+                await registry.ChangeRunsAsync(restart.Unit, found => found.Last?.IsSame(run) == true ? RunRecord.Empty : found, cancel);
+            }
+
+            return await registry.ChangeRestartAsync(restart, next, cancel);
+        }
+    }
+
+    private Func<Task<ulong>>? Repair(Job job, ClusterState state, CancellationToken cancel)
+    {
+        if (_steadiness.Measure($"repair {job.Name}", job.TargetMachine!) < Repairs.PauseOf(job))
+        {
+            IsBusy = true;
+            return null;
+        }
+
+        if (Readiness.IsHealthy(state, job) || Repairs.Plan(state, job).Move is not { } move)
+        {
+            return null;
+        }
+
+        return async () =>
+        {
+            await registry.NoteRepairAsync(job.Name, Repairs.RecordOf(job), cancel);
+            return await registry.ChangeMoveAsync(null, move, cancel);
+        };
     }
 
     private Func<Task<ulong>>? HaltIfLate(string machineId, string reason, ClusterState state, CancellationToken cancel)

@@ -36,12 +36,17 @@ public static class Readiness
 
         if (state.StateOf(job, machineId) is not { State: var unit } published)
         {
-            return "is not loaded yet";
+            return state.NoteOf(job, machineId)?.Text ?? "is not loaded yet";
         }
 
         if (unit.Loading != LoadStatus.Loaded)
         {
             return $"cannot be loaded ({unit.LoadState})";
+        }
+
+        if (job is { TargetState: TargetState.Launched, Application.IsJob: true })
+        {
+            return job.OnlyRun is { Result: RunResult.Succeeded } ? null : state.AsSeen(job.OnlyRun)?.Outcome ?? "has not begun yet";
         }
 
         if (job.TargetState == TargetState.Loaded || HasEndedWell(state, job, published))
@@ -120,14 +125,18 @@ public static class Readiness
         }
 
         var unit = state.StateOf(job, instance.Machine ?? job.TargetMachine)?.State;
-        return unit is { Activity: Activity.Activating, SubState: not "auto-restart" } ? $"{job.Name} has not finished its command" : null;
+        bool isClaimed = state.AsSeen(job.OnlyRun)?.Result == RunResult.Running;
+        bool isRunning = isClaimed || unit is { Activity: Activity.Activating, SubState: not "auto-restart" };
+        return isRunning ? $"{job.Name} has not finished its command" : null;
     }
 
     /// <summary>Returns a trouble that makes further waiting useless, or null.</summary>
     public static string? FindFailure(ClusterState state, Job job, string? machineId) => state.StateOf(job, machineId) switch
     {
+        null when state.NoteOf(job, machineId) is { IsFinal: true } note => note.Text,
         { State: { Loading: LoadStatus.BadSetting or LoadStatus.Error } unit } => $"cannot be loaded ({unit.LoadState})",
         _ when job.TargetState != TargetState.Launched => null,
+        _ when job.Application.IsJob => job.OnlyRun is { Result: RunResult.Failed or RunResult.Unknown } run ? run.Outcome : null,
         { State.Activity: Activity.Failed } => "failed",
         { Start: StartResult.Failed } => "did not start, because a unit that it needs has failed",
         { Start: StartResult.Done } when !job.Requirements.IsOneTime && !IsLeftBehind(state, Instance.Of(job, machineId)) => "has ended",

@@ -18,7 +18,7 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
 
     private string? FindFailure(DeployStep step)
     {
-        if (!state.Jobs.TryGetValue(step.Unit, out var job))
+        if (FindJob(step) is not { } job)
         {
             return null;
         }
@@ -32,6 +32,14 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
             from id in PlacesOf(job, step.Machine)
             where job.Version.On(id ?? "") == step.To
             select Describe(job, id, Readiness.FindFailure(state, job, id)));
+    }
+
+    /// <summary>The earlier result of a job says nothing about a step that does not run it.</summary>
+    private Job? FindJob(DeployStep step)
+    {
+        var job = state.Jobs.GetValueOrDefault(step.Unit);
+        bool isPassedOver = step.Target == TargetState.Loaded && job is { Application.IsJob: true, TargetState: TargetState.Launched };
+        return isPassedOver ? job! with { TargetState = TargetState.Loaded } : job;
     }
 
     private bool IsSkipped(DeployStep step)
@@ -60,7 +68,7 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
     /// </summary>
     private string? FindOwnTrouble(DeployStep step)
     {
-        if (!state.Jobs.TryGetValue(step.Unit, out var job))
+        if (FindJob(step) is not { } job)
         {
             bool isStopping = deployment.IsRestoring && state.HoldersOf(step.Unit).Any(state.HasAgent);
             return isStopping ? $"{step.Unit} is still stopping" : null;

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Microsoft.Extensions.Logging;
@@ -48,6 +49,7 @@ public sealed class EngineLoop(
     private static readonly TimeSpan _patrol = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan _tidyPeriod = TimeSpan.FromSeconds(10);
     private readonly WaitingUnits _waiting = new(log);
+    private readonly OlderEngines _olderEngines = new(registry, time);
     private readonly OperationRunner _operations = new(registry, time, log);
     private readonly LateMachines _lateMachines = new(settings.RescheduleGrace, settings.AgentTtl, settings.AgentTtl);
     private readonly TimeSpan _longestBlindness = settings.LeaseTtl * 2;
@@ -140,7 +142,9 @@ public sealed class EngineLoop(
         }
 
         _restingSince = null;
-        if (!await HoldAsync(cancel))
+        bool isLeader = await HoldAsync(cancel);
+        await _olderEngines.BarAsync(isNeeded: isLeader ? registry.Snapshot.HasNewerUnits : lease.Holder?.IsOlder == true, cancel);
+        if (!isLeader)
         {
             return false;
         }

@@ -11,6 +11,7 @@ public sealed class HttpChecks(TimeProvider time, Func<Uri, string?>? simulated 
     /// <summary>The trouble of a unit before the first answer to its check.</summary>
     public const string Unanswered = "has not passed its check yet";
 
+    private const string Fails = "fails its check";
     private const int MostAtOnce = 64;
 
     /// <summary>One slow answer must not take a unit out of service.</summary>
@@ -20,6 +21,9 @@ public sealed class HttpChecks(TimeProvider time, Func<Uri, string?>? simulated 
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(2);
     private readonly ConcurrentDictionary<string, Check> _checks = new(StringComparer.Ordinal);
     private readonly TaskCompletionSource _needed = Waiting.NewSignal();
+
+    /// <summary>True if the trouble of a unit is a check with a bad answer, or with none in time.</summary>
+    public static bool IsFailure(string? trouble) => trouble?.StartsWith(Fails, StringComparison.Ordinal) == true;
 
     /// <summary>Checks the URL from now on. Returns why the check does not pass at present, or null.</summary>
     /// <param name="unit">The name of the unit.</param>
@@ -86,7 +90,7 @@ public sealed class HttpChecks(TimeProvider time, Func<Uri, string?>? simulated 
         public void OnResult(string? failure)
         {
             _failures = failure is null ? 0 : _failures + 1;
-            Trouble = failure is null || (Trouble is null && _failures < FailuresInARow) ? null : $"fails its check {url.AbsoluteUri}: {failure}";
+            Trouble = failure is null || (Trouble is null && _failures < FailuresInARow) ? null : $"{Fails} {url.AbsoluteUri}: {failure}";
         }
     }
 }

@@ -8,10 +8,12 @@ internal static class Dependents
 {
     /// <summary>Returns the units whose stop also stops this unit.</summary>
     public static ImmutableArray<string> ReadNeeds(string name, UnitFile file) =>
-    [
-        .. file.Options.Where(option => option is { Section: "Unit", Name: "Requires" or "Requisite" or "BindsTo" or "BindTo" or "PartOf" })
-            .SelectMany(option => XFleetSpecifiers.Expand(option.Value, name).Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)),
-    ];
+        [.. ReadNames(name, file, "Requires", "Requisite", "BindsTo", "BindTo", "PartOf")];
+
+    /// <summary>Returns the units that these settings of [Unit] name.</summary>
+    public static IEnumerable<string> ReadNames(string name, UnitFile file, params string[] settings) =>
+        file.Options.Where(option => option.Section == "Unit" && settings.Contains(option.Name))
+            .SelectMany(option => XFleetSpecifiers.Expand(option.Value, name).Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
 
     /// <summary>Returns the names of the timer, the socket and the path that would start this service.</summary>
     public static IEnumerable<string> TriggersOf(string name) =>

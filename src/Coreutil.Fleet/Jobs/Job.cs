@@ -25,6 +25,16 @@ public sealed record Job
     /// <summary>The machines where a global unit has another file, with its hash.</summary>
     public ImmutableSortedDictionary<string, string> Exceptions { get; init; } = JobVersion.NoExceptions;
 
+    /// <summary>The runs of a job or a timer.</summary>
+    public RunRecord Runs { get; init; } = RunRecord.Empty;
+
+    public RepairRecord? Repairs { get; init; }
+
+    public ApplicationSettings Application => Requirements.Application;
+
+    /// <summary>The run of the present file of a unit with <c>Once=true</c>. Null if it has not begun, and for other units.</summary>
+    public UnitRun? OnlyRun => Application.OnceHash is { } hash ? Runs.RunOf(hash) : null;
+
     public JobVersion Version => new(Unit.Hash, Exceptions);
 
     public bool IsGlobal => Requirements.IsGlobal;
@@ -46,4 +56,8 @@ public sealed record Job
 }
 
 /// <summary>The normalised text of a unit file, with its SHA-1 in hexadecimal. The hash is the key under which the file is stored.</summary>
-public sealed record StoredUnit(string Hash, string Text);
+public sealed record StoredUnit(string Hash, string Text)
+{
+    /// <summary>True if the file has <see cref="ApplicationSettings"/>.</summary>
+    public bool NeedsNewerFleetd => ApplicationSettings.FindUsed(new(UnitText.Read(Text))) is not null;
+}

@@ -9,11 +9,18 @@ public sealed record XFleetRequirements
 {
     public const string Section = "X-Fleet";
 
+    /// <summary>
+    /// A requirement that no machine has. An older fleetd reads it in every unit with <see cref="ApplicationSettings"/>, so it does not
+    /// run a unit whose settings it would ignore.
+    /// </summary>
+    public const string NewerFleetd = "fleetd=newer";
+
     /// <summary>The settings of the section. fleet ignores all others.</summary>
     public static ImmutableArray<string> Names { get; } =
     [
         "MachineID", "X-ConditionMachineID", "X-ConditionMachineBootID", "MachineOf", "X-ConditionMachineOf", "MachineMetadata",
         "X-ConditionMachineMetadata", "Conflicts", "X-Conflicts", "Replaces", "Global", "Sticky", "Memory", "Check", "Announce", "AnnouncePort", "AnnounceDelaySec",
+        .. ApplicationSettings.Names, SecretPins.Setting,
     ];
 
     // This field must come first, because the following initialisers use it and run in textual order.
@@ -45,7 +52,7 @@ public sealed record XFleetRequirements
     /// <summary>The unit keeps its machine until a user unloads it.</summary>
     public bool IsSticky { get; init; }
 
-    /// <summary>The unit is a command that ends: a oneshot service that does not remain active.</summary>
+    /// <summary>The unit is a command that ends: a job, or a oneshot service that does not remain active.</summary>
     public bool IsOneTime { get; init; }
 
     /// <summary>The units whose stop also stops this unit.</summary>
@@ -58,6 +65,8 @@ public sealed record XFleetRequirements
 
     public ServiceSettings Service { get; init; }
 
+    public ApplicationSettings Application { get; init; } = ApplicationSettings.None;
+
     /// <summary>Describes the first invalid value among coreutil's settings. Such a setting has no effect.</summary>
     private string? Mistake { get; init; }
 
@@ -69,6 +78,11 @@ public sealed record XFleetRequirements
             .SelectMany(option => SplitQuoted(XFleetSpecifiers.Expand(option.Value, unitName)), (option, value) => (option.Name, Value: value))
             .ToLookup(option => option.Name, option => option.Value, StringComparer.Ordinal);
         var (service, mistake) = ServiceSettings.Read(Last);
+        var (application, misuse) = ApplicationSettings.Read(unitName, file);
+        bool isOneshot = file.Value("Service", "Type") == "oneshot" && !IsTruthy(file.Value("Service", "RemainAfterExit"));
+
+        // An older fleetd copies its own view of a template into a new instance.
+        var metadata = values["MachineMetadata"].Where(pair => application.Used is null || pair != NewerFleetd);
         ulong? memory = SizeText.Parse(Last("Memory") ?? "0");
         return new()
         {
@@ -77,17 +91,18 @@ public sealed record XFleetRequirements
             Conflicts = Words(values["Conflicts"].Concat(values["X-Conflicts"])
                 .SelectMany(value => value.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))),
             Replaces = Words(values["Replaces"]),
-            Metadata = ReadMetadata(values["MachineMetadata"].Concat(values["X-ConditionMachineMetadata"])),
+            Metadata = ReadMetadata(metadata.Concat(values["X-ConditionMachineMetadata"])),
             IsGlobal = IsTruthy(values["Global"].LastOrDefault()),
             IsSticky = IsTruthy(Last("Sticky")),
-            IsOneTime = file.Value("Service", "Type") == "oneshot" && !IsTruthy(file.Value("Service", "RemainAfterExit")),
+            IsOneTime = isOneshot || application.IsJob,
             Resources = Resources.Read(memory ?? 0, file),
             Needs = Dependents.ReadNeeds(unitName, file),
             Triggered = Dependents.ReadTriggered(unitName, file),
             Service = service,
+            Application = application,
             Mistake = memory is null ? $"Memory={Last("Memory")} is not a size such as 512M"
                 : Last("Sticky") is { } sticky && !IsTruthy(sticky) && !IsFalsy(sticky) ? $"Sticky={sticky} is not true or false"
-                : mistake,
+                : mistake ?? misuse,
         };
 
         // A value with %i is incomplete in a template.

@@ -38,7 +38,7 @@ internal sealed partial class XFleetValueWarnings(string unit, UnitOption rule)
         }
 
         // In a URL, a percent sign begins an encoded byte.
-        if (Kind != "Check" && UnknownSpecifier().Match(rule.Value) is { Success: true } specifier)
+        if (Kind is not ("Check" or "Fetch") && UnknownSpecifier().Match(rule.Value) is { Success: true } specifier)
         {
             return $"fleet does not replace {specifier.Value} here: use %i, %n, %N or %p";
         }

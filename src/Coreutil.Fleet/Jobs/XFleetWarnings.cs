@@ -17,7 +17,7 @@ public static class XFleetWarnings
     {
         var options = ReadOptions(TypedUnitFile.Tidy(text));
         Rule[] rules = [.. options.Where(rule => rule.Option.Section == Section && XFleetRequirements.Names.Contains(rule.Option.Name))];
-        var requirements = XFleetRequirements.Read(unit, new([.. rules.Select(rule => rule.Option)]));
+        var requirements = XFleetRequirements.Read(unit, new([.. options.Select(rule => rule.Option)]));
         string instance = UnitName.IsTemplate(unit) ? $"{UnitName.Prefix(unit)}@%i.{UnitName.Suffix(unit)}" : unit;
         var byKind = rules.ToLookup(rule => rule.Kind);
         var counting = byKind.ToDictionary(same => same.Key, FindCounting);
@@ -95,7 +95,7 @@ public static class XFleetWarnings
     /// <summary>Returns the one line that counts for a setting with a single value, and null for a list.</summary>
     private static Rule? FindCounting(IGrouping<string, Rule> same) => same.Key switch
     {
-        "MachineOf" or "MachineMetadata" or "Conflicts" or "Replaces" => null,
+        "MachineOf" or "MachineMetadata" or "Conflicts" or "Replaces" or "Credential" or "Fetch" or SecretPins.Setting => null,
         "MachineID" => same.MinBy(rule => XFleetRequirements.Names.IndexOf(rule.Option.Name)),
         _ => same.Last(),
     };
@@ -108,6 +108,8 @@ public static class XFleetWarnings
     {
         "AnnouncePort" or "AnnounceDelaySec" when !isAnnounced => "this has no effect without Announce=: add that, or remove the line",
         "Sticky" when requirements is { IsSticky: true, IsGlobal: true } => "this has no effect on a global unit: remove the line",
+        "MoveAfterRestarts" when requirements.IsGlobal || requirements.IsSticky || requirements.MachineId is not null =>
+            "this has no effect on a unit with Global=, Sticky= or MachineID=, which cannot move: remove the line",
         _ => null,
     };
 

@@ -5,7 +5,7 @@ namespace Coreutil.Fleet.Machines;
 /// <summary>A machine in the cluster. Metadata set through the API overrides the configured metadata.</summary>
 public sealed record MachineState
 {
-    public const int CurrentRevision = 2;
+    public const int CurrentRevision = 3;
 
     public required string Id { get; init; }
 
@@ -30,7 +30,7 @@ public sealed record MachineState
 
     /// <summary>
     /// The additions of coreutil that the machine's fleetd knows. Revision 1 is that of d8eabb7 and caacb7b. Revision 2 publishes the
-    /// results of starts, and its engine carries out restarts.
+    /// results of starts, and its engine carries out restarts. Revision 3 knows secrets, downloads, jobs and repair.
     /// </summary>
     public int Revision { get; init; } = CurrentRevision;
 
@@ -38,6 +38,9 @@ public sealed record MachineState
     /// Null while fleetd runs. An ending fleetd names the units that it may have started, because it will start no others.
     /// </summary>
     public ImmutableArray<string>? LeavesWith { get; init; }
+
+    /// <summary>The ID of the machine's key for secrets, or null if it has none.</summary>
+    public string? SecretKeyId { get; init; }
 
     /// <summary>The address where other machines reach its API, or null.</summary>
     public string? ApiAddress { get; init; }

@@ -75,7 +75,8 @@ internal static class Survey
 
     private static IEnumerable<UnitRow> UnitsOf(RegistrySnapshot snapshot, HashSet<string> lost)
     {
-        var board = new Board(ClusterState.Of(snapshot));
+        var cluster = ClusterState.Of(snapshot);
+        var board = new Board(cluster);
         var globals = snapshot.Machines.Keys.SelectMany(id => board.UnitsOn(id).Where(job => job.IsGlobal).Select(job => (job.Name, Id: id)))
             .ToLookup(place => place.Name, place => place.Id, StringComparer.Ordinal);
         var shown = new HashSet<(string Unit, string Machine)>();
@@ -93,7 +94,8 @@ internal static class Survey
             foreach (string id in places)
             {
                 shown.Add((job.Name, id));
-                yield return UnitOn(snapshot, board, job.Name, id, isWanted, isLaunched: job.IsGlobal || job.LaunchedOn == id);
+                var row = UnitOn(snapshot, board, job.Name, id, isWanted, isLaunched: job.IsGlobal || job.LaunchedOn == id);
+                yield return UnitRows.WithRuns(row, job, cluster);
             }
         }
 

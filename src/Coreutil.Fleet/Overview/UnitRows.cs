@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
@@ -19,6 +20,23 @@ internal static class UnitRows
         return new(
             published.UnitName, published.MachineId, isWanted, state, published.State.Restarts,
             published.Container is { } container ? $"{detail}, container {container}" : detail);
+    }
+
+    /// <summary>Adds what the state of a unit does not show: the result of a job, and what the machine waits for.</summary>
+    public static UnitRow WithRuns(UnitRow row, Job job, ClusterState cluster)
+    {
+        if (cluster.NoteOf(job, row.Machine) is { } note)
+        {
+            return row with { State = note.IsFinal && row.State == UnitRow.Starting ? UnitRow.Failed : row.State, Detail = note.Text };
+        }
+
+        return (row.IsWanted ? cluster.AsSeen(job.OnlyRun) : null) switch
+        {
+            null => row,
+            { Result: RunResult.Running } run => row with { State = UnitRow.Running, Detail = run.Outcome },
+            { Result: RunResult.Succeeded } run => row with { IsWanted = false, State = UnitRow.Stopped, Detail = run.Outcome },
+            var run => row with { State = UnitRow.Failed, Detail = run.Outcome },
+        };
     }
 
     private static string StateOf(PublishedState published, bool isWanted, bool isLaunched, IEnumerable<Job> neighbours)
@@ -76,9 +94,6 @@ internal static class UnitRows
         }
 
         var file = new UnitFile(UnitText.Read(job.Unit.Text));
-        return file.Options.Where(option => option is { Section: "Unit", Name: "Requires" or "Wants" or "BindsTo" or "OnFailure" })
-            .Select(option => XFleetSpecifiers.Expand(option.Value, job.Name))
-            .SelectMany(names => names.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
-            .Contains(name);
+        return Dependents.ReadNames(job.Name, file, "Requires", "Wants", "BindsTo", "OnFailure").Contains(name);
     }
 }

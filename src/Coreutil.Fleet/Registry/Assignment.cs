@@ -25,4 +25,8 @@ public sealed record UnitOrder(DesiredUnit Unit, string? TargetMachine);
 
 /// <summary>The holder of the engine's lease.</summary>
 /// <param name="Layout">Null: the leader is new and has not written assignments yet.</param>
-public sealed record LeaseHolder(string MachineId, int Version, RegistryLayout? Layout);
+public sealed record LeaseHolder(string MachineId, int Version, RegistryLayout? Layout)
+{
+    /// <summary>The engine does not know <see cref="ApplicationSettings"/>.</summary>
+    public bool IsOlder { get; init; }
+}

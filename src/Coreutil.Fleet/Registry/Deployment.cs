@@ -31,6 +31,9 @@ public sealed record DeployPlan(
     /// <summary>A plan is one value in etcd.</summary>
     public const int MaxSteps = 2500;
 
+    /// <summary>The new value of a secret that the steps bring to their units. New units get it when the deployment is done.</summary>
+    public SecretChange? Secret { get; init; }
+
     /// <summary>
     /// Returns the old file of a template. If the deployment has created the template, that is the file of most instances.
     /// </summary>
@@ -62,6 +65,10 @@ public sealed record DeployStep(
     string Unit, string To, ImmutableArray<string> Healthy, TargetState Target, bool RunsOnce, string? From = null, string? Machine = null,
     bool WasSticky = false)
 {
+    /// <summary>No step begins before the steps of lower stages are healthy. Only a deployment with jobs has several stages.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int Stage { get; init; }
+
     public static DeployStep Replacing(Job job, string to) =>
         new(job.Name, to, Healthy: [], job.TargetState, job.RunsOnce, job.Unit.Hash, WasSticky: job.Requirements.IsSticky);
 

@@ -62,22 +62,12 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
 
     public async Task<UnitOrder?> ReadOrderAsync(string name, string machineId, CancellationToken cancel)
     {
-        KeyNode job;
-        try
-        {
-            job = (await keys.GetAsync(paths.Job(name), new(IsRecursive: true, IsQuorum: true), cancel)).Node;
-        }
-        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
-        {
-            return null;
-        }
-
-        var leaves = RegistryTree.Flatten(job, paths.Root);
+        var leaves = await ReadJobKeysAsync(name, cancel);
         return Value(paths.JobObject(name)) is { } stored && RegistryJson.ReadJobVersion(stored)?.On(machineId) is { } hash
             ? new(new(name, hash, TargetStateNames.Parse(Value(paths.TargetState(name))) ?? TargetState.Inactive), Value(paths.Target(name)))
             : null;
 
-        string? Value(string key) => leaves.TryGetValue(key[(paths.Root.Length + 1)..], out var leaf) ? leaf.Value : null;
+        string? Value(string key) => leaves.GetValueOrDefault(key)?.Value;
     }
 
     public async Task<ulong> ScheduleAsync(string name, string machineId, CancellationToken cancel)
@@ -235,7 +225,7 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
         string? stored = await TryReadAsync(paths.EngineVersion, new(), cancel);
         if (stored is not null && (!int.TryParse(stored, NumberStyles.Integer, CultureInfo.InvariantCulture, out int current) || current >= version))
         {
-            return current == version;
+            return current == version || current == BarringVersion;
         }
 
         try
@@ -265,6 +255,11 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
 
     private async Task StoreUnitAsync(StoredUnit unit, CancellationToken cancel)
     {
+        if (unit.NeedsNewerFleetd)
+        {
+            await keys.SetAsync(paths.NewerUnits, "true", new(), cancel);
+        }
+
         try
         {
             await keys.SetAsync(paths.Unit(unit.Hash), RegistryJson.WriteUnit(unit), new(PrevExist: false), cancel);

@@ -8,7 +8,7 @@ namespace Coreutil.Fleet.Registry;
 /// The shared data of the cluster. Reads come from a mirror that a watch keeps up to date. <see cref="Snapshot"/> contains the writes of the API and engine
 /// methods when these return.
 /// </summary>
-public interface IRegistry
+public interface IRegistry : IApplicationRegistry
 {
     RegistrySnapshot Snapshot { get; }
 

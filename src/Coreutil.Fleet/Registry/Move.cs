@@ -1,17 +1,29 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 
 namespace Coreutil.Fleet.Registry;
 
-/// <summary>The one move of a drain or a rebalance that is under way in the cluster.</summary>
+/// <summary>The one move of a drain, a rebalance or a repair that is under way in the cluster.</summary>
 /// <param name="Units">A unit, and the units that <c>MachineOf=</c> ties to it.</param>
 /// <param name="Healthy">The units that were healthy before. The move ends when they are healthy again.</param>
 /// <param name="HasLeft">The old machine has released all units. They may return to it if no other machine fits any more.</param>
 /// <param name="Failure">Why the move has failed. It is then the way back of the units, or To equals From if they stay.</param>
 /// <param name="IsProposed">A client has asked for the move. Nothing stops until the engine has admitted it.</param>
+/// <param name="IsRepair">A unit has reached its <c>MoveAfterRestarts=</c>.</param>
 public sealed record Move(
     ImmutableArray<string> Units, ImmutableArray<string> Healthy, string From, string To, bool IsDrain, bool HasLeft = false,
-    string? Failure = null, StopLimits? Limits = null, bool IsProposed = false)
+    string? Failure = null, StopLimits? Limits = null, bool IsProposed = false,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool IsRepair = false)
 {
+    /// <summary>Why a unit of the move leaves its machine.</summary>
+    [JsonIgnore]
+    public string Purpose => this switch
+    {
+        { IsRepair: true } => "a unit keeps failing there, and has MoveAfterRestarts=",
+        { IsDrain: true } => "its machine is drained",
+        _ => "a rebalance moves it",
+    };
+
     public bool Takes(string unit, string machineId) => !IsProposed && !HasLeft && machineId == From && Units.Contains(unit);
 
     /// <summary>True for the same move at any stage.</summary>

@@ -1,10 +1,11 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Coreutil.Fleet.Jobs;
 
 namespace Coreutil.Fleet.Registry;
 
-/// <summary>The values of the keys of deployments, moves and restarts. Upstream fleet has no such keys.</summary>
+/// <summary>The values of the keys of operations, runs and secrets. Upstream fleet has no such keys.</summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true, UseStringEnumConverter = true)]
@@ -13,6 +14,10 @@ namespace Coreutil.Fleet.Registry;
 [JsonSerializable(typeof(Move))]
 [JsonSerializable(typeof(Drain))]
 [JsonSerializable(typeof(Restart))]
+[JsonSerializable(typeof(RunRecord))]
+[JsonSerializable(typeof(RepairRecord))]
+[JsonSerializable(typeof(SupplyNote))]
+[JsonSerializable(typeof(SealedSecret))]
 internal sealed partial class OperationJson : JsonSerializerContext
 {
     /// <summary>A damaged deployment counts as halted, so that it neither changes a unit nor blocks the next deployment.</summary>
@@ -32,6 +37,9 @@ internal sealed partial class OperationJson : JsonSerializerContext
 
     public static Restart? ReadRestart(string? text) =>
         TryRead(text, Default.Restart) is { } restart && !restart.Units.Contains(null!) ? restart : null;
+
+    public static RunRecord ReadRuns(string? text) =>
+        text is null ? Jobs.RunRecord.Empty : TryRead(text, Default.RunRecord) ?? Jobs.RunRecord.Damaged;
 
     public static T? TryRead<T>(string? text, JsonTypeInfo<T> type)
         where T : class

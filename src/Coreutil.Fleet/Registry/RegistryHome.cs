@@ -48,13 +48,17 @@ public sealed class RegistryHome(EtcdHttpClient http, RegistryKeys paths, ApiVer
 
     private static string Word(ApiVersion version) => version == ApiVersion.V2 ? "v2" : "v3";
 
+    /// <summary>The version of the engines can expire, and upstream fleet writes no epoch.</summary>
+    private async Task<bool> HasRegistryAsync(IKeysApi keys, CancellationToken cancel) =>
+        (await TryReadAsync(keys, paths.EngineVersion, cancel) ?? await TryReadAsync(keys, paths.Epoch, cancel)) is not null;
+
     /// <summary>Uses the store that has the registry. The record decides only before there is a registry, because anybody may be able to write it.</summary>
     private async Task<IKeysApi> FindInBothAsync(GatewayKeys store, bool isMember, CancellationToken cancel)
     {
         string? record = await TryReadAsync(store, paths.Api, cancel);
         bool hasV2 = await ApiDetection.HasV2Async(http, cancel);
-        bool isInV2 = hasV2 && await TryReadAsync(new KeysApi(http), paths.EngineVersion, cancel) is not null;
-        bool isInV3 = await TryReadAsync(store, paths.EngineVersion, cancel) is not null;
+        bool isInV2 = hasV2 && await HasRegistryAsync(new KeysApi(http), cancel);
+        bool isInV3 = await HasRegistryAsync(store, cancel);
         var chosen = (isInV2, isInV3) switch
         {
             (true, true) => throw new RegistryConflictException(
@@ -68,6 +72,13 @@ public sealed class RegistryHome(EtcdHttpClient http, RegistryKeys paths, ApiVer
             throw new RegistryConflictException(
                 $"etcd_api is {Word(wanted)}, but the machines of {paths.Root} use the API {Word(chosen)} of etcd: set etcd_api to auto or {Word(chosen)}. "
                 + $"If no fleetd uses it any more, run: etcdctl --etcd-api v3 rm {paths.Api}");
+        }
+
+        if (chosen == ApiVersion.V2 && !hasV2 && record == "v2")
+        {
+            throw new RegistryConflictException(
+                $"the machines of {paths.Root} use the API v2, which this etcd does not serve: start etcd 3.5 or older with --enable-v2, "
+                + "and move the registry as docs/etcd3.md describes");
         }
 
         if (isMember && record != Word(chosen))

@@ -7,6 +7,7 @@ using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Units;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -23,6 +24,9 @@ internal static class RegistryJson
     private const string RevisionMember = "x-revision";
     private const string LeavingMember = "x-leaving";
     private const string StartMember = "x-start";
+    private const string FailuresMember = "x-failures";
+    private const string KeyMember = "x-secret-key";
+    private const string TextMember = "x-text";
     private static readonly JsonWriterOptions _options = new() { Encoder = GoJsonEncoder.Instance };
 
     public static string WriteMachine(MachineState machine) => Write(json =>
@@ -39,6 +43,11 @@ internal static class RegistryJson
         {
             json.WriteString(InstanceMember, machine.Instance);
             json.WriteNumber(RevisionMember, machine.Revision);
+        }
+
+        if (machine.SecretKeyId is { } keyId)
+        {
+            json.WriteString(KeyMember, keyId);
         }
 
         if (machine.LeavesWith is { } kept)
@@ -67,11 +76,24 @@ internal static class RegistryJson
         IsNative = root.TryGetProperty(InstanceMember, out _),
         Revision = root.TryGetProperty(RevisionMember, out var revision) ? revision.GetInt32() : 1,
         LeavesWith = ReadNames(root, LeavingMember),
+        SecretKeyId = Text(root, KeyMember),
     });
 
-    public static string WriteUnit(StoredUnit unit) => Write(json => json.WriteString("Raw", unit.Text));
+    /// <summary>An older fleetd reads only <c>Raw</c>. For a unit with settings that it does not know, no machine fits that text.</summary>
+    public static string WriteUnit(StoredUnit unit) => Write(json =>
+    {
+        if (!unit.NeedsNewerFleetd)
+        {
+            json.WriteString("Raw", unit.Text);
+            return;
+        }
 
-    public static string? ReadUnit(string text) => Read(text, root => Text(root, "Raw"));
+        var unmet = new UnitOption(XFleetRequirements.Section, "MachineMetadata", XFleetRequirements.NewerFleetd);
+        json.WriteString("Raw", new UnitFile(UnitText.Read(unit.Text).Add(unmet)).Serialise());
+        json.WriteString(TextMember, unit.Text);
+    });
+
+    public static string? ReadUnit(string text) => Read(text, root => Text(root, TextMember) ?? Text(root, "Raw"));
 
     /// <summary>Writes a job's object. The hash is an array of twenty numbers, as Go encodes a [20]byte.</summary>
     public static string WriteJobObject(string name, JobVersion version) => Write(json =>
@@ -111,6 +133,11 @@ internal static class RegistryJson
         RestartsJson.Write(json, state.State.Restarts);
         TroubleJson.Write(json, state.Trouble);
         ContainerJson.Write(json, state.Container);
+        if (state.Failures > 0)
+        {
+            json.WriteNumber(FailuresMember, state.Failures);
+        }
+
         if (state.Start is { } start)
         {
             json.WriteString(StartMember, start.ToString());
@@ -126,6 +153,7 @@ internal static class RegistryJson
         Trouble = TroubleJson.Read(root),
         Container = ContainerJson.Read(root),
         Start = Enum.TryParse(Text(root, StartMember), out StartResult start) ? start : null,
+        Failures = root.TryGetProperty(FailuresMember, out var failures) ? failures.GetInt32() : 0,
     });
 
     public static string WriteDeparture(Departure departure) => Write(json =>
@@ -151,6 +179,7 @@ internal static class RegistryJson
     {
         json.WriteString("MachineID", machineId);
         json.WriteNumber("Version", version);
+        json.WriteNumber(RevisionMember, MachineState.CurrentRevision);
         switch (layout)
         {
             case RegistryLayout.Native:
@@ -169,8 +198,11 @@ internal static class RegistryJson
         Read(text, root => new LeaseHolder(
             Text(root, "MachineID") ?? "",
             root.TryGetProperty("Version", out var version) ? version.GetInt32() : 0,
-            !root.TryGetProperty(NativeMember, out var native) ? RegistryLayout.Original : native.ValueKind == JsonValueKind.True ? RegistryLayout.Native : null))
-        ?? new(text, 0, RegistryLayout.Original);
+            !root.TryGetProperty(NativeMember, out var native) ? RegistryLayout.Original : native.ValueKind == JsonValueKind.True ? RegistryLayout.Native : null)
+        {
+            IsOlder = !root.TryGetProperty(RevisionMember, out _),
+        })
+        ?? new(text, 0, RegistryLayout.Original) { IsOlder = true };
 
     public static string WriteAssignment(Assignment assignment) => Write(json =>
     {

@@ -1,8 +1,10 @@
+using Coreutil.Fleet.Jobs;
+
 namespace Coreutil.Fleet.Registry;
 
 /// <summary>
 /// The names of all keys, in the layout of fleet 1.0. Additional keys of coreutil start with <c>x-</c>. They are only in places that upstream fleet does not
-/// read: beside its directories, and inside the directory of a machine.
+/// read: beside its directories, and inside the directory of a machine or a job.
 /// </summary>
 public sealed class RegistryKeys(string prefix)
 {
@@ -43,6 +45,19 @@ public sealed class RegistryKeys(string prefix)
     /// <summary>Exists for a short time after an operator confirmed this registry.</summary>
     public string Adopted => $"{Root}/x-registry/adopted";
 
+    /// <summary>Exists since the first unit that only a fleetd of revision 3 can place.</summary>
+    public string NewerUnits => $"{Root}/x-registry/newer-units";
+
+    public string Secret(string name) => $"{Root}/x-secrets/{name}";
+
+    /// <summary>The ID of the version that new units get.</summary>
+    public string CurrentSecret(string name) => $"{Secret(name)}/current";
+
+    public string SecretValue(SecretVersion version) => $"{Secret(version.Name)}/{version.Id}";
+
+    /// <summary>Exists while the machine cannot load the unit, because a download or a secret is missing.</summary>
+    public string SupplyNote(string name, string machineId) => $"{Root}/x-supplies/{name}/{machineId}";
+
     /// <summary>One slot in the ring of recent events.</summary>
     public string Events(ulong slot) => $"{Root}/x-events/{slot}";
 
@@ -81,6 +96,11 @@ public sealed class RegistryKeys(string prefix)
     public string Target(string name) => $"{Root}/job/{name}/target";
 
     public string Heartbeat(string name) => $"{Root}/job/{name}/job-state";
+
+    /// <summary>The runs of a job or a timer. The key is destroyed together with the unit.</summary>
+    public string Runs(string name) => $"{Root}/job/{name}/x-runs";
+
+    public string Repairs(string name) => $"{Root}/job/{name}/x-repairs";
 
     public string State(string name, string machineId) => $"{Root}/states/{name}/{machineId}";
 

@@ -41,6 +41,15 @@ public sealed record RegistrySnapshot
 
     public Move? Move { get; init; }
 
+    public ImmutableSortedDictionary<string, StoredSecret> Secrets { get; init; } = Sorted<StoredSecret>();
+
+    /// <summary>Why machines cannot load units yet, by unit and machine.</summary>
+    public ImmutableSortedDictionary<string, IReadOnlyDictionary<string, SupplyNote>> SupplyNotes { get; init; } =
+        Sorted<IReadOnlyDictionary<string, SupplyNote>>();
+
+    /// <inheritdoc cref="RegistryKeys.NewerUnits"/>
+    public bool HasNewerUnits { get; init; }
+
     /// <summary>The latest deployments by number. Only the last one can be under way.</summary>
     public ImmutableSortedDictionary<int, Deployment> Deployments { get; init; } = ImmutableSortedDictionary<int, Deployment>.Empty;
 
@@ -66,6 +75,9 @@ public sealed record RegistrySnapshot
 
     /// <summary>The registry lost its data recently. Machines may still have to publish the units that they run.</summary>
     public bool IsSettling { get; init; }
+
+    /// <summary>Returns the version that a new unit gets, or null if the secret is not set.</summary>
+    public SecretVersion? CurrentSecret(string name) => Secrets.GetValueOrDefault(name)?.Current;
 
     public IEnumerable<PublishedState> StatesOf(string unit) => StatesByUnit.TryGetValue(unit, out var states) ? states.Values : [];
 
@@ -115,6 +127,9 @@ public sealed record PublishedState(string UnitName, string MachineId, UnitState
     /// run, and if the machine's <see cref="MachineState.Revision"/> is 1.
     /// </summary>
     public StartResult? Start { get; init; }
+
+    /// <summary>For a unit with repair settings: its restarts since it was last healthy for a long time.</summary>
+    public int Failures { get; init; }
 }
 
 /// <param name="UnitHash">The unit file of the job, or null if it is unknown.</param>

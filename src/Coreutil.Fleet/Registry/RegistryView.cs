@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using System.Text.Json.Serialization.Metadata;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 
@@ -135,6 +136,8 @@ internal sealed class RegistryView
         var drains = _snapshot.Drains.ToBuilder();
         var restarts = _snapshot.Restarts.ToBuilder();
         var assignments = _snapshot.Assignments.ToBuilder();
+        var secrets = _snapshot.Secrets.ToBuilder();
+        var notes = _snapshot.SupplyNotes.ToBuilder();
         var (move, deployments) = (_snapshot.Move, _snapshot.Deployments);
         foreach (var branch in _dirty)
         {
@@ -171,6 +174,12 @@ internal sealed class RegistryView
                     var restart = OperationJson.ReadRestart(leaves.GetValueOrDefault("").Value);
                     Put(restarts, branch.Name, restart?.Name == branch.Name ? restart : null);
                     break;
+                case "x-secrets":
+                    Put(secrets, branch.Name, leaves.Count > 0 ? ReadSecret(branch.Name, leaves) : null);
+                    break;
+                case "x-supplies":
+                    Put(notes, branch.Name, leaves.Count > 0 ? ReadAll(leaves, OperationJson.Default.SupplyNote) : null);
+                    break;
                 case "x-moves" when branch.Name == "current":
                     move = OperationJson.ReadMove(leaves.GetValueOrDefault("").Value);
                     break;
@@ -201,6 +210,9 @@ internal sealed class RegistryView
             Assignments = assignments.ToImmutable(),
             Drains = drains.ToImmutable(),
             Restarts = restarts.ToImmutable(),
+            Secrets = secrets.ToImmutable(),
+            SupplyNotes = notes.ToImmutable(),
+            HasNewerUnits = _branches.GetValueOrDefault(new("x-registry", "newer-units")) is { Count: > 0 },
             Move = move,
             Deployments = deployments,
             Epoch = _branches.GetValueOrDefault(new("x-registry", "epoch"))?.GetValueOrDefault("").Value,
@@ -274,6 +286,8 @@ internal sealed class RegistryView
             LaunchedOn = Value("job-state"),
             CreatedIndex = stored.CreatedIndex,
             Requirements = requirements,
+            Runs = OperationJson.ReadRuns(Value("x-runs")),
+            Repairs = OperationJson.TryRead(Value("x-repairs"), OperationJson.Default.RepairRecord),
         }, null);
 
         string? Value(string part) => leaves.TryGetValue(part, out var key) ? key.Value : null;
@@ -283,6 +297,29 @@ internal sealed class RegistryView
         .Select(leaf => RegistryJson.ReadState(unit, leaf.Key, leaf.Value.Value))
         .OfType<PublishedState>()
         .ToImmutableSortedDictionary(state => state.MachineId, state => state, StringComparer.Ordinal);
+
+    private static StoredSecret ReadSecret(string name, Dictionary<string, MirroredKey> leaves)
+    {
+        var times = ReadAll(leaves, OperationJson.Default.SealedSecret).ToDictionary(value => value.Key, value => value.Value.Time);
+        bool hasCurrent = leaves.TryGetValue("current", out var current) && times.ContainsKey(current.Value);
+        return new(hasCurrent ? new(name, current.Value) : null, times);
+    }
+
+    /// <summary>Leaves out the keys whose values are not of this type.</summary>
+    private static Dictionary<string, T> ReadAll<T>(Dictionary<string, MirroredKey> leaves, JsonTypeInfo<T> type)
+        where T : class
+    {
+        var all = new Dictionary<string, T>(StringComparer.Ordinal);
+        foreach (var (leaf, key) in leaves)
+        {
+            if (OperationJson.TryRead(key.Value, type) is { } value)
+            {
+                all[leaf] = value;
+            }
+        }
+
+        return all;
+    }
 
     private static void Put<T>(ImmutableSortedDictionary<string, T>.Builder all, string name, T? value)
         where T : class

@@ -38,13 +38,16 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
     /// <summary>
     /// A restart stops its unit only through the orders of the machine. The desired state stays "launched", so the unit starts again as
     /// soon as the restart goes on or is gone. The dependents keep their orders, because the agent starts them only after the unit.
+    /// A timer, socket or path is only loaded too while its service is not on the machine.
     /// </summary>
     private static ImmutableArray<Job> UnitsOn(string machineId, Board board, ClusterState state)
     {
         var stopping = state.Restarts.Where(restart => restart.Stage == RestartStage.Stopping && restart.Machine == machineId);
         string[] stopped = [.. stopping.Select(restart => restart.Unit)];
         var units = board.UnitsOn(machineId);
-        return [.. units.Select(job => stopped.Contains(job.Name) ? job with { TargetState = TargetState.Loaded } : job)];
+        return [.. units.Select(job => IsHeld(job) ? job with { TargetState = TargetState.Loaded } : job)];
+
+        bool IsHeld(Job job) => stopped.Contains(job.Name) || Ties.FindAbsentService(job, machineId, state, board) is not null;
     }
 
     /// <summary>

@@ -14,12 +14,20 @@ internal sealed class Board
     private readonly SortedSet<(int Load, string MachineId)> _byLoad =
         new(Comparer<(int Load, string MachineId)>.Create((one, other) => one.Load != other.Load ? one.Load.CompareTo(other.Load) : string.CompareOrdinal(one.MachineId, other.MachineId)));
 
+    private readonly ImmutableSortedDictionary<string, Job> _jobs;
+
+    // The timers, sockets and paths with their services, in both directions.
+    private readonly Dictionary<string, List<Job>> _partners = new(StringComparer.Ordinal);
+
+    // The jobs whose machine differs from that in the state. Null: the job has none.
+    private readonly Dictionary<string, string?> _moved = new(StringComparer.Ordinal);
+
     // Counted on first use, because most passes place no unit.
     private Spread? _spread;
 
     public Board(ClusterState state)
     {
-        Machines = state.Machines;
+        (Machines, _jobs) = (state.Machines, state.Jobs);
         foreach (var job in state.Jobs.Values.Where(job => job.TargetState != TargetState.Inactive))
         {
             if (job.IsGlobal)
@@ -29,6 +37,11 @@ internal sealed class Board
             else if (job.TargetMachine is { } machineId)
             {
                 PlacedOn(machineId).Add(job);
+            }
+
+            if (!job.IsGlobal && Ties.ServiceOf(job, _jobs) is { TargetState: not TargetState.Inactive } service)
+            {
+                Tie(job, service);
             }
         }
 
@@ -57,11 +70,19 @@ internal sealed class Board
     public IEnumerable<string> MachinesOf(Job job) => job.IsGlobal ? Machines.Keys.Where(id => On(id).Has(job.Name))
         : job.TargetMachine is { } machineId ? [machineId] : [];
 
-    /// <summary>Returns the job, and all jobs of the machine that <c>MachineOf=</c> ties to it in either direction.</summary>
+    /// <summary>Returns the service of a timer, socket or path, or the triggers of a service (<see cref="Ties"/>).</summary>
+    public IReadOnlyList<Job> PartnersOf(Job job) => _partners.TryGetValue(job.Name, out var partners) ? partners : Array.Empty<Job>();
+
+    public string? MachineOf(Job job) => _moved.GetValueOrDefault(job.Name, job.TargetMachine);
+
+    /// <summary>True if the unit has a machine, or needs none.</summary>
+    public bool IsPlaced(string name) => _jobs.TryGetValue(name, out var job) && (job.IsGlobal || MachineOf(job) is not null);
+
+    /// <summary>Returns the job, and all jobs of the machine that <c>MachineOf=</c> or a trigger ties to it in either direction.</summary>
     public ImmutableArray<Job> GroupOf(Job job, string machineId) => GroupOf(job, one => PeersOf(one, JobsOn(machineId)));
 
     /// <summary>
-    /// Returns the jobs of the machine in groups that must move together, because of <c>MachineOf=</c> or <c>Requires=</c>.
+    /// Returns the jobs of the machine in groups that must move together, because of <c>MachineOf=</c>, <c>Requires=</c> or a trigger.
     /// </summary>
     public IEnumerable<ImmutableArray<Job>> GroupsOn(string machineId)
     {
@@ -129,6 +150,7 @@ internal sealed class Board
     public void Place(Job job, string machineId)
     {
         PlacedOn(machineId).Add(job);
+        _moved[job.Name] = machineId;
         _spread?.Add(job.Service, machineId, 1);
         Recount(machineId);
     }
@@ -136,6 +158,7 @@ internal sealed class Board
     public void Take(Job job, string machineId)
     {
         int taken = PlacedOn(machineId).Remove(job.Name) ? 1 : 0;
+        _moved[job.Name] = null;
         _spread?.Add(job.Service, machineId, -taken);
         Recount(machineId);
     }
@@ -157,8 +180,18 @@ internal sealed class Board
 
     private Spread Spread => _spread ??= new(Machines, _placed);
 
-    private static IEnumerable<Job> PeersOf(Job job, UnitIndex jobs) =>
-        jobs.InOrder(job.Requirements.Peers).Concat(jobs.FollowersOf(job.Name));
+    private IEnumerable<Job> PeersOf(Job job, UnitIndex jobs) =>
+        jobs.InOrder(job.Requirements.Peers.Concat(PartnersOf(job).Select(partner => partner.Name))).Concat(jobs.FollowersOf(job.Name));
+
+    /// <summary>A global service does not follow its trigger.</summary>
+    private void Tie(Job trigger, Job service)
+    {
+        _partners[trigger.Name] = [service, .. PartnersOf(trigger)];
+        if (!service.IsGlobal)
+        {
+            _partners[service.Name] = [.. PartnersOf(service), trigger];
+        }
+    }
 
     private static ImmutableArray<Job> GroupOf(Job job, Func<Job, IEnumerable<Job>> findTied)
     {

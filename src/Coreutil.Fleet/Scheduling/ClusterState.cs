@@ -29,6 +29,9 @@ public sealed record ClusterState(
 
     public ImmutableSortedDictionary<string, string> UnitFiles { get; init; } = RegistrySnapshot.Sorted<string>();
 
+    public ImmutableSortedDictionary<string, IReadOnlyDictionary<string, SupplyNote>> SupplyNotes { get; init; } =
+        RegistrySnapshot.Empty.SupplyNotes;
+
     /// <summary>The restarts that are proposed or under way.</summary>
     public ImmutableArray<Restart> Restarts { get; init; } = [];
 
@@ -50,6 +53,7 @@ public sealed record ClusterState(
             Lost = snapshot.LostMachines,
             Drains = snapshot.Drains,
             UnitFiles = snapshot.UnitFiles,
+            SupplyNotes = snapshot.SupplyNotes,
             Move = hasOperations ? snapshot.Move : null,
             Restarts = hasOperations ? [.. restarts] : [],
             Deployment = deployment,
@@ -79,6 +83,17 @@ public sealed record ClusterState(
     /// <summary>Returns the unit's state on the machine. Returns null if there is none, or if it is the state of another file.</summary>
     public PublishedState? StateOf(Job job, string? machineId) =>
         machineId is not null && States.GetValueOrDefault(job.Name)?.GetValueOrDefault(machineId) is { } state && state.UnitHash == job.Version.On(machineId) ? state : null;
+
+    /// <summary>Returns why the machine cannot load the unit's present file yet, or null.</summary>
+    public SupplyNote? NoteOf(Job job, string? machineId)
+    {
+        var note = machineId is null ? null : SupplyNotes.GetValueOrDefault(job.Name)?.GetValueOrDefault(machineId);
+        return note?.Hash == job.Version.On(machineId ?? "") ? note : null;
+    }
+
+    /// <summary>Returns the run as a user should see it. Nobody may be left to record the loss of its machine.</summary>
+    public UnitRun? AsSeen(UnitRun? run) =>
+        run is { Result: RunResult.Running } && !Machines.ContainsKey(run.Machine) ? run.Lose("its machine does not answer") : run;
 
     /// <summary>Returns the units that belong on the machine.</summary>
     public ImmutableArray<Job> UnitsOn(MachineState machine) => Placement.UnitsOn(

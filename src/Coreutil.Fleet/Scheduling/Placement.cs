@@ -39,7 +39,7 @@ public static class Placement
         return needed <= free ? null : $"not enough memory: {Resources.Size(needed)} needed, {Resources.Size(free)} of {Resources.Size(machine.Memory)} free";
     }
 
-    /// <summary>Checks the conditions of upstream fleet's engine, in its order.</summary>
+    /// <summary>Checks the conditions of upstream fleet's engine, in its order, and what the unit needs of the machine's fleetd.</summary>
     public static string? FindMismatch(Job job, MachineState machine, IEnumerable<Job> neighbours)
     {
         var requirements = job.Requirements;
@@ -51,6 +51,11 @@ public static class Placement
         if (requirements.FirstUnmetMetadata(machine.Metadata) is { } unmet)
         {
             return $"local Machine metadata insufficient: {unmet} is required";
+        }
+
+        if (FindLack(job.Application, machine) is { } lack)
+        {
+            return lack;
         }
 
         if (!requirements.NamesOtherUnits && !neighbours.Any(other => other.Requirements.NamesOtherUnits))
@@ -85,6 +90,28 @@ public static class Placement
 
     // Two units that replace each other stay where they are. As in upstream fleet, only a one-sided Replaces moves a unit.
     public static bool IsReplacedBy(Job job, Job other) => Matches(other.Requirements.Replaces, job) && !Matches(job.Requirements.Replaces, other);
+
+    private static string? FindLack(ApplicationSettings settings, MachineState machine)
+    {
+        if (settings.Used is not { } used)
+        {
+            return null;
+        }
+
+        if (machine.Revision < ApplicationSettings.Revision)
+        {
+            return $"its fleetd is too old for {used}=";
+        }
+
+        if (settings.MissingSecret is { } missing)
+        {
+            return SecretVersion.WhyMissing(missing);
+        }
+
+        return settings.Secrets.FirstOrDefault(secret => secret.KeyId != machine.SecretKeyId) is { } closed
+            ? $"its secret_key_file cannot open the secret {closed.Name}"
+            : null;
+    }
 
     private static bool Matches(ImmutableSortedSet<string> patterns, Job job)
     {

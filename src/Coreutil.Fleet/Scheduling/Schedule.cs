@@ -84,6 +84,7 @@ public static class Schedule
             { TargetMachine: { } on } => $"scheduled to Machine({on}), where nothing speaks against it",
             _ when FindCircular(job, board) is { } other => WhyNotBeside(other),
             _ when WhyHeld(job, state, board) is { } reason => reason,
+            _ when job.Application.MissingSecret is { } secret => SecretVersion.WhyMissing(secret),
             _ when machines.IsEmpty => "no machine is registered",
             _ when fitting == 0 => "no machine fits",
             _ => NotYet,
@@ -143,7 +144,7 @@ public static class Schedule
 
         if (state.Move is { } move && move.Takes(job.Name, machineId))
         {
-            return move.Failure ?? (move.IsDrain ? "its machine is drained" : "a rebalance moves it");
+            return move.Failure ?? move.Purpose;
         }
 
         // A unit with Sticky=true never leaves. Its peers leave only for reasons of their own.
@@ -169,7 +170,9 @@ public static class Schedule
 
         // A unit that is already there keeps its memory. A new version that needs more must leave, and not its neighbours.
         bool isNew = job.Requirements.Resources.Reserved > 0 && state.StateOf(job, machineId) is null;
-        return Placement.FindMismatch(job, machine, neighbours) ?? (isNew ? board.On(machineId).FindShortageOnArrival(job) : null);
+        return Placement.FindMismatch(job, machine, neighbours)
+            ?? (isNew ? board.On(machineId).FindShortageOnArrival(job) : null)
+            ?? Ties.WhyLeave(job, machine, state, board);
     }
 
     private static bool IsStuck(Job job, string machineId, Board board) => board.GroupOf(job, machineId).Any(other => other.Requirements.IsSticky);
@@ -191,6 +194,11 @@ public static class Schedule
         if (machine.LeavesWith is not null)
         {
             return "its fleetd has ended";
+        }
+
+        if (job.TargetMachine != machine.Id && Ties.FindObstacle(job, machine, board) is { } tie)
+        {
+            return tie;
         }
 
         // A drained machine still takes units that follow one of its other units.
@@ -250,7 +258,7 @@ public static class Schedule
     private static bool CanReturn(Job job, string machineId, ClusterState state, Board board) =>
         state.Move?.Takes(job.Name, machineId) != true
         && board.Machines.TryGetValue(machineId, out var machine) && machine.LeavesWith?.Contains(job.Name) != false
-        && board.On(machineId).FindObstacle(job) is null;
+        && (board.On(machineId).FindObstacle(job) ?? Ties.FindElsewhere(job, machineId, board)) is null;
 
     /// <summary>Returns why a job must wait for its previous machine, or null.</summary>
     private static string? WhyHeld(Job job, ClusterState state, Board board) => state.HoldersOf(job.Name).ToArray() switch
@@ -271,6 +279,11 @@ public static class Schedule
         if (WhyHeld(job, state, board) is { } reason)
         {
             return reason;
+        }
+
+        if (job.Application.MissingSecret is { } secret)
+        {
+            return SecretVersion.WhyMissing(secret);
         }
 
         if (board.Machines.IsEmpty)

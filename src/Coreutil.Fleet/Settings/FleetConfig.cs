@@ -16,6 +16,7 @@ public sealed record FleetConfig
 {
     public const string DefaultFile = "/etc/fleet/fleet.conf";
     public const string DefaultUnitsDirectory = "/run/fleet/units/";
+    public const string DefaultSecretKeyFile = "/etc/fleet/secret.key";
     public const string DefaultListen = "unix:///var/run/fleet.sock";
 
     public int Verbosity { get; init; }
@@ -91,6 +92,18 @@ public sealed record FleetConfig
 
     /// <summary>The directory for data that must survive a restart of fleetd and unitd.</summary>
     public string StateDirectory { get; init; } = "/var/lib/fleet";
+
+    /// <summary>The file from which the key for secrets is derived. Null: <see cref="DefaultSecretKeyFile"/>, if it exists.</summary>
+    public string? SecretKeyFile { get; init; }
+
+    /// <summary>The directory for the plain values of secrets. It should be in memory.</summary>
+    public string CredentialsDirectory { get; init; } = "/run/fleet/credentials";
+
+    /// <summary>The cache of <c>Fetch=</c>. The users of all units must be able to reach it, so it is not in the state directory.</summary>
+    public string FetchDirectory { get; init; } = "/var/cache/fleet";
+
+    /// <summary>The size of that cache in bytes.</summary>
+    public ulong FetchLimit { get; init; } = 4UL << 30;
 
     /// <summary>The bytes that units can reserve with <c>Memory=</c>. Null: all memory of the machine.</summary>
     public ulong? Memory { get; init; }

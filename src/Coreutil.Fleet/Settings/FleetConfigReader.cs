@@ -23,7 +23,7 @@ public static class FleetConfigReader
         "token_limit", "disable_engine", "disable_watches", "enable_grpc", "verify_units", "authorized_keys_file",
         "listen", "advertise_api", "tls_cert_file", "tls_key_file", "tls_client_ca_file",
         "unit_manager", "state_dir", "machine_id", "leave_running", "engine_reschedule_grace", "fence", "fence_margin",
-        "docker_endpoint", "memory", "etcd_peers",
+        "docker_endpoint", "memory", "etcd_peers", "secret_key_file", "credentials_dir", "fetch_dir", "fetch_limit",
     ];
 
     /// <param name="fileText">The text of fleet.conf; null for none.</param>
@@ -137,6 +137,10 @@ public static class FleetConfigReader
         },
         "docker_endpoint" => config with { DockerEndpoint = setting.UnixSocket() },
         "memory" => config with { Memory = setting.Optional() is { } size ? SizeText.Parse(size) ?? throw setting.Refuse("a size such as 6G") : null },
+        "secret_key_file" => config with { SecretKeyFile = setting.Optional() },
+        "credentials_dir" => config with { CredentialsDirectory = setting.Optional() ?? throw setting.Refuse("a directory") },
+        "fetch_dir" => config with { FetchDirectory = setting.Optional() ?? throw setting.Refuse("a directory") },
+        "fetch_limit" => config with { FetchLimit = SizeText.Parse(setting.Value) ?? throw setting.Refuse("a size such as 4G") },
         "state_dir" => config with { StateDirectory = setting.Value },
         "machine_id" => config with { MachineId = setting.Optional() },
         "leave_running" => config with { LeaveRunning = setting.Boolean() },

@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Text.Json.Serialization;
+using Coreutil.Units;
 
 namespace Coreutil.Supervisor.Machine;
 
@@ -19,6 +21,10 @@ public readonly record struct ProcessExit(ProcessExitKind Kind, int Status)
 {
     /// <summary>True if the command may not have run at all. systemd's exit codes for failures before execve begin here.</summary>
     public bool IsOfExecutor => Kind == ProcessExitKind.Exited && Status >= 200;
+
+    /// <summary>The exit code as a shell reports it.</summary>
+    [JsonIgnore]
+    public int ShellCode => Kind is ProcessExitKind.Killed or ProcessExitKind.Dumped ? LastRun.BySignal + Status : Status;
 
     /// <summary>
     /// Exit code 0 is clean. For a daemon, the signals HUP, INT, TERM and PIPE are clean too. They are not clean for a oneshot service or a control process

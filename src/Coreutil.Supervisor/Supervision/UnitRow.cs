@@ -18,6 +18,12 @@ public sealed record UnitRow(string Name, string LoadState, string ActiveState, 
     /// <summary>Null in the answers of d8eabb7 and caacb7b.</summary>
     public StartResult? LastStart { get; init; }
 
+    /// <summary>Null for a unit without processes, and in the answers of d8eabb7 and caacb7b.</summary>
+    public LastRun? Run { get; init; }
+
+    /// <summary>Null unless the unit is a timer, and in the answers of d8eabb7 and caacb7b.</summary>
+    public TimerTimes? Timer { get; init; }
+
     /// <summary>Returns the row of a unit. If <paramref name="unit"/> is null, the row says that the name has no unit.</summary>
     public static UnitRow Of(SupervisedUnit? unit, string name, Job? job = null)
     {
@@ -26,6 +32,8 @@ public sealed record UnitRow(string Name, string LoadState, string ActiveState, 
         {
             Restarts = (unit as ProcessUnit)?.RestartCount ?? 0,
             LastStart = unit?.LastStart ?? StartResult.Pending,
+            Run = unit is ProcessUnit service ? new(service.Times.InactiveExit?.Time, service.MainExit?.ShellCode ?? 0) : null,
+            Timer = unit is TimerUnit timer ? new(timer.LastTrigger, timer.NextElapse) : null,
         };
     }
 }

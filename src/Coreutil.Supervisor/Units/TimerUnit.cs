@@ -3,6 +3,7 @@ using Coreutil.Core.Linux;
 using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Machine;
 using Coreutil.Supervisor.State;
+using Coreutil.Units;
 
 namespace Coreutil.Supervisor.Units;
 
@@ -21,8 +22,11 @@ public sealed class TimerUnit : TriggerUnit
     {
         _timer = new(host.Time, host.Post, Elapse);
         _startup = host.Startup;
-        _stampFile = Path.Combine(host.StateDirectory, "run", $"stamp-{definition.Name}");
+        _stampFile = StampsIn(host.StateDirectory).PathOf(definition.Name);
     }
+
+    /// <summary>Returns the stamps of the unitd with this state directory.</summary>
+    public static TimerStamps StampsIn(string stateDirectory) => new(Path.Combine(stateDirectory, "run"));
 
     /// <summary>The time when the timer starts its unit next. Null if there is none.</summary>
     public DateTimeOffset? NextElapse { get; private set; }

@@ -46,6 +46,12 @@ public sealed class SystemdBus(ImmutableArray<SystemdSocket> sockets, Action<Mes
         static (reply, _) => reply.GetBodyReader().ReadVariantValue().GetString(),
         cancel);
 
+    /// <summary>Reads all properties that one interface of a unit object has, such as <c>Timer</c>.</summary>
+    public Task<Dictionary<string, VariantValue>> ReadPropertiesAsync(string unitPath, string kind, CancellationToken cancel) => CallAsync(
+        new(unitPath, PropertiesInterface, "GetAll", [$"{Service}.{kind}"]),
+        static (reply, _) => reply.GetBodyReader().ReadDictionaryOfStringToVariantValue(),
+        cancel);
+
     public void Dispose()
     {
         _current?.Connection.Dispose();

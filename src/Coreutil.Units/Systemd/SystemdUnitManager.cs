@@ -31,6 +31,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
     private readonly SystemdBus _bus;
     private readonly SystemdManagerCalls _calls;
     private readonly StartResults _starts;
+    private readonly SystemdRuns _runs;
     private TaskCompletionSource _changed = NewSignal();
 
     // The watched units by object path, with the last count that systemd reported. A unit is watched from the first read of its state until it is unloaded.
@@ -43,6 +44,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
         _starts = new(Path.Combine(options.UnitsDirectory, ".starts"), options.IsUser);
         _bus = new SystemdBus(SystemdSocket.Candidates(options.IsUser, options.Variable), OnSignal, time);
         _calls = new SystemdManagerCalls(_bus);
+        _runs = new(_bus, options, time);
     }
 
     /// <summary>Sends one harmless call, so that fleetd reports an unreachable systemd when it starts.</summary>
@@ -129,6 +131,14 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
 
         return states.ToImmutable();
     }
+
+    public Task<LastRun> ReadLastRunAsync(string service, CancellationToken cancel) =>
+        CallAsync("read the last run of", service, () => _runs.ReadLastRunAsync(service, cancel));
+
+    public Task<TimerTimes> ReadTimerAsync(string timer, CancellationToken cancel) =>
+        CallAsync("read the times of", timer, () => _runs.ReadTimerAsync(timer, cancel));
+
+    public void SetLastTrigger(string timer, DateTimeOffset time) => _runs.Stamps.Write(timer, time);
 
     public async Task<ImmutableDictionary<string, string>> ReadLoadedUnitsAsync(CancellationToken cancel)
     {

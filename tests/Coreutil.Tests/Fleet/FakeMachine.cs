@@ -1,8 +1,11 @@
 using Coreutil.Fleet.Agent;
 using Coreutil.Fleet.Containers;
+using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Health;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Supplies;
 using Coreutil.Tests.Fleet.Registry;
 using Coreutil.Tests.Shared.Fleet;
 using Coreutil.Units.Files;
@@ -19,6 +22,7 @@ internal sealed class FakeMachine : IAsyncDisposable
 
     private readonly string _directory = Directory.CreateTempSubdirectory("machine").FullName;
     private readonly CancellationTokenSource _stop = new();
+    private readonly UnitFiles _files;
     private readonly List<Task> _running = [];
 
     public FakeMachine()
@@ -33,12 +37,18 @@ internal sealed class FakeMachine : IAsyncDisposable
         Containers = new(new("unix:///nowhere/docker.sock"), Time, Log);
         Checks = new(Time);
         Health = new(Checks, new(Keys, Layout, Id, Ttl, Time), Id, () => "127.0.0.1", Time, Log);
-        Publisher = new(Registry, Watch, Manager, Units, Containers, Health, Id, Ttl, Time, Log);
+        var open = new OpenRuns(Path.Combine(_directory, "runs"));
+        Runs = new(Registry, Manager, Units, open, Id, Time, Log);
+        Repairs = new(Time);
+        var credentials = new CredentialFiles(Path.Combine(_directory, "credentials"), key: null, Registry);
+        var cache = new FetchCache(Path.Combine(_directory, "fetched"), limit: 1 << 20, Time);
+        _files = new(Registry, Units, new(credentials, cache, Registry, Id, Time, Log), open, Time);
+        Publisher = new(Registry, Watch, Manager, Units, Containers, Health, Runs, Repairs, Id, Ttl, Time, Log);
     }
 
     public AgentLoop NewAgent(TimeSpan? fence = null) => new(
         Registry, Watch, Manager, Units, Publisher, new(Registry, Publisher, fence is null ? null : new(Registry, Units, Id, fence.Value), Id),
-        new(Watch, Manager, Units, Health, Publisher, Time, Log), Known, new(Id, fence), Time, Log);
+        new(Watch, Manager, Units, Health, Publisher, Runs, Time, Log), _files, Runs, Repairs, Known, new(Id, fence), Time, Log);
 
     /// <summary>agent_ttl.</summary>
     public static TimeSpan Ttl { get; } = TimeSpan.FromSeconds(30);
@@ -64,6 +74,10 @@ internal sealed class FakeMachine : IAsyncDisposable
     public MemoryUnitManager Manager { get; }
 
     public LocalUnits Units { get; }
+
+    public UnitRuns Runs { get; }
+
+    public UnitRepairs Repairs { get; }
 
     public MachineContainers Containers { get; }
 

@@ -87,6 +87,12 @@ internal sealed class MemoryUnitManager(TimeProvider time) : IUnitManager
     /// <summary>True while the host shuts down.</summary>
     public bool IsHostStopping { get; set; }
 
+    public Task<LastRun> ReadLastRunAsync(string service, CancellationToken cancel) => Task.FromResult(default(LastRun));
+
+    public Task<TimerTimes> ReadTimerAsync(string timer, CancellationToken cancel) => Task.FromResult(default(TimerTimes));
+
+    public void SetLastTrigger(string timer, DateTimeOffset time) => throw new NotSupportedException("no timer fires in memory");
+
     public Task<bool> IsHostStoppingAsync(CancellationToken cancel) => Task.FromResult(IsHostStopping);
 
     public async Task WaitForChangeAsync(TimeSpan atMost, CancellationToken cancel)

@@ -4,9 +4,11 @@ using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Api.Client;
 
-public sealed partial class FleetApiClient : IOperationsApi
+public sealed partial class FleetApiClient : IOperationsApi, ISecretsApi
 {
     public IOperationsApi Operations => this;
+
+    public ISecretsApi Secrets => this;
 
     public Task<Deployment> DeployAsync(DeployRequest request, CancellationToken cancel) =>
         CallAsync<Deployment>(HttpMethod.Post, "x-deployments", request, cancel);
@@ -37,6 +39,17 @@ public sealed partial class FleetApiClient : IOperationsApi
 
     public Task<Restart> ReadRestartAsync(string unit, string machineId, CancellationToken cancel) => CallAsync<Restart>(
         HttpMethod.Get, $"x-restarts/{Uri.EscapeDataString(unit)}?machineID={Uri.EscapeDataString(machineId)}", null, cancel);
+
+    public Task<RunReport[]> ListRunsAsync(string? unit, CancellationToken cancel) =>
+        CallAsync<RunReport[]>(HttpMethod.Get, unit is null ? "x-runs" : $"x-runs?unitName={Uri.EscapeDataString(unit)}", null, cancel);
+
+    public Task<SecretEntry[]> ListSecretsAsync(CancellationToken cancel) => CallAsync<SecretEntry[]>(HttpMethod.Get, "x-secrets", null, cancel);
+
+    public Task<SecretReceipt> StoreSecretAsync(string name, SecretValue value, CancellationToken cancel) =>
+        CallAsync<SecretReceipt>(HttpMethod.Post, $"x-secrets/{Uri.EscapeDataString(name)}", value, cancel);
+
+    public Task<SecretEntry[]> RemoveSecretAsync(string name, CancellationToken cancel) =>
+        CallAsync<SecretEntry[]>(HttpMethod.Delete, $"x-secrets/{Uri.EscapeDataString(name)}", null, cancel);
 
     public Task<Availability?> ReadAvailabilityAsync(CancellationToken cancel) =>
         TryCallAsync<Availability>(HttpMethod.Get, "x-availability", null, cancel);

@@ -5,6 +5,7 @@ using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Supplies;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -53,6 +54,11 @@ public sealed class RegistryApi : IFleetApi, IDisposable
 
     public IOperationsApi Operations => new RegistryOperations(_registry, ReadAsync, _time);
 
+    public ISecretsApi Secrets => new RegistrySecrets(_registry, ReadAsync, Key, _time);
+
+    /// <summary>Only a simulation has one, because the key must not leave the machines.</summary>
+    internal SecretKey? Key { get; init; }
+
     public void Dispose() => _http?.Dispose();
 
     /// <summary>Returns the newest fleet version among the machines. fleetctl compares it with its own version.</summary>
@@ -88,8 +94,7 @@ public sealed class RegistryApi : IFleetApi, IDisposable
 
     public async Task PutUnitAsync(string name, string desiredState, ImmutableArray<UnitOption>? options, CancellationToken cancel)
     {
-        var existing = (await ReadAsync(cancel)).Jobs.GetValueOrDefault(name);
-        var change = UnitChange.Judge(name, new(name, desiredState, options ?? []), existing, out var refusal)
+        var change = UnitChange.Judge(name, new(name, desiredState, options ?? []), await ReadAsync(cancel), out var refusal)
             ?? throw new FleetApiException(refusal!.Message);
         await RegistryCall.RunAsync(() => change.Unit is { } unit
             ? _registry.CreateJobAsync(name, unit, change.Target, cancel)

@@ -2,20 +2,25 @@ using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
+using Coreutil.Fleet.Supplies;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Fleet.Api.Server;
 
 internal sealed record FleetApiParts(
-    IRegistry Registry, ReadHandlers Reads, UnitsHandler Units, LocalUnitHandler Local, PlacementHandler Placement, OverviewHandler Overview, EngineMetrics Metrics);
+    IRegistry Registry, ReadHandlers Reads, UnitsHandler Units, LocalUnitHandler Local, PlacementHandler Placement, OverviewHandler Overview, EngineMetrics Metrics,
+    SecretKey? Key);
 
 /// <summary>
 /// fleet's HTTP API. It selects the handler, refuses requests while the registry is unavailable, and writes failures in the format of upstream fleet.
 /// </summary>
 internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task<bool>> isAvailable, ILogger log)
 {
-    private readonly OperationsHandler _operations = new(new RegistryOperations(parts.Registry, _ => Task.FromResult(parts.Registry.Snapshot), TimeProvider.System));
+    private readonly OperationsHandler _operations = new(
+        new RegistryOperations(parts.Registry, _ => Task.FromResult(parts.Registry.Snapshot), TimeProvider.System),
+        new RegistrySecrets(parts.Registry, _ => Task.FromResult(parts.Registry.Snapshot), parts.Key, TimeProvider.System));
+
     private readonly Turns _planners = new();
     private readonly Turns _readOnlyPlanners = new();
 
@@ -102,7 +107,7 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
             ["x-absences"] => PlanAsync(http, () => parts.Placement.ListAbsencesAsync(http)),
             ["x-machines", { Length: > 0 } id] => parts.Placement.ForgetAsync(http, id),
             ["x-availability"] => PlanAsync(http, () => parts.Placement.ListUnavailableAsync(http)),
-            ["x-deployments" or "x-moves" or "x-drained" or "x-restarts", ..] words =>
+            ["x-deployments" or "x-moves" or "x-drained" or "x-restarts" or "x-runs" or "x-secrets", ..] words =>
                 PlanAsync(http, () => _operations.AnswerAsync(http, words)),
             ["x-registry", "adopt"] => parts.Placement.AdoptAsync(http),
             _ => ApiReply.RefuseAsync(http, StatusCodes.Status404NotFound),

@@ -8,10 +8,10 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Coreutil.Fleet.Api.Server;
 
 /// <summary>
-/// Serves <see cref="IOperationsApi"/> below <c>/x-deployments</c>, <c>/x-moves</c>, <c>/x-drained</c> and <c>/x-restarts</c>. A refusal
-/// has the status 409.
+/// Serves <see cref="IOperationsApi"/> below <c>/x-deployments</c>, <c>/x-moves</c>, <c>/x-drained</c>, <c>/x-restarts</c> and
+/// <c>/x-runs</c>, and <see cref="ISecretsApi"/> below <c>/x-secrets</c>. A refusal has the status 409.
 /// </summary>
-internal sealed class OperationsHandler(IOperationsApi operations)
+internal sealed class OperationsHandler(IOperationsApi operations, ISecretsApi secrets)
 {
     public async Task AnswerAsync(HttpContext http, string[] path)
     {
@@ -35,6 +35,11 @@ internal sealed class OperationsHandler(IOperationsApi operations)
                 ("POST", ["x-restarts", var unit]) =>
                     await WithBodyAsync(http, json.RestartRequest, (request, stop) => operations.RestartAsync(unit, request, stop)),
                 ("GET", ["x-restarts", var unit]) => await operations.ReadRestartAsync(unit, query["machineID"].ToString(), cancel),
+                ("GET", ["x-runs"]) => await operations.ListRunsAsync(query["unitName"].FirstOrDefault(), cancel),
+                ("GET", ["x-secrets"]) => await secrets.ListSecretsAsync(cancel),
+                ("POST", ["x-secrets", var name]) =>
+                    await WithBodyAsync(http, json.SecretValue, (value, stop) => secrets.StoreSecretAsync(name, value, stop)),
+                ("DELETE", ["x-secrets", var name]) => await secrets.RemoveSecretAsync(name, cancel),
                 _ => new Refusal(StatusCodes.Status405MethodNotAllowed, "this resource has no such method: see docs/fleet-api.md"),
             };
             await (answer is Refusal refusal

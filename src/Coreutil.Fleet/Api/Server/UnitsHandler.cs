@@ -92,7 +92,7 @@ internal sealed class UnitsHandler(IRegistry registry, int tokenLimit, ILogger l
     private async Task PutAsync(HttpContext http, string name)
     {
         var (body, refusal) = await ReadBodyAsync(http);
-        var change = body is null ? null : UnitChange.Judge(name, body, registry.Snapshot.Jobs.GetValueOrDefault(name), out refusal);
+        var change = body is null ? null : UnitChange.Judge(name, body, registry.Snapshot, out refusal);
         switch (change)
         {
             case null:

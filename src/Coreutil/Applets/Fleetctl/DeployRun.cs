@@ -13,6 +13,9 @@ internal sealed class DeployRun(IOperationsApi operations, AppletContext context
     /// <summary>The engine enforces the time limits. fleetctl gives up only if no engine works.</summary>
     private static readonly TimeSpan _margin = TimeSpan.FromMinutes(2);
 
+    /// <summary>True: a deployment without steps prints nothing.</summary>
+    public bool IsQuietIfIdle { get; init; }
+
     public static string ShortHash(string? hash) => hash is null ? "-" : hash[..Math.Min(hash.Length, 7)];
 
     public async Task<int> RunAsync(DeployRequest request, CancellationToken cancel)
@@ -20,7 +23,7 @@ internal sealed class DeployRun(IOperationsApi operations, AppletContext context
         var deployment = await operations.DeployAsync(request, cancel);
         if (deployment.Plan.Steps.IsEmpty)
         {
-            await context.Out.WriteLineAsync("Nothing to do: all units have these files.");
+            await context.Out.WriteAsync(IsQuietIfIdle ? "" : "Nothing to do: all units have these files.\n");
             return ExitCode.Success;
         }
 

@@ -46,7 +46,9 @@ internal sealed class OperationWatch(AppletContext context, string advice)
         throw new FleetApiException($"{reason} (after {GoDuration.Format(timeout)})") { Advice = advice };
     }
 
-    private async Task<T> AskAsync<T>(Func<CancellationToken, Task<T>> ask, CancellationToken cancel)
+    /// <summary>Asks until fleetd answers.</summary>
+    /// <exception cref="FleetApiException">fleetd does not answer any more.</exception>
+    public async Task<T> AskAsync<T>(Func<CancellationToken, Task<T>> ask, CancellationToken cancel)
     {
         for (var pause = new PollPause(context.Time); ; await pause.TakeAsync(cancel))
         {

@@ -54,7 +54,8 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context)
         return (names.ToImmutable(), created.ToImmutable());
     }
 
-    private async Task<Source> FindFileAsync(string name, string path, CancellationToken cancel)
+    /// <exception cref="UnitCreationException">There is neither a local file nor a template.</exception>
+    public async Task<Source> FindFileAsync(string name, string path, CancellationToken cancel)
     {
         if (ReadLocal(name, path) is { } local)
         {
@@ -107,7 +108,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context)
             return false;
         }
 
-        bool isSame = local.File.Serialise() == present.File.Serialise();
+        bool isSame = SecretPins.Remove(local.File).Serialise() == SecretPins.Remove(present.File).Serialise();
         if (isSame)
         {
             await _warnings.TellAsync(present.Name, local, cancel);

@@ -36,6 +36,11 @@ internal sealed class UnitRestarts(
             return ExitCode.Success;
         }
 
+        if (UnitWaiter.IsJob(unit))
+        {
+            unit = await PrepareJobAsync(unit, cancel);
+        }
+
         var before = await StopAndLaunchAsync(unit, cancel);
         unit = await _waiter.WaitForStateAsync(name, "launched", policy, cancel);
         string machine = unit.MachineId ?? "";
@@ -43,6 +48,27 @@ internal sealed class UnitRestarts(
         await WaitForHealthAsync(unit, machine, cancel);
         await context.Error.WriteLineAsync($"Unit {name} was restarted.".AsMemory(), cancel);
         return ExitCode.Success;
+    }
+
+    /// <summary>
+    /// Only a restart by the engine lets a job run again, and the engine restarts only launched units. The launch of a job that has run
+    /// does nothing.
+    /// </summary>
+    private async Task<UnitEntry> PrepareJobAsync(UnitEntry unit, CancellationToken cancel)
+    {
+        bool hasRun = await api.Operations.ListRunsAsync(unit.Name, cancel) is [{ Last: not null }];
+        if (!hasRun || (engine is not null && unit is { CurrentState: "launched", DesiredState: "launched" }))
+        {
+            return unit;
+        }
+
+        if (engine is null)
+        {
+            throw new UnitWaitException($"a fleetd of the cluster is too old to run {unit.Name} again: destroy and start it");
+        }
+
+        await api.PutUnitAsync(unit.Name, "launched", null, cancel);
+        return await _waiter.WaitForStateAsync(unit.Name, "launched", policy, cancel);
     }
 
     /// <summary>Returns the unit's state between its stop and its start.</summary>

@@ -4,6 +4,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Units;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl;
 
@@ -106,6 +107,12 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
     /// <exception cref="UnitWaitException">The unit failed, ended, or did not become active. The message contains its last journal lines.</exception>
     public async Task WaitForStartAsync(UnitEntry unit, string machineId, UnitStateEntry? before, WaitPolicy policy, CancellationToken cancel, bool isRestarted = false)
     {
+        if (IsJob(unit))
+        {
+            await WaitForJobAsync(unit.Name, cancel);
+            return;
+        }
+
         var pause = new PollPause(context.Time);
         using var step = context.Progress?.Begin(() => $"Watching the start of {unit.Name}");
         var watch = new StartWatch { IsOneshot = IsOneshot(unit), Length = policy.Watch, Before = before, IsRestarted = isRestarted };
@@ -158,10 +165,27 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
 
     public static bool IsGlobal(UnitEntry unit) => XFleetRequirements.Read(unit.Name, unit.File).IsGlobal;
 
+    public static bool IsJob(UnitEntry unit) => XFleetRequirements.Read(unit.Name, unit.File).Application.IsJob;
+
     public static bool IsOneshot(UnitEntry unit) => unit.File.Value("Service", "Type") == "oneshot";
 
     public async Task<string> NameMachineAsync(string id, CancellationToken cancel) =>
         MachineLegend.Of(id, await _turns.RunAsync(() => api.ListMachinesAsync(cancel)), isFull: false);
+
+    /// <summary>The result may be that of an earlier run, because a start does not repeat a job.</summary>
+    private async Task WaitForJobAsync(string name, CancellationToken cancel)
+    {
+        using var step = context.Progress?.Begin(() => $"Waiting for {name} to end");
+        string advice = $"{name} continues in the cluster: see 'fleetctl why {name}'.";
+        var run = await new JobWatch(api, context).WaitAsync(name, now => now.Result != RunResult.Running, advice, cancel);
+        string outcome = $"Unit {name} {run.Outcome} (started {TimeText.Timestamp(run.Started)})";
+        if (run.Result != RunResult.Succeeded)
+        {
+            throw new UnitWaitException($"{outcome}\nSee 'fleetctl logs {name}'. 'fleetctl restart {name}' runs it again.");
+        }
+
+        await context.Out.WriteLineAsync(outcome.AsMemory(), cancel);
+    }
 
     private Task<ImmutableArray<UnitStateEntry>> FindStatesAsync(string name, CancellationToken cancel) =>
         _turns.RunAsync(() => api.FindStatesAsync(name, cancel));
@@ -208,9 +232,7 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
     private async Task<string> ExplainAsync(string name, string state, string? told, CancellationToken cancel)
     {
         var report = await _turns.RunAsync(() => api.ExplainAsync(name, cancel));
-        string reason = report is null
-            ? ""
-            : $": {report.Summary}{string.Concat(report.Machines.Where(machine => report.MachineId is null && machine.Obstacle is not null).Select(machine => $"\n  {machine.MachineId}: {machine.Obstacle}"))}";
+        string reason = report is null ? "" : $": {report.Describe()}";
         if (reason != told || reason.Length == 0)
         {
             await context.Error.WriteLineAsync($"Still waiting for unit {name} to report state {state}{reason}".AsMemory(), cancel);

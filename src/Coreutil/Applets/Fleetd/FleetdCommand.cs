@@ -1,4 +1,6 @@
 using System.Net;
+using Coreutil.Cluster.Join;
+using Coreutil.Cluster.Setup;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Logging;
@@ -43,7 +45,7 @@ internal static class FleetdCommand
 
             return ExitCode.Failure;
         }
-        catch (FleetStartException refused)
+        catch (Exception refused) when (refused is FleetStartException or JoinException)
         {
             await context.Error.WriteLineAsync($"fleetd: {refused.Message}");
             return ExitCode.Failure;
@@ -78,7 +80,7 @@ internal static class FleetdCommand
             ListenDescriptors = SocketActivation.Sockets(context.Variable, Environment.ProcessId),
         };
         var warnings = FleetConfigWarnings.Find(text?.Text ?? "", file, context.Environment, request.Options);
-        return (config, [.. text?.Warning is { } encoding ? warnings.Prepend(encoding) : warnings]);
+        return (SetupDefaults.Complete(config), [.. text?.Warning is { } encoding ? warnings.Prepend(encoding) : warnings]);
     }
 
     private static string FormatLine(LogLevel level, string category, string message) => $"{Word(level)} {category}: {message}";

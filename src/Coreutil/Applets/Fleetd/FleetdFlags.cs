@@ -75,6 +75,10 @@ internal sealed class FleetdFlags
         "memory" => "The memory that units can reserve with Memory=, such as 6G (default: all memory)",
         "fence_margin" => "The additional time before a fenced machine stops its units (default: 10s)",
         "docker_endpoint" => "The socket of Docker (default: unix:///var/run/docker.sock)",
+        "secret_key_file" => "The key for secrets, which all machines share (default: /etc/fleet/secret.key)",
+        "credentials_dir" => "The directory in memory for the secrets of this machine's units (default: /run/fleet/credentials)",
+        "fetch_dir" => "The directory for the downloads of Fetch= (default: /var/cache/fleet)",
+        "fetch_limit" => "The size of all downloads together, packed and unpacked (default: 4G)",
         "enable_grpc" or "verify_units" or "authorized_keys_file" => null,
         _ => throw new InvalidOperationException($"the option {name} has no description"),
     };

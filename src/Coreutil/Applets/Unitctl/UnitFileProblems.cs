@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Supplies;
 using Coreutil.Supervisor.Loading;
 
 namespace Coreutil.Applets.Unitctl;
@@ -15,7 +16,7 @@ internal static class UnitFileProblems
 
         // systemd takes a misplaced rule of fleet for an unknown setting, which would be a second and worse message about that line.
         var lines = ofFleet.Select(problem => problem.Line).ToHashSet();
-        var ofSystemd = verifier.Verify(name, path, text)
+        var ofSystemd = verifier.Verify(name, path, AsLoaded(text))
             .Where(problem => !lines.Contains(problem.Line) || !problem.What.StartsWith("unknown", StringComparison.OrdinalIgnoreCase));
         UnitProblem[] all = [.. ofFleet.Concat(ofSystemd).OrderBy(problem => problem.Line)];
         if (all.Length <= MostProblems)
@@ -25,4 +26,8 @@ internal static class UnitFileProblems
 
         return [.. all.Take(MostProblems), all[MostProblems] with { What = $"and {all.Length - MostProblems} more problems from here on" }];
     }
+
+    /// <summary>The unit manager never sees $FETCH_DIRECTORY in a unit with <c>Fetch=</c>.</summary>
+    private static string AsLoaded(string text) =>
+        text.Contains("Fetch", StringComparison.Ordinal) ? LoadedText.WithFetchDirectory(text, "/fetched") : text;
 }

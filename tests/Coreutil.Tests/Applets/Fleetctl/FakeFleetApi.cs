@@ -34,6 +34,8 @@ internal sealed class FakeFleetApi : IFleetApi
 
     public IOperationsApi Operations => throw new NotSupportedException("tests of operations use a real engine");
 
+    public ISecretsApi Secrets => throw new NotSupportedException("tests of secrets use a real registry");
+
     public Task<ImmutableArray<MachineEntry>> ListMachinesAsync(CancellationToken cancel) => Task.FromResult<ImmutableArray<MachineEntry>>(
         [new(MachineId, "192.0.2.7", ImmutableSortedDictionary<string, string>.Empty.Add("disk", "ssd").Add("region", "eu"))]);
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Tests.Fleet.Api;
@@ -18,18 +19,18 @@ public sealed class UnitPutTests
     [InlineData("a@.service", null, "launched", true, 400, "cannot activate template \"a@.service\"")]
     public void An_invalid_unit_is_refused(string url, string? body, string state, bool hasOptions, int status, string message)
     {
-        Assert.Null(UnitChange.Judge(url, new(body, state, hasOptions ? _options : []), existing: null, out var refusal));
+        Assert.Null(UnitChange.Judge(url, new(body, state, hasOptions ? _options : []), RegistrySnapshot.Empty, out var refusal));
         Assert.Equal(new Refusal(status, message), refusal);
     }
 
     [Fact]
     public void A_template_is_accepted_if_it_should_not_run() =>
-        Assert.Equal(TargetState.Inactive, UnitChange.Judge("a@.service", new(null, "inactive", _options), existing: null, out _)?.Target);
+        Assert.Equal(TargetState.Inactive, UnitChange.Judge("a@.service", new(null, "inactive", _options), RegistrySnapshot.Empty, out _)?.Target);
 
     [Fact]
     public void A_new_unit_is_identified_by_the_hash_of_its_normalised_text()
     {
-        var change = UnitChange.Judge("a.service", new(null, "loaded", _options), existing: null, out _);
+        var change = UnitChange.Judge("a.service", new(null, "loaded", _options), RegistrySnapshot.Empty, out _);
 
         Assert.Equal(new(new("1fa41b061074d257bdf3919173a792fc879013f5", "[Service]\nExecStart=/bin/false\n"), TargetState.Loaded), change);
     }
@@ -37,11 +38,12 @@ public sealed class UnitPutTests
     [Fact]
     public void Identical_options_change_only_the_state_and_need_one()
     {
-        var existing = UnitChange.Judge("a.service", new(null, "loaded", _options), existing: null, out _)!;
+        var existing = UnitChange.Judge("a.service", new(null, "loaded", _options), RegistrySnapshot.Empty, out _)!;
         var job = Fleets.Job("a.service") with { Unit = existing.Unit! };
+        var registry = RegistrySnapshot.Empty with { Jobs = RegistrySnapshot.Empty.Jobs.Add(job.Name, job) };
 
-        Assert.Equal(new(null, TargetState.Launched), UnitChange.Judge("a.service", new(null, "launched", _options), job, out _));
-        Assert.Null(UnitChange.Judge("a.service", new(null, null, []), job, out var refusal));
+        Assert.Equal(new(null, TargetState.Launched), UnitChange.Judge("a.service", new(null, "launched", _options), registry, out _));
+        Assert.Null(UnitChange.Judge("a.service", new(null, null, []), registry, out var refusal));
         Assert.Equal(new(409, "must provide DesiredState to update existing unit"), refusal);
     }
 }

@@ -1,4 +1,4 @@
-using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Watching;
 
 namespace Coreutil.Tests.Fleet.Registry;
 

@@ -16,6 +16,7 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(2);
     private readonly Dictionary<string, SimulatedUnit> _units = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, DateTimeOffset> _stamps = new(StringComparer.Ordinal);
     private TaskCompletionSource _changed = new();
 
     /// <summary>The percentage of starts that are refused.</summary>
@@ -181,6 +182,14 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
 
     public Task<ImmutableDictionary<string, string>> ReadLoadedUnitsAsync(CancellationToken cancel) =>
         Task.FromResult(_units.Where(unit => !unit.Value.IsForgotten).ToImmutableDictionary(unit => unit.Key, unit => FileOf(unit.Value)));
+
+    public Task<LastRun> ReadLastRunAsync(string service, CancellationToken cancel) =>
+        Task.FromResult(new LastRun(Began: null, Find(service) is { HasFailed: true } ? 1 : 0));
+
+    public Task<TimerTimes> ReadTimerAsync(string timer, CancellationToken cancel) =>
+        Task.FromResult(new TimerTimes(_stamps.TryGetValue(timer, out var stamp) ? stamp : null, Next: null));
+
+    public void SetLastTrigger(string timer, DateTimeOffset time) => _stamps[timer] = time;
 
     public Task<UnitStatusText> ReadStatusAsync(string name, CancellationToken cancel) => throw new NotSupportedException("the simulation reads no status");
 

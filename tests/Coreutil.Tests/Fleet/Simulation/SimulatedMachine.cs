@@ -31,6 +31,8 @@ internal sealed class SimulatedMachine
         {
             MachineId = Id,
             StateDirectory = Path.Combine(directory, Id),
+            CredentialsDirectory = Path.Combine(directory, "credentials"),
+            FetchDirectory = Path.Combine(directory, Id, "fetched"),
             Fence = plan.HasFence,
             LeaveRunning = plan.LeavesRunning,
         };

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
@@ -17,13 +18,13 @@ internal static class DeployCommand
         options.AddTo(command);
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed,
-            api => RunAsync(api.Operations, session.Context, parsed.GetRequiredValue(paths), options.Read(parsed), cancel),
+            api => RunAsync(api, session.Context, parsed.GetRequiredValue(paths), options.Read(parsed), cancel),
             message => $"Error deploying units: {message}",
             cancel));
         return command;
     }
 
-    private static async Task<int> RunAsync(IOperationsApi operations, AppletContext context, string[] paths, DeployRequest request, CancellationToken cancel)
+    private static async Task<int> RunAsync(IFleetApi api, AppletContext context, string[] paths, DeployRequest request, CancellationToken cancel)
     {
         if (paths.Length == 0)
         {
@@ -48,7 +49,27 @@ internal static class DeployCommand
             throw new FleetApiException(unreadable is UnitCreationException ? unreadable.Message : unreadable.Reason(), unreadable);
         }
 
-        return await new DeployRun(operations, context).RunAsync(request with { Files = [.. files] }, cancel);
+        await CheckJobsAsync(api, context, files, cancel);
+        return await new DeployRun(api.Operations, context).RunAsync(request with { Files = [.. files] }, cancel);
+    }
+
+    /// <summary>Warns of commands that a reboot or a failover would run again. Refuses settings that this fleetd would ignore.</summary>
+    private static async Task CheckJobsAsync(IFleetApi api, AppletContext context, List<DeployFile> files, CancellationToken cancel)
+    {
+        var units = files.Select(file => (file.Name, Rules: UnitText.ReadRequirements(file.Name, UnitText.Read(file.Text!)))).ToList();
+        if (units.Exists(unit => unit.Rules.Application.Used is not null))
+        {
+            await api.Secrets.ListSecretsAsync(cancel);
+        }
+
+        var commands = units.Where(unit => unit.Rules is { IsOneTime: true, IsGlobal: false, Application.IsJob: false })
+            .Select(unit => unit.Name).Except(units.Select(unit => unit.Rules.Triggered)).ToList();
+        var present = commands.Count == 0 ? [] : await api.ListUnitsAsync(cancel);
+        foreach (string? name in commands.Except(present.Select(unit => XFleetRequirements.Read(unit.Name, unit.File).Triggered)))
+        {
+            await context.Error.WriteLineAsync(
+                $"WARNING: {name} has Type=oneshot, so it runs again after each reboot or failover: add Once=true to [X-Fleet], or a timer");
+        }
     }
 
     private static string[] Expand(string path) => !Directory.Exists(path) ? [Path.Combine(Path.GetDirectoryName(path) ?? "", UnitName.Mangle(path))]

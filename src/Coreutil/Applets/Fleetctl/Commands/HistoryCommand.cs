@@ -33,12 +33,19 @@ internal static class HistoryCommand
             ["from"] = row => Hash(row.Step.From),
             ["to"] = row => Hash(row.Step.To),
             ["state"] = row => row.Deployment.Progress.Phase.ToString().ToLowerInvariant(),
-            ["note"] = row => row.Deployment.Progress.Failure ?? (row.Deployment.Plan.Undoes is { } number ? $"undoes {number}" : "-"),
+            ["note"] = row => row.Deployment.Progress.Failure ?? NoteOf(row.Deployment.Plan),
         };
         return await ListCommand.PrintAsync(context, request, columns, rows, cancel, new Dictionary<string, Func<Row, JsonNode?>> { ["number"] = row => row.Deployment.Number });
 
         string Hash(string? hash) => request.IsFull ? ListCommand.OrDash(hash) : DeployRun.ShortHash(hash);
     }
+
+    private static string NoteOf(DeployPlan plan) => plan switch
+    {
+        { Undoes: { } number } => $"undoes {number}",
+        { Secret: { } secret } => $"secret {secret.To.Name}",
+        _ => "-",
+    };
 
     private sealed record Row(Deployment Deployment, DeployStep Step);
 }

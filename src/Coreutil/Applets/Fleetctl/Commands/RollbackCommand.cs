@@ -54,6 +54,11 @@ internal static class RollbackCommand
             return ExitCode.Success;
         }
 
+        if (deployment.Plan.Secret is { } secret)
+        {
+            return await new DeployRun(api.Operations, context).RunAsync(request with { Secret = secret.From, Undoes = deployment.Number }, cancel);
+        }
+
         var present = (await api.ListUnitsAsync(cancel)).Select(unit => unit.Name).ToHashSet(StringComparer.Ordinal);
         var steps = Select(deployment, word).Where(step => present.Contains(step.Unit)).DistinctBy(step => step.Unit)
             .Select(step => UnitName.IsTemplate(step.Unit) ? step with { From = deployment.Plan.FindOldFile(step.Unit) } : step)

@@ -592,7 +592,8 @@ public sealed class FleetApiTests : IAsyncLifetime
             new(
                 _machine.Registry, new(_ => Task.FromResult(EtcdHealth.Of([])), _machine.Time),
                 _ => Task.FromResult(_isAvailable), _machine.Time),
-            new()),
+            new(),
+            Key: null),
         _ => Task.FromResult(_isAvailable),
         _machine.Log);
 

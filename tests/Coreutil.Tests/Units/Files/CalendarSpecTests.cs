@@ -1,7 +1,7 @@
 using System.Globalization;
-using Coreutil.Supervisor.Loading;
+using Coreutil.Units.Files;
 
-namespace Coreutil.Tests.Supervisor.Loading;
+namespace Coreutil.Tests.Units.Files;
 
 // systemd.time(7), CALENDAR EVENTS. The expected times were printed by "systemd-analyze calendar --base-time".
 public sealed class CalendarSpecTests
@@ -14,6 +14,9 @@ public sealed class CalendarSpecTests
     [InlineData("*-*-01 00:00:00 UTC", "2026-12-31T10:00:00", "2027-01-01T00:00:00")]
     [InlineData("*-02-29 12:00 UTC", "2026-01-01T00:00:00", "2028-02-29T12:00:00")]
     [InlineData("Sat,Sun 10:30 UTC", "2026-11-25T00:00:00", "2026-11-28T10:30:00")]
+    [InlineData("daily UTC", "2026-11-25T10:46:07", "2026-11-26T00:00:00")]
+    [InlineData("03:00 Europe/Berlin", "2026-11-25T10:46:07", "2026-11-26T02:00:00")]
+    [InlineData("03:00 Europe/Berlin", "2026-07-25T10:46:07", "2026-07-26T01:00:00")]
     [InlineData("*:*:* UTC", "2026-11-25T10:46:07", "2026-11-25T10:46:08")]
     [InlineData("2026-11-25 10:00 UTC", "2026-11-25T10:00:00", "")]
     public void The_next_time_is_found(string text, string after, string next)
@@ -28,6 +31,7 @@ public sealed class CalendarSpecTests
     [Theory]
     [InlineData("tomorrow-ish")]
     [InlineData("25:00")]
+    [InlineData("03:00 Europe/Nowhere")]
     [InlineData("*-13-01")]
     [InlineData("Mon..Foo 10:00")]
     [InlineData("10:00 11:00 12:00")]

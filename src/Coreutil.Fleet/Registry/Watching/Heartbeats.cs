@@ -1,4 +1,4 @@
-namespace Coreutil.Fleet.Registry;
+namespace Coreutil.Fleet.Registry.Watching;
 
 /// <summary>
 /// Tracks the remaining lifetime of each machine's object. A healthy machine renews its object after half of its TTL. A machine that did not may have vanished,

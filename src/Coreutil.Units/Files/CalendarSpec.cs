@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using System.Globalization;
 
-namespace Coreutil.Supervisor.Loading;
+namespace Coreutil.Units.Files;
 
-/// <summary>Calendar events (systemd.time(7)): <c>Mon..Fri *-*-* 08:00:00</c>, <c>*:0/15</c>, <c>daily</c>. Local time, or UTC where the text says so.</summary>
+/// <summary>Calendar events (systemd.time(7)): <c>Mon..Fri *-*-* 08:00:00</c>, <c>*:0/15</c>, <c>daily</c>.</summary>
+/// <remarks>The times are local, unless the text ends with UTC or the name of a time zone.</remarks>
 public sealed class CalendarSpec
 {
     private static readonly string[] _days = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];
@@ -21,26 +22,30 @@ public sealed class CalendarSpec
     private readonly CalendarField _hours;
     private readonly CalendarField _minutes;
     private readonly CalendarField _seconds;
-    private readonly bool _isUtc;
+    private readonly TimeZoneInfo? _zone;
 
     private readonly string _text;
 
-    private CalendarSpec(ImmutableHashSet<DayOfWeek> weekdays, CalendarField[] fields, bool isUtc, string text)
+    private CalendarSpec(ImmutableHashSet<DayOfWeek> weekdays, CalendarField[] fields, TimeZoneInfo? zone, string text)
     {
         _text = text;
-        (_weekdays, _isUtc) = (weekdays, isUtc);
+        (_weekdays, _zone) = (weekdays, zone);
         (_years, _months, _monthDays, _hours, _minutes, _seconds) = (fields[0], fields[1], fields[2], fields[3], fields[4], fields[5]);
     }
 
     /// <summary>Returns null if the text is not a calendar event.</summary>
     public static CalendarSpec? TryParse(string text)
     {
-        string meaning = _words.FirstOrDefault(word => word.Word == text.Trim()).Meaning ?? text;
-        var words = meaning.Split(' ', StringSplitOptions.RemoveEmptyEntries).ToList();
-        bool isUtc = words is [.., "UTC"];
-        if (isUtc)
+        var words = text.Split(' ', StringSplitOptions.RemoveEmptyEntries).ToList();
+        var zone = words is [_, .., var last] ? FindZone(last) : null;
+        if (zone is not null)
         {
             words.RemoveAt(words.Count - 1);
+        }
+
+        if (words is [var only] && _words.FirstOrDefault(word => word.Word == only).Meaning is { } meaning)
+        {
+            words = [.. meaning.Split(' ')];
         }
 
         string days = "";
@@ -67,8 +72,8 @@ public sealed class CalendarSpec
         ];
         CalendarField[] read = [.. fields.Select(field => CalendarField.TryParse(field.Text, field.From, field.To)).OfType<CalendarField>()];
         string[] padded = [.. fields.Select(field => Pad(field.Text))];
-        string canonical = $"{days}{fields[0].Text}-{padded[1]}-{padded[2]} {padded[3]}:{padded[4]}:{padded[5]}{(isUtc ? " UTC" : "")}";
-        return read.Length == fields.Length ? new(weekdays, read, isUtc, canonical) : null;
+        string canonical = $"{days}{fields[0].Text}-{padded[1]}-{padded[2]} {padded[3]}:{padded[4]}:{padded[5]}{(zone is null ? "" : $" {zone.Id}")}";
+        return read.Length == fields.Length ? new(weekdays, read, zone, canonical) : null;
     }
 
     /// <summary>Returns the full form: all fields, with two digits for each number.</summary>
@@ -84,7 +89,8 @@ public sealed class CalendarSpec
     /// <summary>Returns the first moment after <paramref name="after"/>. Returns null if there is none.</summary>
     public DateTimeOffset? Next(DateTimeOffset after)
     {
-        var offset = _isUtc ? TimeSpan.Zero : after.ToLocalTime().Offset;
+        var zone = _zone ?? TimeZoneInfo.Local;
+        var offset = zone.GetUtcOffset(after);
         var start = after.ToOffset(offset).AddTicks(TimeSpan.TicksPerSecond - (after.Ticks % TimeSpan.TicksPerSecond));
         var day = start.Date;
         for (int i = 0; i < 366 * 40; i++, day = day.AddDays(1))
@@ -97,11 +103,21 @@ public sealed class CalendarSpec
             if (FirstOf(i == 0 ? start.TimeOfDay : TimeSpan.Zero) is { } time)
             {
                 var found = day + time;
-                return new DateTimeOffset(found, _isUtc ? TimeSpan.Zero : TimeZoneInfo.Local.GetUtcOffset(found));
+                return new DateTimeOffset(found, zone.GetUtcOffset(found));
             }
         }
 
         return null;
+    }
+
+    private static TimeZoneInfo? FindZone(string name)
+    {
+        if (name == "UTC")
+        {
+            return TimeZoneInfo.Utc;
+        }
+
+        return char.IsAsciiLetter(name[0]) && TimeZoneInfo.TryFindSystemTimeZoneById(name, out var zone) ? zone : null;
     }
 
     private TimeSpan? FirstOf(TimeSpan from)

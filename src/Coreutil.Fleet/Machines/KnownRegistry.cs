@@ -1,7 +1,7 @@
 using System.Text;
 using Coreutil.Core.Files;
 
-namespace Coreutil.Fleet.Registry;
+namespace Coreutil.Fleet.Machines;
 
 /// <summary>
 /// Remembers in a file which registry this machine works for. A store that lost its data has another name, and so has the store of another cluster. Orders from

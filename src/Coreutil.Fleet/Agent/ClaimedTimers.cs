@@ -1,0 +1,158 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Units;
+using Microsoft.Extensions.Logging;
+
+namespace Coreutil.Fleet.Agent;
+
+/// <summary>
+/// Fires timers with <c>Once=true</c>. A firing runs at most once, because a machine starts the service only after it has moved the
+/// record's mark past that firing with compare-and-swap. A machine that is cut off cannot do that, so it starts nothing.
+/// </summary>
+internal sealed class ClaimedTimers(
+    IRegistry registry, IUnitManager manager, LocalUnits units, OpenRuns open, RunEnds ends, string machineId, TimeProvider time, ILogger log)
+    : IRunKeeper
+{
+    // The records as this machine has last seen them. They only tell when it is worth asking the store.
+    private readonly Dictionary<string, RunRecord> _known = new(StringComparer.Ordinal);
+
+    // Claims that may be in the store although no answer has come. Their services have not been started.
+    private readonly Dictionary<string, UnitRun> _unanswered = new(StringComparer.Ordinal);
+
+    public Task StartAsync(string name, LocalUnit unit, CancellationToken cancel)
+    {
+        _known.Remove(name);
+        return units.LaunchAsync(name, cancel);
+    }
+
+    public async Task ObserveAsync(string name, LocalUnit unit, CancellationToken cancel)
+    {
+        var schedule = unit.Application.Schedule!;
+        if (open.Find(name) is { } run)
+        {
+            if (await ends.OfStartAsync(unit.Triggered!, run, cancel) is not { } ended)
+            {
+                return;
+            }
+
+            await FinishAsync(name, unit, ended, cancel);
+        }
+
+        var record = _known.GetValueOrDefault(name) ?? await TakeOverAsync(name, unit, cancel);
+        if (record is not null && schedule.Decide(record, time.GetUtcNow()) is not null && await CanFireAsync(name, unit, cancel))
+        {
+            await FireAsync(name, unit, cancel);
+        }
+    }
+
+    public async Task BeforeStopAsync(string name, LocalUnit unit, CancellationToken cancel)
+    {
+        if (open.Find(name) is { } run)
+        {
+            await FinishAsync(name, unit, await ends.OfStartAsync(unit.Triggered!, run, cancel) ?? run.Lose(RunEnds.Stopped), cancel);
+        }
+
+        _known.Remove(name);
+        _unanswered.Remove(name);
+    }
+
+    /// <summary>Continues the record of another machine, boot or file.</summary>
+    private async Task<RunRecord?> TakeOverAsync(string name, LocalUnit unit, CancellationToken cancel)
+    {
+        if (!await IsMineAsync(name, unit, cancel))
+        {
+            return null;
+        }
+
+        var saved = (await manager.ReadTimerAsync(name, cancel)).Last;
+        return await ChangeAsync(name, unit, found => found.Abandon().WithSaved(saved, machineId).Begin(time.GetUtcNow()), cancel);
+    }
+
+    /// <summary>A service that somebody else has started delays the firing.</summary>
+    private async Task<bool> CanFireAsync(string name, LocalUnit unit, CancellationToken cancel)
+    {
+        var service = await ends.ReadStateAsync(unit.Triggered!, cancel);
+        return service.Loading == LoadStatus.Loaded && service.Activity.IsDown() && await IsMineAsync(name, unit, cancel);
+    }
+
+    /// <summary>The orders of this machine may be old, and a run here would then be stopped.</summary>
+    private async Task<bool> IsMineAsync(string name, LocalUnit unit, CancellationToken cancel) =>
+        await registry.ReadOrderAsync(name, machineId, cancel) == new UnitOrder(new(name, unit.Hash, TargetState.Launched), machineId);
+
+    private async Task FireAsync(string name, LocalUnit unit, CancellationToken cancel)
+    {
+        int skipped = _known[name].Skipped;
+        var record = await ChangeAsync(name, unit, found => Claim(name, unit, found), cancel);
+        _unanswered.Remove(name, out var claim);
+        if (record?.Skipped > skipped)
+        {
+            log.RunsSkipped(name, record.Skipped - skipped);
+        }
+
+        if (claim is null || record?.Last != claim)
+        {
+            return;
+        }
+
+        try
+        {
+            // The mark on the disk outlasts a restore of the store.
+            manager.SetLastTrigger(name, record.Mark!.Value);
+            await manager.StartAsync(unit.Triggered!, cancel);
+        }
+        catch (Exception refusal) when (ExpectedFailure.Is(refusal))
+        {
+            await FinishAsync(name, unit, ends.Fail(claim, refusal.Message), cancel);
+            return;
+        }
+
+        open.Add(name, claim);
+    }
+
+    private RunRecord Claim(string name, LocalUnit unit, RunRecord found)
+    {
+        var now = time.GetUtcNow();
+        bool isClaimed = _unanswered.TryGetValue(name, out var earlier) && found.Last == earlier;
+        if (isClaimed || unit.Application.Schedule!.Decide(found, now) is not { } firing)
+        {
+            return found;
+        }
+
+        if (firing.Runs)
+        {
+            _unanswered[name] = new(machineId, now, RunResult.Running);
+        }
+
+        // The times of a new file that lie before its start were never planned.
+        int skipped = found.Hash is null || found.Hash == unit.Hash ? firing.Skipped : 0;
+        return found with
+        {
+            Last = firing.Runs ? _unanswered[name] : found.Last,
+            Hash = unit.Hash,
+            Mark = firing.Mark,
+            Skipped = found.Skipped + skipped,
+            LastSkipped = skipped > 0 ? now : found.LastSkipped,
+        };
+    }
+
+    private async Task FinishAsync(string name, LocalUnit unit, UnitRun ended, CancellationToken cancel)
+    {
+        await ChangeAsync(name, unit, found => found.With(ended), cancel);
+        open.Remove(name);
+        log.RunEnded(unit.Triggered!, ended.Outcome);
+    }
+
+    private async Task<RunRecord?> ChangeAsync(string name, LocalUnit unit, Func<RunRecord, RunRecord> change, CancellationToken cancel)
+    {
+        var record = await registry.ChangeRunsAsync(name, found => WithNext(change(found)), cancel);
+        if (record is null)
+        {
+            _known.Remove(name);
+            return null;
+        }
+
+        return _known[name] = record;
+
+        RunRecord WithNext(RunRecord changed) => changed with { Next = unit.Application.Schedule!.Next(changed) };
+    }
+}

@@ -1,0 +1,61 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Units;
+
+namespace Coreutil.Fleet.Agent;
+
+/// <summary>Asks the unit manager how a run has ended.</summary>
+internal sealed class RunEnds(IUnitManager manager, TimeProvider time)
+{
+    public const string Stopped = "it was stopped before its end";
+
+    private const string NotStarted = "its start was cancelled or skipped, or a unit that it needs has failed";
+
+    /// <summary>Returns the end of a run that the agent has started, or null while it continues.</summary>
+    public async Task<UnitRun?> OfStartAsync(string service, UnitRun run, CancellationToken cancel)
+    {
+        var state = await ReadStateAsync(service, cancel);
+        if (state.LastStart == StartResult.Pending || !HasEnded(state))
+        {
+            return null;
+        }
+
+        bool hasRun = state.LastStart == StartResult.Done || state.Activity == Activity.Failed;
+        return hasRun ? await EndAsync(service, run, state, cancel) : Fail(run, NotStarted);
+    }
+
+    /// <summary>Returns the end of a run that a timer has started, or null while it continues.</summary>
+    public async Task<UnitRun?> OfTriggerAsync(string timer, string service, UnitRun run, CancellationToken cancel)
+    {
+        // A service is inactive also while its start waits for other units. The timer is "running" in that time.
+        var states = await manager.ReadStatesAsync([timer, service], cancel);
+        var state = states.GetValueOrDefault(service, UnitState.NotFound);
+        if (!HasEnded(state) || (state.Activity.IsDown() && states.GetValueOrDefault(timer).SubState == "running"))
+        {
+            return null;
+        }
+
+        bool hasRun = (await manager.ReadLastRunAsync(service, cancel)).Began >= run.Started;
+        return hasRun ? await EndAsync(service, run, state, cancel) : Fail(run, NotStarted);
+    }
+
+    public async Task<UnitState> ReadStateAsync(string name, CancellationToken cancel) =>
+        (await manager.ReadStatesAsync([name], cancel)).GetValueOrDefault(name, UnitState.NotFound);
+
+    /// <summary>Returns the end of a run that has no exit code.</summary>
+    public UnitRun Fail(UnitRun run, string note) => run with { Result = RunResult.Failed, Ended = time.GetUtcNow(), Note = note };
+
+    private static bool HasEnded(UnitState state) => state.Activity.IsDown() || state.SubState == "exited";
+
+    private async Task<UnitRun> EndAsync(string service, UnitRun run, UnitState state, CancellationToken cancel)
+    {
+        if (state.Activity != Activity.Failed)
+        {
+            return run with { Result = RunResult.Succeeded, Ended = time.GetUtcNow(), ExitCode = 0 };
+        }
+
+        int code = (await manager.ReadLastRunAsync(service, cancel)).ExitCode;
+        return code == 0
+            ? Fail(run, "a command before or after the main one has failed")
+            : run with { Result = RunResult.Failed, Ended = time.GetUtcNow(), ExitCode = code };
+    }
+}

@@ -1,0 +1,90 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Units;
+
+namespace Coreutil.Fleet.Agent;
+
+/// <summary>
+/// Records the firings of timers that the unit manager fires. Before a start it gives the unit manager the last one, so that
+/// <c>Persistent=true</c> on the next machine catches up on a missed firing, and repeats none.
+/// </summary>
+internal sealed class TimerRuns(IRegistry registry, IUnitManager manager, LocalUnits units, RunEnds ends, string machineId, TimeProvider time)
+    : IRunKeeper
+{
+    /// <summary>The next time can change without a firing, for example when somebody starts the service.</summary>
+    private static readonly TimeSpan _readPeriod = TimeSpan.FromMinutes(1);
+
+    /// <summary>The next time of a monotonic timer differs a little at each read.</summary>
+    private static readonly TimeSpan _jitter = TimeSpan.FromSeconds(1);
+
+    private readonly Dictionary<string, (RunRecord Record, long ReadAt)> _known = new(StringComparer.Ordinal);
+
+    public async Task StartAsync(string name, LocalUnit unit, CancellationToken cancel)
+    {
+        _known.Remove(name);
+        var saved = unit.IsPersistent ? (await manager.ReadTimerAsync(name, cancel)).Last : null;
+        var record = await registry.ChangeRunsAsync(
+            name, found => found.Abandon().WithSaved(saved, machineId).Begin(saved ?? time.GetUtcNow()), cancel);
+        if (unit.IsPersistent && (record?.Mark ?? record?.Since) is { } last)
+        {
+            manager.SetLastTrigger(name, last);
+        }
+
+        await units.LaunchAsync(name, cancel);
+    }
+
+    public async Task ObserveAsync(string name, LocalUnit unit, CancellationToken cancel)
+    {
+        bool isQuiet = _known.TryGetValue(name, out var known) && time.GetElapsedTime(known.ReadAt) < _readPeriod
+            && known.Record.Last?.Result != RunResult.Running && known.Record.Next > time.GetUtcNow();
+        if (!isQuiet)
+        {
+            await RecordAsync(name, unit, isStopping: false, cancel);
+        }
+    }
+
+    public async Task BeforeStopAsync(string name, LocalUnit unit, CancellationToken cancel)
+    {
+        if (unit.IsLaunched)
+        {
+            await RecordAsync(name, unit, isStopping: true, cancel);
+        }
+
+        _known.Remove(name);
+    }
+
+    private async Task RecordAsync(string name, LocalUnit unit, bool isStopping, CancellationToken cancel)
+    {
+        var record = _known.TryGetValue(name, out var known)
+            ? known.Record
+            : await registry.ChangeRunsAsync(name, found => found.Begin(time.GetUtcNow()), cancel);
+        if (record is null)
+        {
+            return;
+        }
+
+        var times = await manager.ReadTimerAsync(name, cancel);
+        var run = times.Last is { } last && record.IsNew(last) ? new(machineId, last, RunResult.Running) : record.Last;
+        if (run is { Result: RunResult.Running } && run.Machine == machineId)
+        {
+            run = await ends.OfTriggerAsync(name, unit.Triggered!, run, cancel) ?? (isStopping ? run.Lose(RunEnds.Stopped) : run);
+            times = await manager.ReadTimerAsync(name, cancel);
+        }
+
+        var next = (times.Next - record.Next)?.Duration() < _jitter ? record.Next : times.Next;
+        if ((run, next) != (record.Last, record.Next))
+        {
+            record = await registry.ChangeRunsAsync(name, found => Merge(found, run) with { Next = next }, cancel) ?? record;
+        }
+
+        _known[name] = (record, time.GetTimestamp());
+    }
+
+    /// <summary>A machine that was cut off must not replace a later firing on another one.</summary>
+    private static RunRecord Merge(RunRecord found, UnitRun? run) => run switch
+    {
+        null => found,
+        _ when found.IsNew(run.Started) => found with { Last = run, Mark = run.Started },
+        _ => found.With(run),
+    };
+}

@@ -1,0 +1,108 @@
+using System.Collections.Immutable;
+using Coreutil.Core.Tasks;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Supplies;
+
+namespace Coreutil.Fleet.Agent;
+
+/// <summary>
+/// Gets all that a unit needs before the agent touches it: its file, its secrets and its downloads. Until then the unit keeps its present
+/// file and continues. Only the agent's loop calls it.
+/// </summary>
+public sealed class UnitFiles(IRegistry registry, LocalUnits units, UnitSupplies supplies, OpenRuns permits, TimeProvider time)
+{
+    private const int Readers = 32;
+    private static readonly TimeSpan _cleanPeriod = TimeSpan.FromHours(1);
+
+    // The texts that the present pass loads, by hash. The instances of a template share one.
+    private ImmutableDictionary<string, string> _texts = ImmutableDictionary<string, string>.Empty;
+    private (HashSet<ApplicationSettings> Needs, Assignment Orders, long Stamp)? _cleaned;
+
+    /// <summary>Removes the tasks that must wait, because a unit lacks something. A stop that a user wants does not wait.</summary>
+    /// <param name="wake">Called when a unit has got what it waited for.</param>
+    public async Task<ImmutableArray<AgentTask>> PostponeAsync(
+        ImmutableArray<AgentTask> tasks, Assignment orders, TaskFailures failures, Action wake, CancellationToken cancel)
+    {
+        await ReadTextsAsync([.. tasks.OfType<AgentTask.Load>()], failures, cancel);
+        var local = units.Current;
+        DesiredUnit[] wanted = [.. orders.Units.Where(unit => unit.TargetState != TargetState.Inactive)];
+
+        // The files of a unit that stops are checked again for its next start, because somebody may have removed them.
+        var stopped = tasks.OfType<AgentTask.Stop>().Select(stop => stop.UnitName);
+        supplies.Keep(wanted.Select(unit => unit.Name).Except(stopped).ToHashSet(StringComparer.Ordinal));
+        var lacking = wanted.Where(unit => !IsSupplied(unit, local.GetValueOrDefault(unit.Name), wake, cancel))
+            .ToDictionary(unit => unit.Name, StringComparer.Ordinal);
+        var stops =
+            from unit in lacking.Values
+            where unit.TargetState == TargetState.Loaded && local.GetValueOrDefault(unit.Name) is { IsLaunched: true }
+            select AgentTasks.StopOf(unit.Name);
+        return [.. tasks.Where(task => !lacking.ContainsKey(task.UnitName)), .. stops];
+    }
+
+    /// <summary>Returns the file of a load that was not postponed, as the registry has it and as the unit manager gets it.</summary>
+    public (string Text, string Loaded) Of(AgentTask.Load load)
+    {
+        string text = _texts[load.Hash];
+        var settings = SettingsOf(load.UnitName, text);
+        return (text, LoadedText.Of(text, settings, supplies.PathsOf(settings, permits.PathOf(load.UnitName))));
+    }
+
+    /// <summary>Removes what no unit needs any more.</summary>
+    public void Clean(Assignment orders)
+    {
+        var needs = units.Current.Values.Select(unit => unit.Application).Where(settings => settings.HasSupplies).ToHashSet();
+        bool isClean = _cleaned is var (before, followed, stamp) && needs.SetEquals(before)
+            && ReferenceEquals(followed, orders) && time.GetElapsedTime(stamp) < _cleanPeriod;
+        if (!isClean)
+        {
+            supplies.Clean(needs);
+            _cleaned = (needs, orders, time.GetTimestamp());
+        }
+    }
+
+    /// <inheritdoc cref="UnitSupplies.TellAsync"/>
+    public Task TellAsync(CancellationToken cancel) => supplies.TellAsync(cancel);
+
+    private static ApplicationSettings SettingsOf(string name, string text) =>
+        ApplicationSettings.Read(name, new(UnitText.Read(text))).Settings;
+
+    private bool IsSupplied(DesiredUnit wanted, LocalUnit? present, Action wake, CancellationToken cancel)
+    {
+        var needs = present?.Hash == wanted.Hash ? present.Application : null;
+        if (needs is null && _texts.TryGetValue(wanted.Hash, out string? text))
+        {
+            needs = SettingsOf(wanted.Name, text);
+        }
+
+        if (needs is { HasSupplies: true })
+        {
+            return supplies.Request(wanted.Name, wanted.Hash, needs, wake, cancel);
+        }
+
+        supplies.Forget(wanted.Name);
+        return needs is not null;
+    }
+
+    private async Task ReadTextsAsync(AgentTask.Load[] loads, TaskFailures failures, CancellationToken cancel)
+    {
+        var earlier = _texts;
+        var present = (loads.Length == 0 ? [] : units.Current.Values).ToLookup(unit => unit.Hash, unit => unit.Text);
+        _texts = _texts.Clear();
+        await Waiting.EachAsync(loads.GroupBy(load => load.Hash), Readers, async group =>
+        {
+            string? known = earlier.GetValueOrDefault(group.Key) ?? present[group.Key].FirstOrDefault();
+            var reading = known is null ? registry.ReadUnitAsync(group.Key, cancel) : Task.FromResult<string?>(known);
+            foreach (var load in group)
+            {
+                await failures.TryAsync(new(nameof(AgentTask.Load), load.UnitName), ReadAsync, isWhole: false);
+            }
+
+            async Task ReadAsync()
+            {
+                string text = await reading ?? throw new InvalidDataException("its unit file is not in the registry");
+                ImmutableInterlocked.TryAdd(ref _texts, group.Key, text);
+            }
+        });
+    }
+}

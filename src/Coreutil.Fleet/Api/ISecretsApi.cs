@@ -1,0 +1,30 @@
+using System.Collections.Immutable;
+using Coreutil.Fleet.Jobs;
+
+namespace Coreutil.Fleet.Api;
+
+/// <summary>The secrets of the cluster. No method returns a value. A refusal is a <see cref="FleetApiException"/>.</summary>
+public interface ISecretsApi
+{
+    Task<SecretEntry[]> ListSecretsAsync(CancellationToken cancel);
+
+    /// <summary>
+    /// Stores a value. The first one of a secret becomes the current one. A later one needs a deployment with
+    /// <see cref="DeployRequest.Secret"/>.
+    /// </summary>
+    Task<SecretReceipt> StoreSecretAsync(string name, SecretValue value, CancellationToken cancel);
+
+    /// <summary>Refuses a secret that a unit uses. Returns the other secrets.</summary>
+    Task<SecretEntry[]> RemoveSecretAsync(string name, CancellationToken cancel);
+}
+
+/// <param name="Version">Null if units name the secret, and it is not set.</param>
+/// <param name="Time">When the current value was set.</param>
+/// <param name="Units">The units that name the secret.</param>
+public sealed record SecretEntry(string Name, ImmutableArray<string> Units, string? Version = null, DateTimeOffset? Time = null);
+
+public sealed record SecretValue(byte[] Value);
+
+/// <param name="Version">The current version if it has the same value, or else a new one.</param>
+/// <param name="IsFirst">The secret had no value, so no unit runs with another one.</param>
+public sealed record SecretReceipt(SecretVersion Version, bool IsFirst);

@@ -1,0 +1,111 @@
+using System.Security.Cryptography;
+using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
+using Coreutil.Fleet.Supplies;
+
+namespace Coreutil.Fleet.Api;
+
+/// <summary>Keeps secrets in the registry. fleetd's API uses it, and so does fleetctl with --driver=etcd, which has no key.</summary>
+/// <param name="read">Returns the present registry.</param>
+internal sealed class RegistrySecrets(
+    IRegistry registry, Func<CancellationToken, Task<RegistrySnapshot>> read, SecretKey? key, TimeProvider time) : ISecretsApi
+{
+    /// <summary>A new version must last until its deployment has begun.</summary>
+    private static readonly TimeSpan _shortestLife = TimeSpan.FromMinutes(10);
+
+    public async Task<SecretEntry[]> ListSecretsAsync(CancellationToken cancel)
+    {
+        var snapshot = await read(cancel);
+        var users = snapshot.Jobs.Values.SelectMany(job => job.Application.Credentials, (job, secret) => (job.Name, Secret: secret))
+            .ToLookup(use => use.Secret, use => use.Name, StringComparer.Ordinal);
+        return
+        [
+            .. from name in snapshot.Secrets.Keys.Union(users.Select(units => units.Key)).Order(StringComparer.Ordinal)
+               let version = snapshot.CurrentSecret(name)?.Id
+               select new SecretEntry(name, [.. users[name]], version, version is null ? null : snapshot.Secrets[name].Times[version]),
+        ];
+    }
+
+    public async Task<SecretReceipt> StoreSecretAsync(string name, SecretValue value, CancellationToken cancel)
+    {
+        var snapshot = await read(cancel);
+        var sealing = key ?? throw new FleetApiException($"only a fleetd with a key can store a secret: {SecretKey.Advice}");
+        FleetApiException.ThrowIfRefused(WhyBadName(name) ?? WhyTooLarge(value) ?? WhyOtherKey(snapshot, sealing));
+        var current = snapshot.CurrentSecret(name);
+        if (current is not null && await HasValueAsync(current, sealing, value, cancel))
+        {
+            return new(current, IsFirst: false);
+        }
+
+        var version = sealing.NewVersion(name);
+        await RegistryCall.RunAsync(async () =>
+        {
+            await registry.StoreSecretAsync(version, new(time.GetUtcNow(), sealing.Seal(version, value.Value)), cancel);
+            await (current is null ? BeginAsync(version, cancel) : RemoveUnusedAsync(name, snapshot, cancel));
+        });
+        return new(version, IsFirst: current is null);
+    }
+
+    public async Task<SecretEntry[]> RemoveSecretAsync(string name, CancellationToken cancel)
+    {
+        var snapshot = await read(cancel);
+        FleetApiException.ThrowIfRefused(WhyBadName(name) ?? WhyNeeded(name, snapshot));
+        return await RegistryCall.RunAsync(registry.RemoveSecretAsync(name, cancel))
+            ? await ListSecretsAsync(cancel)
+            : throw new FleetApiException($"the secret {name} is not set: see 'fleetctl secret list'");
+    }
+
+    private static string? WhyBadName(string name) => SecretVersion.IsName(name) ? null : $"{name} is not {SecretVersion.FormOfName}";
+
+    private static string? WhyTooLarge(SecretValue value) =>
+        value.Value.Length > SecretKey.LargestValue ? $"a secret has at most {SecretKey.LargestValue} bytes" : null;
+
+    private static string? WhyOtherKey(RegistrySnapshot snapshot, SecretKey key) =>
+        snapshot.Machines.Values.FirstOrDefault(machine => machine.SecretKeyId is { } id && id != key.Id) is { } other
+            ? $"Machine({other.Id}) has another key for secrets than this one: {SecretKey.Advice}"
+            : null;
+
+    /// <summary>A deployment may give a unit a file with the secret at any moment, in either direction.</summary>
+    private static string? WhyNeeded(string name, RegistrySnapshot snapshot)
+    {
+        if (!snapshot.Secrets.ContainsKey(name))
+        {
+            return null;
+        }
+
+        return DeployFiles.UsersOf(name, snapshot).FirstOrDefault() is { } user
+            ? $"{user.Name} uses the secret {name}: first deploy it without that, or destroy it"
+            : OperationRules.WhyBusy(ClusterState.Of(snapshot));
+    }
+
+    private async Task<bool> HasValueAsync(SecretVersion version, SecretKey opening, SecretValue value, CancellationToken cancel) =>
+        await RegistryCall.RunAsync(registry.ReadSecretAsync(version, cancel)) is { } stored
+        && opening.Open(version, stored.Sealed) is { } present && CryptographicOperations.FixedTimeEquals(present, value.Value);
+
+    /// <summary>Gives the first value to the units that wait for it. They need no deployment, because none of them can be running.</summary>
+    private async Task BeginAsync(SecretVersion version, CancellationToken cancel)
+    {
+        await registry.SetCurrentSecretAsync(version, cancel);
+        var snapshot = await read(cancel);
+        foreach (var (name, file) in DeployFiles.WithSecret(version, snapshot))
+        {
+            await registry.ReplaceFileAsync(snapshot.Jobs[name], file, cancel);
+        }
+    }
+
+    /// <summary>A version stays while a unit has it, or while a deployment in the history can go back to it.</summary>
+    private async Task RemoveUnusedAsync(string name, RegistrySnapshot snapshot, CancellationToken cancel)
+    {
+        var secret = snapshot.Secrets[name];
+        var changes = snapshot.Deployments.Values.Select(deployment => deployment.Plan.Secret).OfType<SecretChange>();
+        var used = snapshot.Jobs.Values.SelectMany(job => job.Application.Secrets)
+            .Concat(changes.SelectMany(change => (SecretVersion[])[change.From, change.To])).Append(secret.Current!);
+        var old = secret.Times.Where(version => time.GetUtcNow() - version.Value > _shortestLife);
+        foreach (var version in old.Select(version => new SecretVersion(name, version.Key)).Except(used))
+        {
+            await registry.RemoveSecretVersionAsync(version, cancel);
+        }
+    }
+}

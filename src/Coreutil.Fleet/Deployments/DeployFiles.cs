@@ -1,0 +1,35 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Fleet.Deployments;
+
+/// <summary>Gives the files of a deployment the versions of their secrets (<see cref="SecretPins"/>).</summary>
+internal static class DeployFiles
+{
+    /// <summary>
+    /// Returns the files with the current values. A rollback gets them too, because an old program must still reach today's database.
+    /// </summary>
+    public static Dictionary<string, StoredUnit> Pin(IReadOnlyDictionary<string, StoredUnit> files, RegistrySnapshot snapshot)
+    {
+        var pinned = files.ToDictionary(file => file.Key, file => SecretPins.Apply(file.Key, file.Value, snapshot.CurrentSecret));
+
+        // An instance needs a file of its own if the name of a secret has %i.
+        foreach (var job in snapshot.Jobs.Values.Where(job => !files.ContainsKey(job.Name) && files.ContainsKey(job.Service)))
+        {
+            if (SecretPins.Apply(job.Name, files[job.Service], snapshot.CurrentSecret) is var own && own != pinned[job.Service])
+            {
+                pinned[job.Name] = own;
+            }
+        }
+
+        return pinned;
+    }
+
+    /// <summary>Returns the present files of all units that use a secret, with this value of it.</summary>
+    public static Dictionary<string, StoredUnit> WithSecret(SecretVersion version, RegistrySnapshot snapshot) =>
+        UsersOf(version.Name, snapshot).ToDictionary(
+            job => job.Name, job => SecretPins.Apply(job.Name, job.Unit, name => name == version.Name ? version : snapshot.CurrentSecret(name)));
+
+    public static IEnumerable<Job> UsersOf(string secret, RegistrySnapshot snapshot) =>
+        snapshot.Jobs.Values.Where(job => job.Application.Credentials.Contains(secret));
+}

@@ -1,0 +1,35 @@
+using Coreutil.Units.Files;
+
+namespace Coreutil.Fleet.Jobs;
+
+/// <summary>
+/// The lines <c>CredentialVersion=</c> that fleet adds to a unit when it stores it. They name the values that the unit gets. So a new
+/// value is a new unit file, and deployments, restores and agents treat it like any other change of the file.
+/// </summary>
+public static class SecretPins
+{
+    public const string Setting = "CredentialVersion";
+
+    public static IEnumerable<SecretVersion> Read(UnitFile file) =>
+        file.Values(XFleetRequirements.Section, Setting).Select(SecretVersion.Parse).OfType<SecretVersion>();
+
+    /// <summary>Returns the file as its author has written it.</summary>
+    public static UnitFile Remove(UnitFile file) =>
+        new(file.Options.RemoveAll(option => option is { Section: XFleetRequirements.Section, Name: Setting }));
+
+    /// <summary>Returns the unit with other versions of its secrets.</summary>
+    /// <param name="find">Returns the version for the name of a secret, or null if that secret is not set.</param>
+    public static StoredUnit Apply(string name, StoredUnit unit, Func<string, SecretVersion?> find)
+    {
+        if (!unit.Text.Contains("Credential", StringComparison.Ordinal))
+        {
+            return unit;
+        }
+
+        var bare = Remove(new(UnitText.Read(unit.Text)));
+        var pins = ApplicationSettings.Read(name, bare).Settings.Credentials.Select(find).OfType<SecretVersion>()
+            .Select(version => new UnitOption(XFleetRequirements.Section, Setting, version.ToString()));
+        string text = new UnitFile(bare.Options.AddRange(pins)).Serialise();
+        return new(UnitText.HashOf(text), text);
+    }
+}

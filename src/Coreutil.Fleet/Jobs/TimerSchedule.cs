@@ -1,0 +1,129 @@
+using System.Collections.Immutable;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Fleet.Jobs;
+
+/// <summary>What is due for a timer.</summary>
+/// <param name="Mark">The next <see cref="RunRecord.Mark"/>.</param>
+/// <param name="Runs">True if the service runs now.</param>
+/// <param name="Skipped">The number of firings that are left out.</param>
+public readonly record struct Firing(DateTimeOffset Mark, bool Runs, int Skipped);
+
+/// <summary>
+/// The [Timer] section of a timer with <c>Once=true</c>. fleet fires such a timer itself, because the unit manager would start the service
+/// without a claim. All decisions follow from the record in the registry, so each machine continues where the last one has ended.
+/// </summary>
+public sealed class TimerSchedule
+{
+    private const string Section = "Timer";
+
+    /// <summary>Counting ends here, so that a long pause of a fast timer costs little.</summary>
+    private const int MostCounted = 10_000;
+
+    /// <summary>A firing may be this late without <c>Persistent=true</c>. It is the default of <c>AccuracySec=</c>.</summary>
+    private static readonly TimeSpan _grace = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan _longestDelay = TimeSpan.FromDays(36_500);
+
+    private readonly List<CalendarSpec> _calendar = [];
+    private readonly List<(string Setting, TimeSpan Delay)> _delays = [];
+    private TimeSpan _randomDelay;
+    private bool _isPersistent;
+
+    private TimerSchedule()
+    {
+    }
+
+    /// <summary>The settings that make a timer fire.</summary>
+    public static ImmutableArray<string> Triggers { get; } =
+        ["OnCalendar", "OnActiveSec", "OnBootSec", "OnStartupSec", "OnUnitActiveSec", "OnUnitInactiveSec"];
+
+    public static bool IsPersistent(UnitFile file) => XFleetRequirements.IsTruthy(file.Value(Section, "Persistent"));
+
+    /// <summary>Returns the schedule, and the first line that fleet cannot follow, with the reason.</summary>
+    public static (TimerSchedule Schedule, string? Unreadable) Read(string name, UnitFile file)
+    {
+        var schedule = new TimerSchedule { _isPersistent = IsPersistent(file) };
+        string? unreadable = null;
+        foreach (var option in file.Options.Where(option => option.Section == Section))
+        {
+            bool isIncomplete = UnitName.IsTemplate(name) && option.Value.Contains('%', StringComparison.Ordinal);
+            if (!isIncomplete && !schedule.TryAdd(name, option.Name, XFleetSpecifiers.Expand(option.Value, name)))
+            {
+                unreadable ??= $"{option.Name}={option.Value}, because fleet cannot compute these times: see fleetctl(1) for the forms";
+            }
+        }
+
+        bool hasTimes = file.Options.Any(option => option.Section == Section && Triggers.Contains(option.Name));
+        return (schedule, hasTimes ? unreadable : "a timer without OnCalendar= or another time");
+    }
+
+    /// <summary>Returns the time of the next firing, or null if there is none.</summary>
+    public DateTimeOffset? Next(RunRecord record)
+    {
+        DateTimeOffset?[] times = [NextInCalendar(record.Mark ?? record.Since), NextAfterDelay(record)];
+        return times.Min() + _randomDelay;
+    }
+
+    /// <summary>Returns null if nothing is due. Of several firings that are due, at most one runs.</summary>
+    public Firing? Decide(RunRecord record, DateTimeOffset now)
+    {
+        var until = now - _randomDelay;
+        int passed = 0;
+        bool isFresh = false;
+        for (var next = NextInCalendar(record.Mark ?? record.Since); next <= until && passed < MostCounted; next = NextInCalendar(next))
+        {
+            passed++;
+            isFresh = until - next <= _grace;
+        }
+
+        bool runsByCalendar = passed > 0 && (isFresh || _isPersistent);
+        bool runs = runsByCalendar || NextAfterDelay(record) <= until;
+        return runs || passed > 0 ? new(until, runs, runsByCalendar ? passed - 1 : passed) : null;
+    }
+
+    /// <summary>The random delay is the same on every machine, so that all of them agree on the times.</summary>
+    private static double FractionOf(string name) => Convert.ToUInt16(UnitText.HashOf(name)[..4], fromBase: 16) / 65536.0;
+
+    private static TimeSpan? ParseSpan(string text) => TimeSpanText.TryParse(text, out var span) && span < _longestDelay ? span : null;
+
+    private bool TryAdd(string name, string setting, string value)
+    {
+        if (value.Length == 0 && Triggers.Contains(setting))
+        {
+            _calendar.Clear();
+            _delays.Clear();
+            return true;
+        }
+
+        switch (setting)
+        {
+            case "OnCalendar" when CalendarSpec.TryParse(value) is { } spec:
+                _calendar.Add(spec);
+                return true;
+            case "RandomizedDelaySec" when ParseSpan(value) is { } most:
+                _randomDelay = most * FractionOf(name);
+                return true;
+            case "OnCalendar" or "RandomizedDelaySec":
+                return false;
+            case "OnClockChange" or "OnTimezoneChange":
+                return XFleetRequirements.IsFalsy(value);
+            case var _ when Triggers.Contains(setting) && ParseSpan(value) is { } delay:
+                _delays.Add((setting, delay));
+                return true;
+            default:
+                return !Triggers.Contains(setting);
+        }
+    }
+
+    private DateTimeOffset? NextInCalendar(DateTimeOffset? after) => after is { } time ? _calendar.Min(spec => spec.Next(time)) : null;
+
+    /// <summary>A cluster has no boot, so the delays after a start or a boot count from the timer's first start, and fire once.</summary>
+    private DateTimeOffset? NextAfterDelay(RunRecord record) => _delays.Min(line => line.Setting switch
+    {
+        "OnUnitActiveSec" => record.Last?.Started + line.Delay,
+        "OnUnitInactiveSec" when record.Last is { Result: RunResult.Running } => null,
+        "OnUnitInactiveSec" => (record.Last?.Ended ?? record.Last?.Started) + line.Delay,
+        _ => record.Mark >= record.Since + line.Delay ? null : record.Since + line.Delay,
+    });
+}

@@ -1,0 +1,109 @@
+using System.Globalization;
+using System.Text.Json;
+using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Jobs;
+
+namespace Coreutil.Fleet.Registry;
+
+// The reads and writes of IApplicationRegistry.
+public sealed partial class EtcdRegistry
+{
+    /// <summary>
+    /// No engine leads while <c>engine/version</c> is higher than its own protocol. Engines of revision 3 know that this number is no
+    /// protocol.
+    /// </summary>
+    private const int BarringVersion = 100;
+
+    private const int MostSwaps = 5;
+
+    private static readonly TimeSpan _repairTtl = TimeSpan.FromDays(1);
+
+    public async Task<SealedSecret?> ReadSecretAsync(SecretVersion version, CancellationToken cancel) =>
+        OperationJson.TryRead((await keys.FindAsync(paths.SecretValue(version), cancel))?.Value, OperationJson.Default.SealedSecret);
+
+    public Task StoreSecretAsync(SecretVersion version, SealedSecret value, CancellationToken cancel)
+    {
+        string json = JsonSerializer.Serialize(value, OperationJson.Default.SealedSecret);
+        return EchoAsync(keys.SetAsync(paths.SecretValue(version), json, new(), cancel), cancel);
+    }
+
+    public Task SetCurrentSecretAsync(SecretVersion version, CancellationToken cancel) =>
+        EchoAsync(keys.SetAsync(paths.CurrentSecret(version.Name), version.Id, new(), cancel), cancel);
+
+    public Task RemoveSecretVersionAsync(SecretVersion version, CancellationToken cancel) =>
+        TryDeleteAsync(paths.SecretValue(version), new(), cancel);
+
+    public Task<bool> RemoveSecretAsync(string name, CancellationToken cancel) =>
+        TryDeleteAsync(paths.Secret(name), new(IsRecursive: true), cancel);
+
+    public async Task ReplaceFileAsync(Job job, StoredUnit file, CancellationToken cancel)
+    {
+        await StoreUnitAsync(file, cancel);
+        await ChangeVersionAsync(job.Name, job.Version, JobVersion.Of(file.Hash), job.TargetState, cancel);
+    }
+
+    public async Task<RunRecord?> ChangeRunsAsync(string name, Func<RunRecord, RunRecord> change, CancellationToken cancel)
+    {
+        for (int attempt = 0; attempt < MostSwaps; attempt++)
+        {
+            var leaves = await ReadJobKeysAsync(name, cancel);
+            if (!leaves.ContainsKey(paths.JobObject(name)))
+            {
+                return null;
+            }
+
+            var found = leaves.GetValueOrDefault(paths.Runs(name));
+            var present = OperationJson.ReadRuns(found?.Value);
+            var wanted = change(present);
+            if (wanted == present)
+            {
+                return present;
+            }
+
+            string json = JsonSerializer.Serialize(wanted, OperationJson.Default.RunRecord);
+            if (await keys.SwapAsync(paths.Runs(name), found, json, cancel) > 0)
+            {
+                return wanted;
+            }
+        }
+
+        throw new InvalidDataException($"another machine keeps changing the runs of {name}");
+    }
+
+    public Task NoteRepairAsync(string name, RepairRecord record, CancellationToken cancel) =>
+        keys.SetAsync(paths.Repairs(name), JsonSerializer.Serialize(record, OperationJson.Default.RepairRecord), new(_repairTtl), cancel);
+
+    public Task NoteSuppliesAsync(string name, string machineId, SupplyNote? note, TimeSpan ttl, CancellationToken cancel)
+    {
+        string key = paths.SupplyNote(name, machineId);
+        return note is null
+            ? TryDeleteAsync(key, new(), cancel)
+            : keys.SetAsync(key, JsonSerializer.Serialize(note, OperationJson.Default.SupplyNote), new(ttl), cancel);
+    }
+
+    public async Task<bool> BarOlderEnginesAsync(TimeSpan ttl, CancellationToken cancel)
+    {
+        if (await TryReadAsync(paths.NewerUnits, new(), cancel) is null)
+        {
+            return false;
+        }
+
+        await keys.SetAsync(paths.EngineVersion, BarringVersion.ToString(CultureInfo.InvariantCulture), new(ttl), cancel);
+        return true;
+    }
+
+    /// <summary>Returns the newest state of the keys in the directory of a job, by their full names.</summary>
+    private async Task<Dictionary<string, KeyNode>> ReadJobKeysAsync(string name, CancellationToken cancel)
+    {
+        try
+        {
+            var job = (await keys.GetAsync(paths.Job(name), new(IsRecursive: true, IsQuorum: true), cancel)).Node;
+            return (job.Nodes.IsDefault ? [] : job.Nodes).ToDictionary(node => node.Key, StringComparer.Ordinal);
+        }
+        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
+        {
+            return [];
+        }
+    }
+}

@@ -1,0 +1,41 @@
+using Coreutil.Fleet.Jobs;
+
+namespace Coreutil.Fleet.Registry;
+
+/// <summary>The part of the registry that <see cref="ApplicationSettings"/> need: secrets, runs, and what a machine waits for.</summary>
+public interface IApplicationRegistry
+{
+    /// <summary>Reads from the store, not from the mirror. Returns null if the version does not exist.</summary>
+    Task<SealedSecret?> ReadSecretAsync(SecretVersion version, CancellationToken cancel);
+
+    Task StoreSecretAsync(SecretVersion version, SealedSecret value, CancellationToken cancel);
+
+    /// <summary>Makes a stored version the one that new units get.</summary>
+    Task SetCurrentSecretAsync(SecretVersion version, CancellationToken cancel);
+
+    Task RemoveSecretVersionAsync(SecretVersion version, CancellationToken cancel);
+
+    /// <summary>Removes all versions. Returns false if the secret did not exist.</summary>
+    Task<bool> RemoveSecretAsync(string name, CancellationToken cancel);
+
+    /// <summary>Stores a file and gives it to a job, unless that job has got another one since it was read.</summary>
+    Task ReplaceFileAsync(Job job, StoredUnit file, CancellationToken cancel);
+
+    /// <summary>
+    /// Changes the runs of a unit with compare-and-swap. Returns the record that the store has then, or null if the unit does not exist.
+    /// </summary>
+    /// <param name="change">May be called several times. Nothing is written if it returns an equal record.</param>
+    Task<RunRecord?> ChangeRunsAsync(string name, Func<RunRecord, RunRecord> change, CancellationToken cancel);
+
+    /// <summary>Records for a day which machines a failing unit has left.</summary>
+    Task NoteRepairAsync(string name, RepairRecord record, CancellationToken cancel);
+
+    /// <summary>Publishes for the duration of the TTL why the machine cannot load the unit. Null removes the note.</summary>
+    Task NoteSuppliesAsync(string name, string machineId, SupplyNote? note, TimeSpan ttl, CancellationToken cancel);
+
+    /// <summary>
+    /// Keeps engines from leading that do not know <see cref="ApplicationSettings"/>, for the duration of the TTL. Returns false, and does
+    /// nothing, if no unit of this registry has had such settings.
+    /// </summary>
+    Task<bool> BarOlderEnginesAsync(TimeSpan ttl, CancellationToken cancel);
+}

@@ -1,0 +1,85 @@
+using System.Text.RegularExpressions;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Fleet.Supplies;
+
+/// <summary>The files of one machine that a unit with <see cref="ApplicationSettings"/> refers to.</summary>
+/// <param name="Credentials">The path of each secret, by its name.</param>
+/// <param name="FetchDirectory">Null if the unit fetches nothing.</param>
+/// <param name="Permit">The file that exists while a job may run.</param>
+public sealed record UnitPaths(IEnumerable<(string Name, string Path)> Credentials, string? FetchDirectory, string Permit);
+
+/// <summary>
+/// Translates <see cref="ApplicationSettings"/> into settings that systemd and unitd know. The file of the registry stands in a comment
+/// at the top, because the next fleetd recognises a loaded unit by the hash of that text.
+/// </summary>
+public static partial class LoadedText
+{
+    private const string Heading = "# fleet has made this file from the following one.\n";
+
+    // The bar at the end keeps a backslash from continuing the comment.
+    private const string Opening = "# |";
+    private const char Closing = '|';
+
+    /// <summary>Returns the text for the unit manager. It is the same text if the unit needs no translation.</summary>
+    public static string Of(string text, ApplicationSettings settings, UnitPaths paths)
+    {
+        if (!settings.HasSupplies && !settings.IsJob && settings.Schedule is null)
+        {
+            return text;
+        }
+
+        var options = UnitText.Read(text).Where(option => option.Section != XFleetRequirements.Section).ToList();
+        options.AddRange(paths.Credentials.Select(secret => Service("LoadCredential", $"{secret.Name}:{Escape(secret.Path)}")));
+        if (paths.FetchDirectory is { } directory)
+        {
+            options = options.ConvertAll(option => option with { Value = WithFetchDirectory(option.Value, directory) });
+            options.Add(Service("Environment", $"FETCH_DIRECTORY={directory}"));
+        }
+
+        if (settings.IsJob)
+        {
+            // The condition keeps another unit from starting the job. The type makes the result of the start that of the command.
+            options.Add(new("Unit", "ConditionPathExists", Escape(paths.Permit)));
+            options.Add(Service("Type", "oneshot"));
+        }
+
+        if (settings.Schedule is not null)
+        {
+            // The timer must be active, and must never fire by itself.
+            options.RemoveAll(option => option.Section == "Timer" && option.Name != "Unit");
+            options.Add(new("Timer", "OnActiveSec", "100y"));
+        }
+
+        var quoted = text.Split('\n').Select(line => $"{Opening}{line}{Closing}\n");
+        return $"{Heading}{string.Concat(quoted)}\n{new UnitFile([.. options]).Serialise()}";
+    }
+
+    /// <summary>Returns the text in the registry from which a loaded text was made.</summary>
+    public static string SourceOf(string loaded)
+    {
+        if (!loaded.StartsWith(Heading, StringComparison.Ordinal))
+        {
+            return loaded;
+        }
+
+        var quoted = loaded[Heading.Length..].Split('\n')
+            .TakeWhile(line => line.Length > Opening.Length && line.StartsWith(Opening, StringComparison.Ordinal));
+        return string.Join('\n', quoted.Select(line => line[Opening.Length..^1]));
+    }
+
+    /// <summary>fleet replaces the variable itself, because the unit manager does that neither in the name of a program nor in paths.</summary>
+    public static string WithFetchDirectory(string text, string directory) => FetchVariable().Replace(text, _ => directory);
+
+    /// <summary>True if the path means the same in each setting, without quotes.</summary>
+    public static bool IsPlainPath(string path) => path.All(letter => char.IsLetterOrDigit(letter) || "/._-+@,".Contains(letter));
+
+    private static UnitOption Service(string name, string value) => new("Service", name, value);
+
+    private static string Escape(string path) => path.Replace("%", "%%", StringComparison.Ordinal);
+
+    // Two dollar signs stand for one that the unit manager leaves to a shell.
+    [GeneratedRegex(@"(?<!\$)\$(\{FETCH_DIRECTORY\}|FETCH_DIRECTORY\b)")]
+    private static partial Regex FetchVariable();
+}

@@ -1,0 +1,192 @@
+using Coreutil.Fleet.Fetching;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Microsoft.Extensions.Logging;
+
+namespace Coreutil.Fleet.Supplies;
+
+/// <summary>
+/// Provides the secrets and downloads of this machine's units in the background, and publishes why a unit must wait for them. Only the
+/// agent's loop calls it.
+/// </summary>
+public sealed partial class UnitSupplies(
+    CredentialFiles credentials, FetchCache cache, IApplicationRegistry registry, string machineId, TimeProvider time, ILogger log)
+{
+    private static readonly TimeSpan _firstPause = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan _longestPause = TimeSpan.FromMinutes(1);
+
+    /// <summary>The pause after a failure that only a person can mend. Each try may be a whole download.</summary>
+    private static readonly TimeSpan _finalPause = TimeSpan.FromMinutes(5);
+
+    /// <summary>A shorter wait is not worth a write.</summary>
+    private static readonly TimeSpan _quiet = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan _noteTtl = TimeSpan.FromMinutes(1);
+
+    private readonly Dictionary<string, Supply> _supplies = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (SupplyNote Note, long Stamp)> _told = new(StringComparer.Ordinal);
+
+    /// <summary>Returns true if this file of the unit has all that it needs. Otherwise the work begins or continues.</summary>
+    /// <param name="onEnd">Called when work that has continued in the background ends, well or not.</param>
+    public bool Request(string name, string hash, ApplicationSettings needs, Action onEnd, CancellationToken cancel)
+    {
+        if (_supplies.GetValueOrDefault(name) is not { } supply || supply.Hash != hash)
+        {
+            Forget(name);
+            _supplies[name] = supply = new(hash, needs, time.GetTimestamp(), CancellationTokenSource.CreateLinkedTokenSource(cancel));
+        }
+
+        if (supply is { IsReady: false, Work.IsCompleted: true })
+        {
+            // An exception here is a bug.
+            supply.Work.GetAwaiter().GetResult();
+            if (time.GetElapsedTime(supply.ChangedAt) >= supply.Pause)
+            {
+                supply.Work = ProvideAsync(name, supply, onEnd, supply.Stop.Token);
+            }
+        }
+
+        return supply.IsReady;
+    }
+
+    /// <summary>Ends the work for a unit. The next request checks its files again.</summary>
+    public void Forget(string name)
+    {
+        if (_supplies.Remove(name, out var supply))
+        {
+            supply.Stop.Cancel();
+            supply.Stop.Dispose();
+        }
+    }
+
+    /// <summary>Forgets all units but these.</summary>
+    public void Keep(IReadOnlySet<string> names) => Array.ForEach([.. _supplies.Keys.Where(name => !names.Contains(name))], Forget);
+
+    /// <summary>Removes the secrets that neither these units nor the requested ones need, and makes room in the cache.</summary>
+    public void Clean(IEnumerable<ApplicationSettings> loaded)
+    {
+        ApplicationSettings[] needs = [.. loaded.Concat(_supplies.Values.Select(supply => supply.Needs)).Where(unit => unit.HasSupplies)];
+        credentials.Keep(needs.SelectMany(unit => unit.Secrets));
+        cache.Clean(needs.Select(unit => unit.Fetches).Where(items => !items.IsEmpty));
+    }
+
+    public UnitPaths PathsOf(ApplicationSettings needs, string permit) => new(
+        needs.Secrets.Select(version => (version.Name, credentials.PathOf(version))),
+        needs.Fetches.IsEmpty ? null : cache.DirectoryOf(needs.Fetches),
+        permit);
+
+    /// <summary>Brings the notes in the registry up to date.</summary>
+    public async Task TellAsync(CancellationToken cancel)
+    {
+        foreach (string name in _supplies.Keys.Union(_told.Keys).ToArray())
+        {
+            var note = _supplies.TryGetValue(name, out var supply) ? NoteOf(supply) : null;
+            bool isTold = _told.TryGetValue(name, out var told)
+                ? told.Note == note && time.GetElapsedTime(told.Stamp) < _noteTtl / 2
+                : note is null;
+            if (isTold)
+            {
+                continue;
+            }
+
+            await registry.NoteSuppliesAsync(name, machineId, note, _noteTtl, cancel);
+            _told.Remove(name);
+            if (note is not null)
+            {
+                _told[name] = (note, time.GetTimestamp());
+            }
+        }
+    }
+
+    [LoggerMessage(100, LogLevel.Error, "Unit({Unit}) {Trouble}")]
+    private static partial void LogFailure(ILogger log, string unit, string trouble);
+
+    private SupplyNote? NoteOf(Supply supply)
+    {
+        if (supply.IsReady || (supply.Failure is null && time.GetElapsedTime(supply.ChangedAt) < _quiet))
+        {
+            return null;
+        }
+
+        string awaited = supply.Needs.Fetches.IsEmpty ? "secrets" : "download";
+        return supply.Failure ?? new(supply.Hash, $"waits for its {awaited}", IsFinal: false);
+    }
+
+    private async Task ProvideAsync(string name, Supply supply, Action onEnd, CancellationToken cancel)
+    {
+        var work = ProvideAsync(supply.Needs, cancel);
+        bool isAwaited = !work.IsCompleted;
+        try
+        {
+            await work;
+            supply.IsReady = true;
+        }
+        catch (OperationCanceledException) when (cancel.IsCancellationRequested)
+        {
+            return;
+        }
+        catch (Exception failure) when (ExpectedFailure.Is(failure))
+        {
+            bool isFinal = failure is InvalidDataException or FetchException { IsFinal: true };
+            var note = new SupplyNote(supply.Hash, $"cannot be prepared: {failure.Message}", isFinal);
+            if (note != supply.Failure)
+            {
+                LogFailure(log, name, note.Text);
+            }
+
+            var doubled = TimeSpan.FromTicks(Math.Clamp(supply.Pause.Ticks * 2, _firstPause.Ticks, _longestPause.Ticks));
+            (supply.Failure, supply.Pause, supply.ChangedAt) = (note, isFinal ? _finalPause : doubled, time.GetTimestamp());
+        }
+
+        if (isAwaited)
+        {
+            onEnd();
+        }
+    }
+
+    private async Task ProvideAsync(ApplicationSettings needs, CancellationToken cancel)
+    {
+        if (needs.MissingSecret is { } missing)
+        {
+            throw new InvalidDataException(SecretVersion.WhyMissing(missing));
+        }
+
+        foreach (var version in needs.Secrets)
+        {
+            await credentials.ProvideAsync(version, cancel);
+        }
+
+        if (needs.Fetches.IsEmpty)
+        {
+            return;
+        }
+
+        if (cache.DirectoryOf(needs.Fetches) is var directory && !LoadedText.IsPlainPath(directory))
+        {
+            throw new InvalidDataException($"{directory} cannot stand in a unit file: choose a fetch_dir without blanks and quotes");
+        }
+
+        await cache.ProvideAsync(needs.Fetches, cancel);
+    }
+
+    private sealed class Supply(string hash, ApplicationSettings needs, long begun, CancellationTokenSource stop)
+    {
+        public string Hash => hash;
+
+        public ApplicationSettings Needs => needs;
+
+        public CancellationTokenSource Stop => stop;
+
+        public Task Work { get; set; } = Task.CompletedTask;
+
+        public bool IsReady { get; set; }
+
+        public SupplyNote? Failure { get; set; }
+
+        /// <summary>The time of the first request, or of the last failure.</summary>
+        public long ChangedAt { get; set; } = begun;
+
+        /// <summary>The time between the last failure and the next try.</summary>
+        public TimeSpan Pause { get; set; }
+    }
+}

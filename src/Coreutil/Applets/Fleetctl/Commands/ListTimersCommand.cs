@@ -1,0 +1,44 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using Coreutil.Core.CommandLine;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
+
+namespace Coreutil.Applets.Fleetctl.Commands;
+
+/// <summary>Lists the timers with their last result and their next run. This command is an addition of coreutil.</summary>
+internal static class ListTimersCommand
+{
+    public static Command Create(FleetctlSession session) => ListCommand.Create(
+        session, "list-timers", "List the timers with their last result and their next run", "unit,machine,next,last,result,skipped",
+        fieldOfAll: null, message => $"Error listing timers: {message}", RunAsync);
+
+    private static async Task<int> RunAsync(IFleetApi api, AppletContext context, ListCommand.Request request, CancellationToken cancel)
+    {
+        var timers = (await api.Operations.ListRunsAsync(unit: null, cancel)).Where(report => report.Activates is not null);
+        var machines = await api.ListMachinesAsync(cancel);
+        var columns = new Dictionary<string, Func<RunReport, string>>
+        {
+            ["unit"] = timer => timer.Unit,
+            ["machine"] = timer => timer.Machine is { } id ? MachineLegend.Of(id, machines, request.IsFull) : "-",
+            ["next"] = timer => ListMachinesCommand.TimeText(timer.Next),
+            ["last"] = timer => ListMachinesCommand.TimeText(timer.Last?.Started),
+            ["result"] = timer => WordOf(timer.Last) + (timer.Last is { ExitCode: > 0 and var code } ? $" ({code})" : ""),
+            ["skipped"] = timer => timer.Once ? $"{timer.Skipped}" : "-",
+            ["lastskipped"] = timer => ListMachinesCommand.TimeText(timer.LastSkipped),
+            ["activates"] = timer => timer.Activates!,
+            ["code"] = timer => ListCommand.OrDash($"{timer.Last?.ExitCode}"),
+            ["note"] = timer => ListCommand.OrDash(timer.Last?.Note),
+        };
+        var values = new Dictionary<string, Func<RunReport, JsonNode?>>
+        {
+            ["machine"] = timer => ListCommand.OrNull(timer.Machine),
+            ["result"] = timer => ListCommand.OrNull(WordOf(timer.Last)),
+            ["skipped"] = timer => timer.Once ? timer.Skipped : null,
+            ["code"] = timer => timer.Last?.ExitCode,
+        };
+        return await ListCommand.PrintAsync(context, request, columns, timers, cancel, values);
+    }
+
+    private static string WordOf(UnitRun? run) => run?.Result.ToString().ToLowerInvariant() ?? "-";
+}

@@ -1,0 +1,75 @@
+using System.CommandLine;
+using System.Security.Cryptography;
+using Coreutil.Core.CommandLine;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Applets.Fleetctl.Commands;
+
+/// <summary>Runs a service once in the cluster, like a local command. This command is an addition of coreutil.</summary>
+internal static class RunCommand
+{
+    private const int NameBytes = 4;
+
+    public static Command Create(FleetctlSession session)
+    {
+        var paths = new Argument<string[]>("FILE") { Arity = ArgumentArity.ZeroOrMore };
+        var command = new Command("run", "Run a service once, print its output, and exit with its exit code") { paths };
+        command.SetAction((parsed, cancel) => session.RunAsync(
+            parsed,
+            api => RunAsync(api, session.Context, parsed.GetRequiredValue(paths), cancel),
+            message => $"Error running the unit: {message}",
+            cancel));
+        return command;
+    }
+
+    private static async Task<int> RunAsync(IFleetApi api, AppletContext context, string[] paths, CancellationToken cancel)
+    {
+        string name = UnitName.Mangle(paths.FirstOrDefault() ?? "");
+        if (paths.Length != 1 || UnitName.Suffix(name) != "service" || UnitName.IsTemplate(name))
+        {
+            await context.Error.WriteLineAsync("Give one service, as a file or by its name in the cluster. A template needs an instance.");
+            return ExitCode.Usage;
+        }
+
+        var file = await ReadAsync(api, context, name, Path.Combine(Path.GetDirectoryName(paths[0]) ?? "", name), cancel);
+        var job = new UnitFile(file.Options.Add(new(XFleetRequirements.Section, "Once", "true")));
+        var requirements = XFleetRequirements.Read(name, job);
+        var secrets = await api.Secrets.ListSecretsAsync(cancel);
+        string? missing = requirements.Application.Credentials
+            .FirstOrDefault(wanted => !secrets.Any(secret => secret.Name == wanted && secret.Version is not null));
+        if ((requirements.FindContradiction() ?? (missing is null ? null : SecretVersion.WhyMissing(missing))) is { } refusal)
+        {
+            throw new FleetApiException($"{name}: {refusal}");
+        }
+
+        return await new JobRun(api, context, NameOfRun(name)).RunAsync(job, cancel);
+    }
+
+    /// <summary>Each run has a name of its own, so that it has its own journal and leaves the units of the cluster alone.</summary>
+    private static string NameOfRun(string name)
+    {
+        string prefix = UnitName.Prefix(name);
+        return $"{prefix}-run-{Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(NameBytes))}{name[prefix.Length..]}";
+    }
+
+    private static async Task<UnitFile> ReadAsync(IFleetApi api, AppletContext context, string name, string path, CancellationToken cancel)
+    {
+        try
+        {
+            if (UnitArguments.ReadLocal(name, path) is null && await api.FindUnitAsync(name, cancel) is { } stored)
+            {
+                return stored.File;
+            }
+
+            var source = await new UnitArguments(api, context).FindFileAsync(name, path, cancel);
+            await new UnitFileWarnings(context).TellAsync(name, source, cancel);
+            return source.File;
+        }
+        catch (UnitCreationException unreadable)
+        {
+            throw new FleetApiException(unreadable.Message, unreadable);
+        }
+    }
+}

@@ -1,0 +1,84 @@
+using Coreutil.Core.CommandLine;
+using Coreutil.Core.Tasks;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Applets.Fleetctl;
+
+/// <summary>Creates the unit of <c>fleetctl run</c>, follows it to its end, and destroys it.</summary>
+internal sealed class JobRun(IFleetApi api, AppletContext context, string name)
+{
+    /// <summary>The time for the removal of the unit after Ctrl-C. It includes the usual limit of a stop.</summary>
+    private static readonly TimeSpan _longestStop = TimeSpan.FromSeconds(100);
+
+    private string Advice => $"{name} may still be in the cluster: see 'fleetctl logs {name}', and remove it with 'fleetctl destroy {name}'.";
+
+    /// <summary>Returns the exit code of the job. If its result is unknown, the unit stays, so that its journal can be read later.</summary>
+    public async Task<int> RunAsync(UnitFile file, CancellationToken cancel)
+    {
+        try
+        {
+            await api.PutUnitAsync(name, "launched", file.Options, cancel);
+            var run = await FollowAsync(cancel);
+            if (run.Result == RunResult.Unknown)
+            {
+                throw new FleetApiException($"{name} {run.Outcome}") { Advice = Advice };
+            }
+
+            if (run.Result == RunResult.Failed)
+            {
+                await context.Error.WriteLineAsync($"{name} {run.Outcome}");
+            }
+
+            await api.DeleteUnitAsync(name, cancel);
+            return run.ExitCode ?? ExitCode.Failure;
+        }
+        catch (OperationCanceledException) when (cancel.IsCancellationRequested)
+        {
+            await StopAsync();
+            throw;
+        }
+    }
+
+    private async Task<UnitRun> FollowAsync(CancellationToken cancel)
+    {
+        var jobs = new JobWatch(api, context);
+        var begun = await jobs.WaitAsync(name, _ => true, Advice, cancel);
+        var output = new JobOutput(api, context, name, begun.Machine);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var printing = begun.Result == RunResult.Running ? output.FollowAsync(ended.Token) : Task.CompletedTask;
+        UnitRun run;
+        try
+        {
+            run = await jobs.WaitAsync(name, now => now.Result != RunResult.Running, Advice, cancel);
+        }
+        finally
+        {
+            await ended.CancelAsync();
+            await printing.EndAsync();
+        }
+
+        if (run.Result != RunResult.Unknown)
+        {
+            await output.FinishAsync(showsManager: run.Note is not null, cancel);
+        }
+
+        return run;
+    }
+
+    private async Task StopAsync()
+    {
+        await context.Error.WriteLineAsync($"Stopping {name}");
+        using var limit = new CancellationTokenSource(_longestStop, context.Time);
+        try
+        {
+            await api.DeleteUnitAsync(name, limit.Token);
+            await new UnitWaiter(api, context).WaitForStopAsync(name, new(Attempts: 0, IsNotWaiting: false), limit.Token);
+        }
+        catch (Exception failure) when (failure is FleetApiException or OperationCanceledException)
+        {
+            await context.Error.WriteLineAsync(Advice);
+        }
+    }
+}

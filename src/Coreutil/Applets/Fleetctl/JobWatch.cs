@@ -1,0 +1,44 @@
+using Coreutil.Core.CommandLine;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
+
+namespace Coreutil.Applets.Fleetctl;
+
+/// <summary>Waits for the run of a unit with <c>Once=true</c>, and says what keeps it from beginning.</summary>
+internal sealed class JobWatch(IFleetApi api, AppletContext context)
+{
+    private static readonly TimeSpan _explanationPeriod = TimeSpan.FromSeconds(3);
+
+    /// <summary>Returns the first run that is reached.</summary>
+    /// <param name="advice">Tells the user what to do if fleetd does not answer any more.</param>
+    /// <exception cref="FleetApiException">The unit is destroyed, or fleetd does not answer any more.</exception>
+    public async Task<UnitRun> WaitAsync(string name, Func<UnitRun, bool> isReached, string advice, CancellationToken cancel)
+    {
+        var watch = new OperationWatch(context, advice);
+        var nextExplanation = _explanationPeriod;
+        string? told = null;
+        for (var pause = new PollPause(context.Time); ; await pause.TakeAsync(cancel))
+        {
+            var reports = await watch.AskAsync(limit => api.Operations.ListRunsAsync(name, limit), cancel);
+            if (reports is not [{ Last: var run }])
+            {
+                throw new FleetApiException($"somebody has destroyed or replaced {name}");
+            }
+
+            if (run is not null && isReached(run))
+            {
+                return run;
+            }
+
+            if (run is null && pause.Waited >= nextExplanation)
+            {
+                nextExplanation = pause.Waited + _explanationPeriod;
+                string? reason = (await watch.AskAsync(limit => api.ExplainAsync(name, limit), cancel))?.Describe();
+                if (reason != told)
+                {
+                    await context.Error.WriteLineAsync($"Still waiting for {name} to begin: {told = reason}");
+                }
+            }
+        }
+    }
+}
