@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Globalization;
 using Coreutil.Core.Files;
 using Coreutil.Core.Go;
@@ -21,14 +22,7 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
     private const UnixFileMode Readable = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
     private const UnixFileMode Enterable = Readable | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
     private const string AdministratorName = "core";
-
-    /// <summary>Adds keys that are not in the file yet. The last line of the file may lack its newline.</summary>
-    private const string AddKeys = """
-        umask 077
-        mkdir -p "$0/.ssh" && cd "$0/.ssh" && touch authorized_keys || exit
-        [ -z "$(tail -c 1 authorized_keys)" ] || echo >>authorized_keys
-        while IFS= read -r key; do grep -qxF -e "$key" authorized_keys || printf '%s\n' "$key" >>authorized_keys || exit; done
-        """;
+    private const string ThisProgram = "/proc/self/exe";
 
     private static readonly ImmutableArray<string> _unitDirectories = ["/etc/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"];
 
@@ -148,7 +142,7 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
         string[] image = files.IsThisMachine ? [] : ["--root", files.Resolve("/")];
         if (FindUser(user.Name) is null)
         {
-            await RunAsync("useradd", [.. image, "--password", "*", .. user.Options, user.Name], "", cancel);
+            await AddUserAsync([.. image, "--password", "*", .. user.Options, user.Name], cancel);
         }
 
         if (user.PasswordHash.Length > 0)
@@ -163,12 +157,32 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
         }
     }
 
-    /// <summary>Writes the keys with the user's own rights. Links in the home directory therefore cannot redirect a write by root.</summary>
+    private async Task AddUserAsync(IReadOnlyList<string> arguments, CancellationToken cancel)
+    {
+        try
+        {
+            await RunAsync("useradd", arguments, "", cancel);
+        }
+        catch (CloudInitException failure) when (failure.InnerException is Win32Exception missing)
+        {
+            // BusyBox has only adduser, which lacks several of the options and cannot work on an image.
+            throw new CloudInitException(
+                $"a new user needs useradd, which does not run: {missing.Message}; install the package shadow (Alpine) or passwd (Debian)",
+                missing);
+        }
+    }
+
     private async Task AuthorizeAsync(string name, ImmutableArray<string> keys, CancellationToken cancel)
     {
-        var user = FindUser(name) ?? throw new CloudInitException($"there is no user {name}; add it under users");
-        string identity = string.Create(CultureInfo.InvariantCulture, $"--userspec={user.Id}:{user.GroupId}");
-        await RunAsync("chroot", [identity, "--groups=", files.Resolve("/"), "/bin/sh", "-c", AddKeys, user.Home], string.Concat(keys.Select(key => key.Trim() + "\n")), cancel);
+        if (FindUser(name) is null)
+        {
+            throw new CloudInitException($"there is no user {name}; add it under users");
+        }
+
+        if (await run(ThisProgram, [AuthorizedKeys.Applet, files.Resolve("/"), name], string.Join('\n', keys), cancel) != 0)
+        {
+            throw new CloudInitException("the keys were not added");
+        }
     }
 
     private UserEntry? FindUser(string name) => Users().TryFindUser(name) is { } found && found.Name == name && !name.All(char.IsAsciiDigit) ? found : null;

@@ -22,6 +22,7 @@ internal static class AppletTable
     public static ImmutableArray<Applet> All { get; } =
     [
         CloudInitApplet.Declaration,
+        KeysApplet.Declaration,
         ConfdApplet.Declaration,
         DiscoveryApplet.Declaration,
         EtcdApplet.Declaration,

@@ -74,6 +74,9 @@ public static unsafe partial class LibC
     [LibraryImport("libc", EntryPoint = "setresgid", SetLastError = true)]
     public static partial int SetGroup(uint real, uint effective, uint saved);
 
+    [LibraryImport("libc", EntryPoint = "setresuid", SetLastError = true)]
+    public static partial int SetUser(uint real, uint effective, uint saved);
+
     [LibraryImport("libc", EntryPoint = "getpgrp")]
     public static partial int GetProcessGroup();
 

@@ -6,10 +6,10 @@ public sealed class AppletTableTests
 {
     public static TheoryData<string> Visible => [.. AppletTable.All.Where(applet => !applet.IsHidden).Select(applet => applet.Name)];
 
-    // Only fleetctl starts this applet. It needs no manual page and no help.
+    // Only other applets start these. They need no manual page and no help.
     [Fact]
-    public void One_applet_is_hidden() =>
-        Assert.Equal(["fleetctl-ssh-ask"], AppletTable.All.Where(applet => applet.IsHidden).Select(applet => applet.Name));
+    public void Two_applets_are_hidden() => Assert.Equal(
+        ["coreos-cloudinit-keys", "fleetctl-ssh-ask"], AppletTable.All.Where(applet => applet.IsHidden).Select(applet => applet.Name));
 
     [Fact]
     public void Names_are_unique() => Assert.Equal(AppletTable.All.Length, AppletTable.All.Select(applet => applet.Name).Distinct().Count());
