@@ -47,19 +47,18 @@ internal sealed class FleetctlStyle(string program, string version) : CommandLin
         if (parsed is not GoFlagResult.Parsed { } read)
         {
             wantsHelp = true;
-            read = new GoFlagResult.Parsed([], [.. arguments.Where(argument => !argument.StartsWith('-')).Take(1)]);
+            read = new GoFlagResult.Parsed([], [.. arguments.Where(argument => !argument.StartsWith('-')).Take(2)]);
         }
 
         var words = read.Words;
         if (words.Length == 0 || Find(root, words[0])?.Name == "help")
         {
-            var topic = words.Length > 1 ? Find(root, words[1]) : null;
-            context.Out.Write(HelpFor(context, root, topic));
+            context.Out.Write(HelpFor(context, root, FindPath(root, words.Skip(1))));
             return new CommandLineReading.Answered(ExitCode.Success);
         }
 
-        command = Find(root, words[0]);
-        if (command is null)
+        var path = FindPath(root, words);
+        if (path.Length == 0)
         {
             string? meant = _synonyms.GetValueOrDefault(words[0]) ?? Spelling.Nearest(words[0], root.Subcommands.Where(known => !known.Hidden).Select(known => known.Name));
             return Refuse(context, $"unknown command \"{words[0]}\" for \"{program}\"{(meant is null ? "" : $", did you mean \"{meant}\"?")}");
@@ -67,8 +66,15 @@ internal sealed class FleetctlStyle(string program, string version) : CommandLin
 
         if (wantsHelp)
         {
-            context.Out.Write(HelpFor(context, root, command));
+            context.Out.Write(HelpFor(context, root, path));
             return new CommandLineReading.Answered(ExitCode.Success);
+        }
+
+        command = path[^1];
+        if (command.Subcommands.Count > 0)
+        {
+            string choices = string.Join(", ", command.Subcommands.Select(choice => choice.Name));
+            return Refuse(context, $"\"{program} {command.Name}\" needs one of these commands: {choices}");
         }
 
         if (read.Flags.FirstOrDefault(flag => !root.Options.Contains(flag.Option) && !command.Options.Contains(flag.Option)) is { Option: not null } foreign)
@@ -80,17 +86,24 @@ internal sealed class FleetctlStyle(string program, string version) : CommandLin
         GoFlagValue[] flags = [.. read.Flags.GroupBy(flag => flag.Option).Select(same => same.Last())];
         var ofRoot = flags.Where(flag => root.Options.Contains(flag.Option)).SelectMany(Words);
         var ofCommand = flags.Where(flag => command.Options.Contains(flag.Option)).SelectMany(Words);
-        return new CommandLineReading.Canonical([.. ofRoot, command.Name, .. ofCommand, "--", .. words.Skip(1)]);
+        return new CommandLineReading.Canonical([.. ofRoot, .. NamesOf(path), .. ofCommand, "--", .. words.Skip(path.Length)]);
 
         // Flags may stand before the command. Find the command first, because several commands can have a flag with the same name.
         Option? FindOption(string name)
         {
             command ??= arguments.Select(argument => Find(root, argument)).FirstOrDefault(found => found is not null);
-            return (command is null ? null : GoFlags.Find(command, name)) ?? GoFlags.Find(root, name);
+            Command[] owners = command is null ? [root] : [command, .. command.Subcommands, root];
+            return owners.Select(owner => GoFlags.Find(owner, name)).FirstOrDefault(option => option is not null);
         }
     }
 
     protected override string Placeholder(Argument argument) => argument.Name;
+
+    /// <summary>Returns the command that the first word names, and its subcommand if the second word names one.</summary>
+    private static Command[] FindPath(Command parent, IEnumerable<string> words) =>
+        words.FirstOrDefault() is { } word && Find(parent, word) is { } command ? [command, .. FindPath(command, words.Skip(1))] : [];
+
+    private static string[] NamesOf(Command[] path) => [.. path.Select(command => command.Name)];
 
     /// <summary>Finds a command by its name, or by an unambiguous beginning of its name, like cobra.</summary>
     private static Command? Find(Command root, string name)
@@ -149,29 +162,30 @@ internal sealed class FleetctlStyle(string program, string version) : CommandLin
 
     private static IEnumerable<string> Words(GoFlagValue flag) => flag.Value.Length > 0 ? [flag.Canonical] : [flag.Option.Name, ""];
 
-    private string HelpFor(AppletContext context, Command root, Command? command) =>
-        context.OutTerminal is { } terminal ? Help(root, command is null ? [] : [command.Name], terminal)
-        : command is null ? TopHelp(root)
-        : CommandHelp(root, command);
+    private string HelpFor(AppletContext context, Command root, Command[] path) =>
+        context.OutTerminal is { } terminal ? Help(root, [.. NamesOf(path)], terminal)
+        : path.Length == 0 ? TopHelp(root)
+        : CommandHelp(root, path);
 
     private string TopHelp(Command root)
     {
         var text = new StringBuilder();
         text.Append(CultureInfo.InvariantCulture, $"NAME:\n\t{program} - {root.Description}\n\nUSAGE:\n\t{program}\n\nVERSION:\n\t{version}\n\nCOMMANDS:\n");
-        foreach (var command in root.Subcommands.Where(command => !command.Hidden).OrderBy(command => command.Name, StringComparer.Ordinal))
-        {
-            // Go's tabwriter uses cells of eight characters here, so names of up to seven letters need a second tab.
-            text.Append(CultureInfo.InvariantCulture, $"\t{command.Name}{new string('\t', command.Name.Length < 8 ? 2 : 1)}{command.Description}\n");
-        }
-
-        return text.Append("\nOPTIONS:\n").Append(Options(root)).Append('\n').ToString();
+        return text.Append(Commands(root)).Append("\nOPTIONS:\n").Append(Options(root)).Append('\n').ToString();
     }
 
-    private string CommandHelp(Command root, Command command)
+    private string CommandHelp(Command root, Command[] path)
     {
+        var command = path[^1];
+        string name = string.Join(' ', NamesOf(path));
         var text = new StringBuilder();
         string arguments = string.Concat(command.Arguments.Select(argument => $" {argument.Name}"));
-        text.Append(CultureInfo.InvariantCulture, $"NAME:\n\t{command.Name} - {command.Description}\n\nUSAGE:\n\t{program} {command.Name}{arguments}\n");
+        text.Append(CultureInfo.InvariantCulture, $"NAME:\n\t{name} - {command.Description}\n\nUSAGE:\n\t{program} {name}{arguments}\n");
+        if (command.Subcommands.Count > 0)
+        {
+            text.Append("\nCOMMANDS:\n").Append(Commands(command));
+        }
+
         string own = Options(command);
         if (own.Length > 0)
         {
@@ -179,6 +193,18 @@ internal sealed class FleetctlStyle(string program, string version) : CommandLin
         }
 
         return text.Append("\nGLOBAL OPTIONS:\n").Append(Options(root)).Append('\n').ToString();
+    }
+
+    private static StringBuilder Commands(Command parent)
+    {
+        var text = new StringBuilder();
+        foreach (var command in parent.Subcommands.Where(command => !command.Hidden).OrderBy(command => command.Name, StringComparer.Ordinal))
+        {
+            // Go's tabwriter uses cells of eight characters here, so names of up to seven letters need a second tab.
+            text.Append(CultureInfo.InvariantCulture, $"\t{command.Name}{new string('\t', command.Name.Length < 8 ? 2 : 1)}{command.Description}\n");
+        }
+
+        return text;
     }
 
     /// <summary>Formats the options like pflag: names and types are padded to the longest, and the default is in parentheses.</summary>
