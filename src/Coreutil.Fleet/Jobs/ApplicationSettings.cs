@@ -167,7 +167,10 @@ public sealed record ApplicationSettings
         private T? Take<T>(string name, string text, Func<string, T?> parse, string expected)
         {
             var parsed = parse(text);
-            Mistake ??= parsed is null ? $"{name}={text} is not {expected}" : null;
+
+            // A URL may have a password.
+            string line = name == "Fetch" ? $"{name}= in {unitName}" : $"{name}={text}";
+            Mistake ??= parsed is null ? $"{line} is not {expected}" : null;
             return parsed;
         }
 
