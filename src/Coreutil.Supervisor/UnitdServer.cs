@@ -69,7 +69,14 @@ public sealed class UnitdServer : IDisposable
         _listener = _guard?.TryTakeSocket(GuardLink.ListenerKey) ?? Listen();
         _guard?.KeepDescriptor(GuardLink.ListenerKey, (int)_listener.Handle);
         _supervisor = new UnitSupervisor(
-            options, _guard, watch => new ChildWatch(new Spawner(Self, executorApplet), watch), ControlGroupRoot.TryCreate(options.Identity), HostFacts.Specifiers(), HostFacts.BaseEnvironment(options), time, log);
+            options,
+            _guard,
+            watch => new ChildWatch(new Spawner(Self, executorApplet), watch),
+            ControlGroupRoot.TryCreate(options.Identity, log),
+            HostFacts.Specifiers(),
+            HostFacts.BaseEnvironment(options),
+            time,
+            log);
         _requests = new UnitRequests(_supervisor, time, () => _shutdown.TrySetResult());
     }
 

@@ -8,23 +8,44 @@ public static class ControlGroupRoot
         ["/sys/fs/cgroup/unified", "/sys/fs/cgroup", "/sys/fs/cgroup/pids", "/sys/fs/cgroup/systemd", "/sys/fs/cgroup/freezer"];
 
     /// <summary>Creates a directory for this supervisor. Returns null if no hierarchy allows it.</summary>
-    public static string? TryCreate(string name)
+    public static string? TryCreate(string name, Action<string> log)
     {
-        // A hierarchy that has the directory comes first, because an earlier release may have chosen another one for the running units.
-        var mounted = _hierarchies.Where(hierarchy => File.Exists(Path.Combine(hierarchy, "cgroup.procs")));
-        foreach (string hierarchy in mounted.OrderByDescending(hierarchy => HasUnits(Path.Combine(hierarchy, name))))
-        {
-            try
-            {
-                return Directory.CreateDirectory(Path.Combine(hierarchy, name)).FullName;
-            }
-            catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
-            {
-                continue;
-            }
-        }
+        string[] mounted = [.. _hierarchies.Where(hierarchy => File.Exists(Path.Combine(hierarchy, "cgroup.procs")))];
+        var tops = mounted.Select(DelegatedGroup.Find).OfType<string>().Union(mounted);
 
-        return null;
+        // A place that has the directory comes first, because an earlier release may have chosen another one for the running units.
+        return tops.OrderByDescending(top => HasUnits(Path.Combine(top, name)))
+            .Select(top => TryCreateIn(top, name, log))
+            .FirstOrDefault(root => root is not null);
+    }
+
+    private static string? TryCreateIn(string top, string name, Action<string> log)
+    {
+        try
+        {
+            string root = Directory.CreateDirectory(Path.Combine(top, name)).FullName;
+
+            // A directory that exists already may lie on a read-only mount.
+            File.OpenHandle(Path.Combine(root, "cgroup.procs"), FileMode.Open, FileAccess.Write, FileShare.ReadWrite).Dispose();
+            var group = new TopGroup(top);
+            if (group.MakeRoom() is { } obstacle)
+            {
+                log($"units run without MemoryMax=, CPUQuota= and TasksMax=, because the cgroup {top} cannot pass on its controllers: "
+                    + $"{obstacle}. Start unitd in a cgroup of its own, as unitd(8) describes");
+            }
+
+            if (group.HasUsableSubgroups)
+            {
+                return root;
+            }
+
+            Directory.Delete(root);
+            return null;
+        }
+        catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
     }
 
     /// <summary>The directories that only limit units lie in the hierarchies of controllers, so those do not count.</summary>

@@ -63,7 +63,13 @@ internal sealed class LimitedGroup(string? directory, string hierarchies = "/sys
         if (!File.Exists(Path.Combine(directory, limit.Name)))
         {
             string parent = Path.GetDirectoryName(directory)!;
-            foreach (string above in (string[])[Path.GetDirectoryName(parent)!, parent])
+            string top = Path.GetDirectoryName(parent)!;
+            if (!new TopGroup(top).CanPassOnControllers)
+            {
+                return false;
+            }
+
+            foreach (string above in (string[])[top, parent])
             {
                 TryWrite(Path.Combine(above, "cgroup.subtree_control"), $"+{controller}");
             }
