@@ -1,3 +1,4 @@
+using Coreutil.Core.ServiceManager;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Agent;
@@ -87,12 +88,13 @@ internal sealed class FleetMember
         var known = new KnownRegistry(Path.Combine(config.StateDirectory, "registry"));
         _engine = new(Registry, Lease, Watch, known, new(ground.Keys, paths, _time, _log), engine, Metrics, _time, _log);
         var specifiers = new SpecifierContext { HostName = Environment.MachineName, MachineId = _id };
-        Units = new(ground.Manager, new(Path.Combine(config.StateDirectory, "launched"), ground.Boot), specifiers);
+        string boot = ground.Boot ?? BootIdentity.Read(ground.Manager.SoftReboots);
+        Units = new(ground.Manager, new(Path.Combine(config.StateDirectory, "launched"), boot), specifiers);
         Presence = new(Registry, Watch, readMachine, config.AgentTtl, _time, _log) { Beats = beats };
         _checks = new(_time, ground.Check);
         var health = new UnitHealth(_checks, new(ground.Keys, paths, _id, config.AgentTtl, _time), _id, () => Presence.PublicIp, _time, _log);
         _promise = config.Fence ? new(Registry, Units, _id, config.FenceMargin) : null;
-        var open = new OpenRuns(Path.Combine(config.StateDirectory, "runs"), ground.Boot);
+        var open = new OpenRuns(Path.Combine(config.StateDirectory, "runs"), boot);
         var runs = new UnitRuns(Registry, ground.Manager, Units, open, _id, _time, _log);
         var repairs = new UnitRepairs(_time);
         var credentials = new CredentialFiles(Path.GetFullPath(Path.Combine(config.CredentialsDirectory, _id)), ground.Key, Registry);

@@ -9,6 +9,9 @@ namespace Coreutil.Units;
 /// </summary>
 public interface IUnitManager
 {
+    /// <summary>How often the manager has ended all units with a soft reboot since the kernel was booted. Only systemd can do that.</summary>
+    uint SoftReboots => 0;
+
     /// <summary>
     /// Writes the normalised text to <c>&lt;units_directory&gt;/&lt;name&gt;</c> and links it until the next boot. A unit with an [Install] section is also
     /// enabled.

@@ -14,6 +14,12 @@ public static class BootIdentity
         return $"{TryRead("/proc/sys/kernel/random/boot_id").Trim()}:{stat[(stat.LastIndexOf(')') + 1)..].Split(' ').ElementAtOrDefault(20)}";
     }
 
+    /// <summary>
+    /// Returns a text that also changes with a soft reboot, which ends all services but keeps the kernel and the first process
+    /// (systemd-soft-reboot.service(8)). Before the first one it equals <see cref="Read()"/>, which earlier releases have stored.
+    /// </summary>
+    public static string Read(uint softReboots) => softReboots == 0 ? Read() : $"{Read()}:{softReboots}";
+
     private static string TryRead(string path)
     {
         try

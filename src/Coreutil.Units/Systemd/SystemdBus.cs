@@ -52,6 +52,12 @@ public sealed class SystemdBus(ImmutableArray<SystemdSocket> sockets, Action<Mes
         static (reply, _) => reply.GetBodyReader().ReadDictionaryOfStringToVariantValue(),
         cancel);
 
+    /// <summary>Reads a property of the manager object that is an unsigned number.</summary>
+    public Task<uint> ReadManagerNumberAsync(string name, CancellationToken cancel) => CallAsync(
+        new(ManagerPath, PropertiesInterface, "Get", [ManagerInterface, name]),
+        static (reply, _) => reply.GetBodyReader().ReadVariantValue().GetUInt32(),
+        cancel);
+
     public void Dispose()
     {
         _current?.Connection.Dispose();

@@ -12,6 +12,7 @@ public sealed record SystemdUnitRow(string Name, string Description, UnitState S
 public sealed class SystemdManagerCalls(SystemdBus bus)
 {
     private const string UnknownMethod = "org.freedesktop.DBus.Error.UnknownMethod";
+    private const string UnknownProperty = "org.freedesktop.DBus.Error.UnknownProperty";
 
     /// <summary>Returns the object path of a unit. A byte of its name that is not a letter or digit becomes <c>_xx</c>, and so does a digit at the start.</summary>
     public static string ObjectPath(string unit)
@@ -48,6 +49,19 @@ public sealed class SystemdManagerCalls(SystemdBus bus)
     public Task StopAsync(string name, CancellationToken cancel) => bus.CallManagerAsync("StopUnit", [name, "replace"], cancel);
 
     public Task ResetFailedAsync(string name, CancellationToken cancel) => bus.CallManagerAsync("ResetFailedUnit", [name], cancel);
+
+    /// <summary>Returns 0 for a systemd before 256, which does not count them.</summary>
+    public async Task<uint> CountSoftRebootsAsync(CancellationToken cancel)
+    {
+        try
+        {
+            return await bus.ReadManagerNumberAsync("SoftRebootsCount", cancel);
+        }
+        catch (DBusErrorReplyException old) when (old.ErrorName == UnknownProperty)
+        {
+            return 0;
+        }
+    }
 
     /// <summary>Reads all named units in one call. systemd before 230 does not have this call. There, one call lists all loaded units, and each missing unit needs another.</summary>
     public async Task<ImmutableArray<SystemdUnitRow>> ListAsync(ImmutableArray<string> names, CancellationToken cancel)

@@ -47,8 +47,15 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
         _runs = new(_bus, options, time);
     }
 
-    /// <summary>Sends one harmless call, so that fleetd reports an unreachable systemd when it starts.</summary>
-    public Task PingAsync(CancellationToken cancel) => CallAsync("reach systemd", "", () => _calls.ListAsync(["-.slice"], cancel));
+    /// <summary>Known after <see cref="PingAsync"/>. It cannot change afterwards, because a soft reboot ends this process.</summary>
+    public uint SoftReboots { get; private set; }
+
+    /// <summary>Sends harmless calls, so that fleetd reports an unreachable systemd when it starts.</summary>
+    public async Task PingAsync(CancellationToken cancel)
+    {
+        await CallAsync("reach systemd", "", () => _calls.ListAsync(["-.slice"], cancel));
+        SoftReboots = await CallAsync("count its soft reboots", "", () => _calls.CountSoftRebootsAsync(cancel));
+    }
 
     public async Task LoadAsync(string name, string normalisedText, CancellationToken cancel)
     {
