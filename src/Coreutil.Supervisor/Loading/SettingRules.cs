@@ -57,7 +57,7 @@ internal sealed class SettingRules(SpecifierContext specifiers)
     /// <summary>These names have another meaning in [Service].</summary>
     private static readonly FrozenDictionary<string, Rule> _rulesOfServices = new Dictionary<string, Rule>
     {
-        ["Type"] = Choice("service type", "simple exec forking oneshot dbus notify idle"),
+        ["Type"] = Choice("service type", "simple exec forking oneshot dbus notify notify-reload idle"),
         ["TimeoutSec"] = Parsed("TimeoutSec= parameter", IsSpan),
     }.ToFrozenDictionary(StringComparer.Ordinal);
 
@@ -149,7 +149,9 @@ internal sealed class SettingRules(SpecifierContext specifiers)
         Add(Parsed("mode value", text => UnitSection.Mode(text) is not null), """
             UMask DirectoryMode SocketMode RuntimeDirectoryMode StateDirectoryMode CacheDirectoryMode LogsDirectoryMode ConfigurationDirectoryMode
             """);
-        Add(Parsed("signal name", text => Signals.Parse(text) is not null), "KillSignal RestartKillSignal FinalKillSignal WatchdogSignal");
+        Add(Parsed("signal name", text => Signals.Parse(text) is not null), """
+            KillSignal RestartKillSignal FinalKillSignal WatchdogSignal ReloadSignal
+            """);
         Add(Parsed("log level", text => Priorities.Parse(text) is not null), "SyslogLevel LogLevelMax");
         Add(new(LimitFault), string.Join(' ', LimitText.Settings));
         Add(new(NiceFault), "Nice");

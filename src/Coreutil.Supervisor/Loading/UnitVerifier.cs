@@ -75,6 +75,11 @@ public sealed class UnitVerifier(SpecifierContext specifiers)
 
     private IEnumerable<string> Problems(string unit, UnitOption option)
     {
+        if (IsForOtherMachines && KnownSettings.Removal(option) is { } removal)
+        {
+            return [removal];
+        }
+
         if (IsForOtherMachines && KnownSettings.IsOfLaterSystemd(option))
         {
             return [];

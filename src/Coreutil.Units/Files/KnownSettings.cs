@@ -4,7 +4,8 @@ using Coreutil.Core.CommandLine;
 namespace Coreutil.Units.Files;
 
 /// <summary>
-/// The settings that systemd 252 knows, by section (systemd.directives(7)). Names that begin with X- belong to other programs and are never errors.
+/// The settings that systemd 252 knows, by section (systemd.directives(7)), and ReloadSignal=, which unitd carries out too. Names that
+/// begin with X- belong to other programs and are never errors.
 /// </summary>
 public static class KnownSettings
 {
@@ -49,7 +50,7 @@ public static class KnownSettings
             RestartSec TimeoutStartSec TimeoutStopSec TimeoutAbortSec TimeoutSec TimeoutStartFailureMode TimeoutStopFailureMode RuntimeMaxSec
             RuntimeRandomizedExtraSec WatchdogSec Restart SuccessExitStatus RestartPreventExitStatus RestartForceExitStatus RootDirectoryStartOnly
             NonBlocking NotifyAccess Sockets FileDescriptorStoreMax USBFunctionDescriptors USBFunctionStrings OOMPolicy PermissionsStartOnly
-            StartLimitInterval StartLimitBurst StartLimitAction FailureAction RebootArgument BusPolicy SysVStartPriority
+            StartLimitInterval StartLimitBurst StartLimitAction FailureAction RebootArgument BusPolicy SysVStartPriority ReloadSignal
             """, Exec),
         ["Socket"] = Words("""
             ListenStream ListenDatagram ListenSequentialPacket ListenFIFO ListenNetlink ListenSpecial ListenMessageQueue ListenUSBFunction SocketProtocol BindIPv6Only
@@ -70,7 +71,7 @@ public static class KnownSettings
         ["Swap"] = Words("What Priority Options TimeoutSec", Exec),
     }.ToFrozenDictionary(StringComparer.Ordinal);
 
-    /// <summary>Settings of systemd 253 to 258, and new values of older settings.</summary>
+    /// <summary>Settings of systemd 253 to 262, and new values of older settings.</summary>
     private static readonly FrozenSet<string> _later = Words("""
         RootImagePolicy RootEphemeral ExtensionImagePolicy MountImagePolicy SetLoginEnvironment LogFilterPatterns PrivateBPF BPFDelegateCommands BPFDelegateMaps
         BPFDelegatePrograms BPFDelegateAttachments DelegateNamespaces PrivatePIDs BindLogSockets StateDirectoryAccounting StateDirectoryQuota
@@ -78,11 +79,35 @@ public static class KnownSettings
         StartupMemoryHigh StartupMemoryMax StartupMemorySwapMax MemoryZSwapMax StartupMemoryZSwapMax MemoryZSwapWriteback DelegateSubgroup
         ManagedOOMMemoryPressureDurationSec MemoryPressureThresholdSec MemoryPressureWatch NFTSet CoredumpReceive WantsMountsFor SurviveFinalKillSignal
         ConditionVersion AssertVersion ConditionKernelModuleLoaded AssertKernelModuleLoaded RestartSteps RestartMaxDelaySec RestartMode
-        FileDescriptorStorePreserve OpenFile ReloadSignal PassPIDFD AcceptFileDescriptors PassFileDescriptorsToExec PollLimitIntervalSec PollLimitBurst DeferTrigger
+        FileDescriptorStorePreserve OpenFile PassPIDFD AcceptFileDescriptors PassFileDescriptorsToExec PollLimitIntervalSec PollLimitBurst DeferTrigger
         DeferTriggerMaxSec RandomizedOffsetSec DeferReactivation ConcurrencySoftMax ConcurrencyHardMax
-        Type=notify-reload PrivateTmp=disconnected PrivateUsers=self PrivateUsers=identity PrivateUsers=full PrivateUsers=managed ProtectHostname=private
+        UpheldBy ConditionPathIsSocket AssertPathIsSocket ConditionFraction AssertFraction ConditionMachineTag AssertMachineTag
+        ExecReloadPost RestartRandomizedDelaySec LUOSession RefreshOnReload RootMStack UserNamespacePath MemoryTHP CPUSetPartition OOMRules
+        CPUPressureThresholdSec CPUPressureWatch IOPressureThresholdSec IOPressureWatch BindNetworkInterface XAttrEntryPoint XAttrListen
+        XAttrAccept ActivatingConcurrencyMax
+        CPUSchedulingPolicy=ext
+        PrivateTmp=disconnected PrivateUsers=self PrivateUsers=identity PrivateUsers=full PrivateUsers=managed ProtectHostname=private
         ProtectControlGroups=private ProtectControlGroups=strict
-        """);
+        """, LaterActions());
+
+    /// <summary>
+    /// Settings that systemd 262 ignores, with their successors. CPUAccounting= is missing, because that systemd always does the accounting.
+    /// </summary>
+    private static readonly FrozenDictionary<string, string> _removed = new Dictionary<string, string>
+    {
+        ["MemoryLimit"] = "MemoryMax",
+        ["DefaultMemoryMin"] = "MemoryMin",
+        ["DefaultMemoryLow"] = "MemoryLow",
+        ["DefaultStartupMemoryLow"] = "StartupMemoryLow",
+        ["CPUShares"] = "CPUWeight",
+        ["StartupCPUShares"] = "StartupCPUWeight",
+        ["BlockIOAccounting"] = "IOAccounting",
+        ["BlockIOWeight"] = "IOWeight",
+        ["StartupBlockIOWeight"] = "StartupIOWeight",
+        ["BlockIODeviceWeight"] = "IODeviceWeight",
+        ["BlockIOReadBandwidth"] = "IOReadBandwidthMax",
+        ["BlockIOWriteBandwidth"] = "IOWriteBandwidthMax",
+    }.ToFrozenDictionary(StringComparer.Ordinal);
 
     public static bool HasSection(string section) => _sections.ContainsKey(section);
 
@@ -101,6 +126,12 @@ public static class KnownSettings
 
     /// <summary>True if a systemd version after 252 may know the setting.</summary>
     public static bool IsOfLaterSystemd(UnitOption option) => _later.Contains(option.Name) || _later.Contains($"{option.Name}={option.Value}");
+
+    /// <summary>Returns a warning if a newer systemd ignores the setting, or null.</summary>
+    public static string? Removal(UnitOption option) =>
+        HasSection(option.Section) && _removed.TryGetValue(option.Name, out string? successor)
+            ? $"newer versions of systemd ignore {option.Name}=, use {successor}="
+            : null;
 
     /// <summary>Returns the usual section that has this setting, or null.</summary>
     public static string? HomeOf(string name) =>
@@ -127,6 +158,13 @@ public static class KnownSettings
             CPUFeature CPUs Environment User Group ControlGroupController OSRelease MemoryPressure CPUPressure IOPressure
             """;
         return string.Join(' ', Split(kinds).SelectMany(kind => (string[])[$"Condition{kind}", $"Assert{kind}"]));
+    }
+
+    private static string LaterActions()
+    {
+        string[] settings = Split("FailureAction SuccessAction StartLimitAction JobTimeoutAction");
+        string[] actions = Split("soft-reboot soft-reboot-force kexec kexec-force halt halt-force halt-immediate");
+        return string.Join(' ', settings.SelectMany(setting => actions.Select(action => $"{setting}={action}")));
     }
 
     private static FrozenSet<string> Words(params string[] lists) => lists.SelectMany(Split).ToFrozenSet(StringComparer.Ordinal);
