@@ -23,7 +23,7 @@ internal static class ServiceReader
             "idle" => ServiceType.Idle,
             "oneshot" => ServiceType.Oneshot,
             "forking" => ServiceType.Forking,
-            "notify" => ServiceType.Notify,
+            "notify" or "notify-reload" => ServiceType.Notify,
             _ => ServiceType.Simple,
         };
         bool isOneshot = type == ServiceType.Oneshot;
@@ -32,6 +32,7 @@ internal static class ServiceReader
         bool hasBoth = TimeSpanText.TryParse(section.Raw("TimeoutSec") ?? "", out _);
         var stopTimeout = section.Span("TimeoutStopSec", hasBoth ? both : defaults.StopTimeout, isZeroInfinite: true);
         var watchdog = section.Span("WatchdogSec", null, isZeroInfinite: true);
+        int reloadSignal = section.Signal("ReloadSignal") ?? Signals.HangUp;
         var settings = new ServiceSettings
         {
             Type = type,
@@ -40,6 +41,7 @@ internal static class ServiceReader
             Start = Commands("ExecStart"),
             StartPost = Commands("ExecStartPost"),
             Reload = Commands("ExecReload"),
+            ReloadSignal = section.Raw("Type") == "notify-reload" ? reloadSignal : null,
             Stop = Commands("ExecStop"),
             StopPost = Commands("ExecStopPost"),
             Restart = ReadRestart(section),

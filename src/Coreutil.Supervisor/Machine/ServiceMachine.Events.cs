@@ -135,8 +135,7 @@ public sealed partial class ServiceMachine
 
                 break;
             case ServiceState.Reload:
-                ReloadResult = failure;
-                EnterRunning(ServiceResult.Success);
+                LeaveReloadCommands(failure);
                 break;
             case ServiceState.Stop:
                 EnterSignal(ServiceState.StopSigterm, failure);

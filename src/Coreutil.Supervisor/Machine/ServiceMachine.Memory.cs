@@ -41,6 +41,8 @@ public sealed record ServiceMemory
     public DateTimeOffset? Deadline { get; init; }
 
     public TimeSpan? Watchdog { get; init; }
+
+    public long? ReloadRequest { get; init; }
 }
 
 /// <summary>Saves the state for the next supervisor, and restores it.</summary>
@@ -67,6 +69,7 @@ public sealed partial class ServiceMachine
         LastNotification = _lastNotification,
         Deadline = _deadline,
         Watchdog = _watchdog,
+        ReloadRequest = _reloadRequest,
     };
 
     /// <summary>Continues the service where the last supervisor left it. If the unit file has changed, commands that no longer exist are not run.</summary>
@@ -79,5 +82,6 @@ public sealed partial class ServiceMachine
         (_isMainKnown, _isRestartForbidden, _isCounterStale, _isRestarting) =
             (memory.IsMainKnown, memory.IsRestartForbidden, memory.IsCounterStale, memory.IsRestarting);
         (_lastNotification, _deadline, _watchdog) = (memory.LastNotification, memory.Deadline, memory.Watchdog);
+        _reloadRequest = memory.ReloadRequest;
     }
 }

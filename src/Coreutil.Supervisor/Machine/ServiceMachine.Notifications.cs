@@ -59,7 +59,13 @@ public sealed partial class ServiceMachine
             "STOPPING" => ServiceNotification.Stopping,
             _ => ServiceNotification.None,
         }).Where(state => state != ServiceNotification.None).ToArray();
-        if (states.Length > 0)
+        if (AnswersReloadRequest(fields))
+        {
+            // One message may report both the beginning and the end of the reload, in any order.
+            _reloadRequest = null;
+            OnState(states.Contains(ServiceNotification.Ready) ? ServiceNotification.Ready : ServiceNotification.Reloading);
+        }
+        else if (states.Length > 0)
         {
             OnState(states[^1]);
         }
@@ -89,7 +95,7 @@ public sealed partial class ServiceMachine
                 EnterRunning(ServiceResult.Success);
                 _actions.Add(new ServiceAction.PropagateReload());
                 break;
-            case (ServiceState.Reload, ServiceNotification.Ready) when !_view.IsControlAlive:
+            case (ServiceState.Reload, ServiceNotification.Ready) when !_view.IsControlAlive && !IsAwaitingReload:
             case (ServiceState.Running, ServiceNotification.Stopping):
                 EnterRunning(ServiceResult.Success);
                 break;

@@ -88,6 +88,7 @@ public sealed partial class ServiceMachine
 
     private void EnterRunning(ServiceResult result)
     {
+        _reloadRequest = null;
         Keep(result);
         if (Result != ServiceResult.Success)
         {

@@ -5,7 +5,7 @@ namespace Coreutil.Supervisor.Machine;
 /// <summary>
 /// The life of one service, as systemd leads it. Events go in, and actions come out. The class is pure: each event brings the time and the processes that are
 /// alive, and the caller carries out the actions. The README has the state chart. The rules come from systemd.service(5) and from observations of systemd 252.
-/// This part handles requests. The other parts handle the ends of processes, timers, notifications and the stages.
+/// This part handles requests. The other parts handle the ends of processes, timers, notifications, reloads and the stages.
 /// </summary>
 public sealed partial class ServiceMachine(ServiceSettings settings)
 {
@@ -95,21 +95,6 @@ public sealed partial class ServiceMachine(ServiceSettings settings)
             case ServiceState.Running or ServiceState.Exited:
                 EnterStop(ServiceResult.Success);
                 break;
-        }
-
-        return Finish();
-    }
-
-    /// <summary>Carries out a reload job. Only a running service with ExecReload= has one.</summary>
-    public ImmutableArray<ServiceAction> Reload(DateTimeOffset now, ProcessView view)
-    {
-        Begin(now, view);
-        if (State is ServiceState.Running or ServiceState.Exited)
-        {
-            ReloadResult = ServiceResult.Success;
-            Enter(ServiceState.Reload);
-            ArmAfter(settings.StartTimeout);
-            RunControl(ServiceState.Reload);
         }
 
         return Finish();

@@ -71,6 +71,11 @@ public sealed record ServiceSettings
 
     public ImmutableArray<ServiceCommand> Reload { get; init; } = [];
 
+    /// <summary>Set only for Type=notify-reload, which is <see cref="ServiceType.Notify"/> in every other respect.</summary>
+    public int? ReloadSignal { get; init; }
+
+    public bool CanReload => Reload.Length > 0 || ReloadSignal is not null;
+
     public ImmutableArray<ServiceCommand> Stop { get; init; } = [];
 
     public ImmutableArray<ServiceCommand> StopPost { get; init; } = [];

@@ -15,7 +15,14 @@ internal static class ServiceProperties
     {
         var settings = service.Settings;
         bool isLoaded = service.Definition.LoadError is null;
-        list.Add("Type", isLoaded || service.State.Loading == LoadStatus.BadSetting ? settings.Type.ToString().ToLowerInvariant() : "");
+        string type = settings.ReloadSignal is null ? settings.Type.ToString().ToLowerInvariant() : "notify-reload";
+        list.Add("Type", isLoaded || service.State.Loading == LoadStatus.BadSetting ? type : "");
+        if (settings.ReloadSignal is { } signal)
+        {
+            list.Add("ReloadSignal", signal);
+        }
+
+
         AddLife(list, settings, service.Times.InactiveExit is not null || service.Times.ActiveEnter is not null);
         AddProcesses(list, service);
         foreach (var commands in settings.Commands.GroupBy(command => command.Setting, command => command.Command))

@@ -177,6 +177,8 @@ public abstract partial class ProcessUnit : SupervisedUnit
 
     protected virtual string SubStateOf(ServiceState state) => ServiceNames.SubState(state);
 
+    protected bool IsAwaitingReload => _machine.IsAwaitingReload;
+
     protected override DateTimeOffset Now => _host.Time.GetUtcNow();
 
     protected override void Activate()

@@ -2,17 +2,19 @@ using System.Globalization;
 using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Machine;
 using Coreutil.Supervisor.Processes;
+using Coreutil.Supervisor.State;
 
 namespace Coreutil.Supervisor.Units;
 
 /// <summary>A service. It can be reloaded, and it may send notifications (sd_notify(3)).</summary>
 public sealed class ServiceUnit(UnitDefinition definition, ServiceHost host) : ProcessUnit(definition, host)
 {
-    public override bool CanReload => Definition.Service.Reload.Length > 0;
+    /// <summary>A running service keeps the settings of its start, so a changed file alone does not let it reload.</summary>
+    public override bool CanReload => Definition.Service.CanReload && (IsIdle || Settings.CanReload);
 
     public override bool HasReloadFailed => ReloadResult != ServiceResult.Success;
 
-    public override void Reload() => Apply((machine, view) => machine.Reload(Now, view));
+    public override void Reload() => Apply((machine, view) => machine.Reload(Moment.At(Now).Monotonic, Now, view));
 
     /// <summary>Returns true if the sender is a process of this unit, even if NotifyAccess= rejects its message.</summary>
     public bool TryNotify(int sender, IReadOnlyList<KeyValuePair<string, string>> fields)
@@ -39,6 +41,16 @@ public sealed class ServiceUnit(UnitDefinition definition, ServiceHost host) : P
         }
 
         return true;
+    }
+
+    protected override string SubStateOf(ServiceState state)
+    {
+        if (state != ServiceState.Reload || Settings.ReloadSignal is null || ControlPid is not null)
+        {
+            return base.SubStateOf(state);
+        }
+
+        return IsAwaitingReload ? "reload-signal" : "reload-notify";
     }
 
     private string WhoMayNotify()

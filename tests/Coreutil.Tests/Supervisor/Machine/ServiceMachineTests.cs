@@ -40,6 +40,21 @@ public sealed class ServiceMachineTests
     [InlineData("reload", "start, reload, main 2, control 1", "running reload reload failed exit-code")]
     public void A_main_process_that_ends_first_is_handled_after_the_command(string settings, string events, string states) => Assert.Equal(states, Play(settings, events));
 
+    // systemd.service(5), Type=notify-reload. The reload is requested at the monotonic time 100.
+    [Theory]
+    [InlineData("", "send RELOADING=1 MONOTONIC_USEC=100, ready", "reload running")]
+    [InlineData("", "send READY=1 RELOADING=1 MONOTONIC_USEC=101", "running")]
+    [InlineData("", "ready", "reload")]
+    [InlineData("", "reloading, ready", "reload reload")]
+    [InlineData("", "send RELOADING=1 MONOTONIC_USEC=99, ready, timer", "reload reload running")]
+    [InlineData("", "timer, reloading, ready", "running reload running")]
+    [InlineData("", "main 0", "dead")]
+    [InlineData("reload", "control 0, ready, send RELOADING=1 MONOTONIC_USEC=101, ready", "reload reload reload running")]
+    [InlineData("reload", "send RELOADING=1 MONOTONIC_USEC=101, ready, control 0", "reload reload running")]
+    [InlineData("reload", "control 1", "running")]
+    public void A_reload_by_signal_ends_when_the_service_has_answered_it(string settings, string events, string states) =>
+        Assert.Equal($"start running reload {states} success", Play($"notify signal {settings}", $"start, ready, reload, {events}"));
+
     // ExecStop= runs at a stop and after a successful end, but not after a failure. ExecStopPost= always runs.
     [Theory]
     [InlineData("", "start, stop, main TERM", "running stop-sigterm dead success")]
@@ -184,6 +199,7 @@ public sealed class ServiceMachineTests
                 : ServiceType.Simple,
             Condition = Commands("condition"),
             Reload = Commands("reload"),
+            ReloadSignal = set.Contains("signal") ? Signals.HangUp : null,
             PidFile = set.Contains("pidfile") ? "/run/a.pid" : null,
             Watchdog = set.Contains("notify") ? TimeSpan.FromSeconds(1) : null,
             LongestRun = set.Contains("longest") ? TimeSpan.FromSeconds(1) : null,
@@ -282,7 +298,8 @@ public sealed class ServiceMachineTests
                 "start" => Machine.Start(_now, View),
                 "stop" => Machine.Stop(isRestart: false, _now, View),
                 "restart" => Machine.Stop(isRestart: true, _now, View),
-                "reload" => Machine.Reload(_now, View),
+                "reload" => Machine.Reload(monotonic: 100, _now, View),
+                "send" => Machine.OnNotified([.. words[1..].Select(Field)], _ => false, _now, View),
                 "limit" => Machine.RefuseStart(_now, View),
                 "watchdog" => Machine.OnWatchdog(_now, View),
                 "ready" => Notify("READY"),
@@ -313,6 +330,8 @@ public sealed class ServiceMachineTests
         }
 
         private ImmutableArray<ServiceAction> Notify(string state) => Machine.OnNotified([KeyValuePair.Create(state, "1")], _ => false, _now, View);
+
+        private static KeyValuePair<string, string> Field(string word) => KeyValuePair.Create(word.Split('=')[0], word.Split('=')[1]);
 
         private static ProcessExit Exit(string word) => int.TryParse(word, out int code)
             ? new(ProcessExitKind.Exited, code)
