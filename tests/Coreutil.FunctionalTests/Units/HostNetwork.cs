@@ -12,8 +12,9 @@ internal sealed class HostNetwork : IAsyncDisposable
     private static int _count;
 
     private readonly ConcurrentDictionary<string, NspawnHost> _hosts = [];
+    private readonly string? _root;
 
-    private HostNetwork(string gateway) => Gateway = gateway;
+    private HostNetwork(string gateway, string? root) => (Gateway, _root) = (gateway, root);
 
     /// <summary>The program and its units, where the Debian package installs them. See <see cref="BootAsync"/>.</summary>
     public static ImmutableArray<string> Installed { get; } =
@@ -33,10 +34,12 @@ internal sealed class HostNetwork : IAsyncDisposable
 
     public NspawnHost this[string name] => _hosts[name];
 
-    public static async Task<HostNetwork> StartAsync(string gateway = "10.0.0.254")
+    /// <param name="gateway">The address of this machine.</param>
+    /// <param name="root">The root directory of the hosts. Null: <see cref="NspawnHost.Root"/>.</param>
+    public static async Task<HostNetwork> StartAsync(string gateway = "10.0.0.254", string? root = null)
     {
-        NspawnHost.SkipUnlessPossible();
-        var network = new HostNetwork(gateway);
+        NspawnHost.SkipUnlessPossible(root);
+        var network = new HostNetwork(gateway, root);
         await Published.ShellAsync($"""
             ip netns add {network.Name}
             ip -n {network.Name} link set lo up
@@ -76,6 +79,7 @@ internal sealed class HostNetwork : IAsyncDisposable
                 """),
             (Name, Bridge),
             runsDocker: true,
+            _root,
             binds);
         return _hosts[name] = host;
     }

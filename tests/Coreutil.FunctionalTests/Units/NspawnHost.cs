@@ -21,15 +21,20 @@ internal sealed class NspawnHost : IAsyncDisposable
         _script = script;
     }
 
+    /// <summary>Debian 12, with the programs that tests need.</summary>
     public static string Root => CacheDirectory.Of("bookworm-systemd");
+
+    /// <summary>Debian 13, with little more than systemd.</summary>
+    public static string NewestRoot => CacheDirectory.Of("trixie-systemd");
 
     public static bool IsPossible => Environment.UserName == "root" && Directory.Exists(Root) && File.Exists("/usr/bin/systemd-nspawn");
 
-    public static void SkipUnlessPossible()
+    public static void SkipUnlessPossible(string? root = null)
     {
+        root ??= Root;
         Assert.SkipUnless(Environment.UserName == "root", "hosts with systemd need root");
         Assert.SkipUnless(File.Exists("/usr/bin/systemd-nspawn"), "systemd-nspawn is missing: install systemd-container");
-        Assert.SkipUnless(Directory.Exists(Path.Combine(Root, "etc")), $"the root directory of hosts is missing: {Root} (./build.sh test makes it)");
+        Assert.SkipUnless(Directory.Exists($"{root}/etc"), $"the root directory of hosts is missing: {root} (./build.sh test makes it)");
     }
 
     /// <summary>The name is short enough for a network interface.</summary>
@@ -42,9 +47,15 @@ internal sealed class NspawnHost : IAsyncDisposable
     /// <param name="prepare">Fills the upper directory of the overlay.</param>
     /// <param name="network">A network namespace and the bridge in it, or null for no network.</param>
     /// <param name="runsDocker">Whether the host gets the rights and the disk that dockerd needs.</param>
+    /// <param name="root">The root directory. Null: <see cref="Root"/>.</param>
     /// <param name="binds">Directories of this machine that the host can read, as <c>from:to</c>.</param>
     public static async Task<NspawnHost> StartAsync(
-        string directory, Func<string, Task> prepare, (string Namespace, string Bridge)? network = null, bool runsDocker = false, params string[] binds)
+        string directory,
+        Func<string, Task> prepare,
+        (string Namespace, string Bridge)? network = null,
+        bool runsDocker = false,
+        string? root = null,
+        params string[] binds)
     {
         string name = string.Create(CultureInfo.InvariantCulture, $"c{Environment.ProcessId % 100000}n{Interlocked.Increment(ref _count)}");
         foreach (string part in (string[])["upper", "work", "root", "docker"])
@@ -72,7 +83,7 @@ internal sealed class NspawnHost : IAsyncDisposable
               mkdir -p $hierarchy/{name} && echo $BASHPID >$hierarchy/{name}/cgroup.procs
             done
             {(network is null ? "" : $"{enter} ip link del vb-{name} 2>/dev/null || true")}
-            mount -t overlay overlay -o lowerdir={Root},upperdir={directory}/upper,workdir={directory}/work {directory}/root
+            mount -t overlay overlay -o lowerdir={root ?? Root},upperdir={directory}/upper,workdir={directory}/work {directory}/root
             exec {enter} {nspawn} -q -D {directory}/root --boot --keep-unit --register=no {connect} -M {name} {seen} --console=pipe </dev/null
             """;
         var host = new NspawnHost(directory, name, script);
@@ -108,6 +119,28 @@ internal sealed class NspawnHost : IAsyncDisposable
         await _process.WaitForExitAsync();
         _process.Dispose();
         await BootAsync();
+    }
+
+    /// <summary>Ends all processes but the first one, and boots again (systemd-soft-reboot.service(8)).</summary>
+    public async Task SoftRebootAsync()
+    {
+        const string Count = "systemctl show --property SoftRebootsCount --value";
+        const string IsUp = "systemctl is-system-running | grep -xE 'running|degraded'";
+        string before = (await ShellAsync(Count)).Trim();
+
+        // The reboot may end any of these commands too.
+        await RunAsync("systemctl soft-reboot");
+        for (int attempt = 0; attempt < 300; attempt++)
+        {
+            if ((await RunAsync($"[ $({Count}) -gt {before} ] && {IsUp}")).ExitCode == 0)
+            {
+                return;
+            }
+
+            await Task.Delay(200);
+        }
+
+        throw new InvalidOperationException("the host did not come back from a soft reboot in a minute");
     }
 
     public async ValueTask DisposeAsync()
