@@ -9,7 +9,7 @@ namespace Coreutil.Units;
 /// </summary>
 public interface IUnitManager
 {
-    /// <summary>How often the manager has ended all units with a soft reboot since the kernel was booted. Only systemd can do that.</summary>
+    /// <summary>How often the manager has ended all units with a soft reboot since the last full boot. Only systemd does that.</summary>
     uint SoftReboots => 0;
 
     /// <summary>

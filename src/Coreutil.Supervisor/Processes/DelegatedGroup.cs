@@ -2,7 +2,7 @@ using Coreutil.Core.Linux;
 
 namespace Coreutil.Supervisor.Processes;
 
-/// <summary>Finds the cgroup that systemd has handed to the service in which unitd runs (Delegate= in systemd.resource-control(5)).</summary>
+/// <summary>Finds the cgroup that systemd has handed to the service of unitd (Delegate= in systemd.resource-control(5)).</summary>
 internal static class DelegatedGroup
 {
     /// <summary>The beginning of the line for cgroup v2 in /proc/PID/cgroup.</summary>

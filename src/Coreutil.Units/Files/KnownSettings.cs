@@ -79,7 +79,8 @@ public static class KnownSettings
         StartupMemoryHigh StartupMemoryMax StartupMemorySwapMax MemoryZSwapMax StartupMemoryZSwapMax MemoryZSwapWriteback DelegateSubgroup
         ManagedOOMMemoryPressureDurationSec MemoryPressureThresholdSec MemoryPressureWatch NFTSet CoredumpReceive WantsMountsFor SurviveFinalKillSignal
         ConditionVersion AssertVersion ConditionKernelModuleLoaded AssertKernelModuleLoaded RestartSteps RestartMaxDelaySec RestartMode
-        FileDescriptorStorePreserve OpenFile PassPIDFD AcceptFileDescriptors PassFileDescriptorsToExec PollLimitIntervalSec PollLimitBurst DeferTrigger
+        FileDescriptorStorePreserve OpenFile PassPIDFD AcceptFileDescriptors PassFileDescriptorsToExec PollLimitIntervalSec
+        PollLimitBurst DeferTrigger
         DeferTriggerMaxSec RandomizedOffsetSec DeferReactivation ConcurrencySoftMax ConcurrencyHardMax
         UpheldBy ConditionPathIsSocket AssertPathIsSocket ConditionFraction AssertFraction ConditionMachineTag AssertMachineTag
         ExecReloadPost RestartRandomizedDelaySec LUOSession RefreshOnReload RootMStack UserNamespacePath MemoryTHP CPUSetPartition OOMRules
@@ -91,7 +92,7 @@ public static class KnownSettings
         """, LaterActions());
 
     /// <summary>
-    /// Settings that systemd 262 ignores, with their successors. CPUAccounting= is missing, because that systemd always does the accounting.
+    /// Settings that systemd 262 ignores, with their successors. CPUAccounting= is missing, because that accounting is always on.
     /// </summary>
     private static readonly FrozenDictionary<string, string> _removed = new Dictionary<string, string>
     {
