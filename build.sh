@@ -18,6 +18,7 @@ fail() { say "$*"; exit 1; }
 . scripts/native.sh
 . scripts/other-builds.sh
 . scripts/test-runs.sh
+. scripts/virtual-machines.sh
 
 usage() {
   cat <<'TEXT'
@@ -55,6 +56,8 @@ Long tests:
       build COMMIT, and upgrade a running cluster of three machines, a node and a unitd from it to this tree (needs root)
   arm64
       build for arm64, and test that binary under QEMU
+  vm [--arch A]
+      boot Debian 13's kernel with only cgroup v2 under QEMU, and test unitd and a node there, also for the other architecture
   debian13
       build the packages in a minimal Debian 13, and test that binary (needs root)
   bench [--quick] [--target limits,etcd,cluster,watchers,keys,etcdctl,confd,fleet,fleet-idle,fleetctl,deploy,units]
@@ -141,6 +144,8 @@ want_patroni() {
 make_host_root() {
   make_root bookworm-systemd bookworm \
     systemd,systemd-sysv,dbus,iproute2,procps,openssh-server,sudo,curl,docker.io,docker-registry,nginx-light || true
+  # A few tests need the newer systemd of Debian 13.
+  make_root trixie-systemd trixie systemd,systemd-sysv,dbus,iproute2 || true
   # Only a test host gets Podman, because its package would enable services on this machine.
   unpack_packages podman-4 bookworm "$(dpkg --print-architecture)" podman podman-docker conmon golang-github-containers-common \
     containernetworking-plugins libgpgme11 libassuan0 libsubid4 libglib2.0-0 || true
@@ -400,6 +405,7 @@ case $verb in
   soak) soak "$@" ;;
   upgrade) upgrade "$@" ;;
   arm64) arm64 "$@" ;;
+  vm) vm "$@" ;;
   debian13) debian13 "$@" ;;
   bench) bench "$@" ;;
   '' | help | -h | --help) usage ;;
