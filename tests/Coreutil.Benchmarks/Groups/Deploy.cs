@@ -1,10 +1,13 @@
 using System.Diagnostics;
+using System.Net;
+using System.Security.Cryptography;
 using Coreutil.Benchmarks.Report;
 using Coreutil.Benchmarks.Tools;
+using Coreutil.Tests.Shared;
 
 namespace Coreutil.Benchmarks.Groups;
 
-/// <summary>Plans a deployment of many units that are loaded on one machine. Upstream fleet has no deployments.</summary>
+/// <summary>Plans a deployment of many units, and deploys one unit, on one machine. Upstream fleet has no deployments.</summary>
 internal sealed class Deploy(Bench bench, string state, Child fleetd)
 {
     private static readonly Contender _ours = new("coreutil", Role.Ours, Bench.Binary);
@@ -15,25 +18,39 @@ internal sealed class Deploy(Bench bench, string state, Child fleetd)
     {
         foreach (int count in bench.Scale.DeployedUnits)
         {
-            using var etcd = new Cluster(bench, new("coreutil", Role.Ours, Bench.Binary, "etcd"));
-            string state = Directory.CreateDirectory(bench.NewPath("fleet")).FullName;
-
-            // fleetd would start a unitd that outlives it.
-            using var unitd = new Child(bench, Bench.Binary, "unitd", "--state-dir", $"{state}/unitd");
-            bench.Until("unitd's socket", unitd, () => File.Exists($"{state}/unitd/unitd.sock"));
-            using var fleetd = new Child(
-                bench, Bench.Binary, "fleetd", "--config=/dev/null", $"--etcd-servers={etcd.Leader.Url}", $"--state-dir={state}",
-                $"--listen={SocketIn(state)}", $"--docker-endpoint=unix://{state}/docker.sock", "--unit-manager=embedded",
-                "--machine-id=m1", "--public-ip=127.0.0.1");
-            new Deploy(bench, state, fleetd).MeasureDryRun(count);
+            OnNewMachine(bench, deploy => deploy.MeasureDryRun(count));
         }
+
+        OnNewMachine(bench, deploy => deploy.MeasureSupplies());
     }
+
+    private static void OnNewMachine(Bench bench, Action<Deploy> measure)
+    {
+        using var etcd = new Cluster(bench, new("coreutil", Role.Ours, Bench.Binary, "etcd"));
+        string state = Directory.CreateDirectory(bench.NewPath("fleet")).FullName;
+        File.WriteAllText($"{state}/key", $"{Guid.NewGuid()}");
+
+        // fleetd would start a unitd that outlives it.
+        using var unitd = new Child(bench, Bench.Binary, "unitd", "--state-dir", $"{state}/unitd");
+        bench.Until("unitd's socket", unitd, () => File.Exists($"{state}/unitd/unitd.sock"));
+        using var fleetd = new Child(
+            bench, Bench.Binary, "fleetd", "--config=/dev/null", $"--etcd-servers={etcd.Leader.Url}", $"--state-dir={state}",
+            $"--listen={SocketIn(state)}", $"--docker-endpoint=unix://{state}/docker.sock", "--unit-manager=embedded",
+            $"--secret-key-file={state}/key", $"--credentials-dir={state}/credentials", $"--fetch-dir={state}/fetched",
+            "--machine-id=m1", "--public-ip=127.0.0.1");
+        var deploy = new Deploy(bench, state, fleetd);
+        bench.Until("fleetd's API", fleetd, () => bench.Succeeds([.. deploy.Fleetctl, "list-machines"]));
+        measure(deploy);
+    }
+
+    /// <summary>Answers one request, so a later deployment works only with the cache.</summary>
+    private static async Task ServeOnceAsync(HttpListener server, byte[] body) =>
+        (await server.GetContextAsync()).Response.Close(body, willBlock: true);
 
     private static string SocketIn(string state) => $"unix://{state}/fleet.sock";
 
     private void MeasureDryRun(int count)
     {
-        bench.Until("fleetd's API", fleetd, () => bench.Succeeds([.. Fleetctl, "list-machines"]));
         bench.Run([.. Fleetctl, "load", .. Directory.GetFiles(WriteUnits(count, version: 1))]);
         string changed = WriteUnits(count, version: 2);
 
@@ -48,6 +65,32 @@ internal sealed class Deploy(Bench bench, string state, Child fleetd)
         double used = (fleetd.Usage.CpuSeconds - cpu) / bench.Scale.Repeats;
         bench.Record(_ours, $"{count:N0} units: deploy --dry-run", milliseconds, "ms");
         bench.Record(_ours, $"{count:N0} units: deploy --dry-run, CPU of fleetd", used * 1e3, "ms");
+    }
+
+    private void MeasureSupplies()
+    {
+        byte[] program = File.ReadAllBytes("/bin/sleep");
+        string url = $"http://127.0.0.1:{FreePorts.Next()}/";
+        using var server = new HttpListener { Prefixes = { url } };
+        server.Start();
+        _ = ServeOnceAsync(server, program);
+        bench.Run([.. Fleetctl, "secret", "set", "password", $"{state}/key"]);
+        string supplies = $"[X-Fleet]\nCredential=password\nFetch={url}sleep sha256:{Convert.ToHexStringLower(SHA256.HashData(program))}\n";
+
+        // The first deployment of each unit creates it, and downloads the program.
+        var times = Enumerable.Range(0, bench.Scale.Repeats + 1)
+            .Select(version => (Plain: Time("plain", "/bin", version, ""), Supplied: Time("supplied", "${FETCH_DIRECTORY}", version, supplies)))
+            .ToArray()[1..];
+        bench.Record(_ours, "1 unit: deploy", Statistics.Median(times.Select(time => time.Plain)), "ms");
+        bench.Record(_ours, "1 unit: deploy with a secret and a cached program", Statistics.Median(times.Select(time => time.Supplied)), "ms");
+
+        double Time(string name, string directory, int version, string rules)
+        {
+            File.WriteAllText($"{state}/{name}.service", $"[Service]\nExecStart={directory}/sleep {1000 + version}\n{rules}");
+            var watch = Stopwatch.StartNew();
+            bench.Run([.. Fleetctl, "deploy", "--wait=0s", $"{state}/{name}.service"]);
+            return watch.Elapsed.TotalMilliseconds;
+        }
     }
 
     private string WriteUnits(int count, int version)
