@@ -97,7 +97,10 @@ internal sealed class FleetMember
         var open = new OpenRuns(Path.Combine(config.StateDirectory, "runs"), boot);
         var runs = new UnitRuns(Registry, ground.Manager, Units, open, _id, _time, _log);
         var repairs = new UnitRepairs(_time);
-        var credentials = new CredentialFiles(Path.GetFullPath(Path.Combine(config.CredentialsDirectory, _id)), ground.Key, Registry);
+        var credentials = new CredentialFiles(Path.GetFullPath(Path.Combine(config.CredentialsDirectory, _id)), ground.Key, Registry)
+        {
+            ManagerLimit = ground.Manager.CredentialsLimit,
+        };
         var cache = new FetchCache(Path.GetFullPath(config.FetchDirectory), config.FetchLimit, _time);
         var files = new UnitFiles(Registry, Units, new(credentials, cache, Registry, _id, _time, _log), open, _time);
         _publisher = new(Registry, Watch, ground.Manager, Units, ground.Containers, health, runs, repairs, _id, config.AgentTtl, _time, _log)

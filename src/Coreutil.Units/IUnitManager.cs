@@ -9,6 +9,9 @@ namespace Coreutil.Units;
 /// </summary>
 public interface IUnitManager
 {
+    /// <summary>The most bytes that <c>LoadCredential=</c> passes to one unit, in names and values together.</summary>
+    long CredentialsLimit => long.MaxValue;
+
     /// <summary>How often the manager has ended all units with a soft reboot since the last full boot. Only systemd does that.</summary>
     uint SoftReboots => 0;
 

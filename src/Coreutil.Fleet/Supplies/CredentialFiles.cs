@@ -1,11 +1,12 @@
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Units;
 
 namespace Coreutil.Fleet.Supplies;
 
 /// <summary>
-/// The plain values of the secrets that this machine's units need. Only fleetd's user can read them. The unit manager copies them for a
+/// The plain values of the secrets that this machine's units need. Only fleetd's user can reach them. The unit manager passes them to a
 /// unit at each start, so a unit can restart while the store is unreachable.
 /// </summary>
 /// <param name="directory">A directory of this machine alone, in memory.</param>
@@ -13,6 +14,16 @@ namespace Coreutil.Fleet.Supplies;
 public sealed class CredentialFiles(string directory, SecretKey? key, IApplicationRegistry registry)
 {
     private const UnixFileMode OnlyOwner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+
+    /// <summary>The directory protects the files. A unit of any user must be able to read one that is mounted for it.</summary>
+    private const UnixFileMode AllRead = UnixFileMode.UserRead | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+
+    /// <inheritdoc cref="IUnitManager.CredentialsLimit"/>
+    public long ManagerLimit { get; init; } = long.MaxValue;
+
+    /// <summary>True if the unit manager would refuse to copy these provided values for one unit.</summary>
+    public bool AreTooLarge(IEnumerable<SecretVersion> versions) =>
+        versions.Sum(version => version.Name.Length + new FileInfo(PathOf(version)).Length) > ManagerLimit;
 
     public string PathOf(SecretVersion version) => Path.Combine(directory, $"{version.Name}.{version.Id}");
 
@@ -37,7 +48,8 @@ public sealed class CredentialFiles(string directory, SecretKey? key, IApplicati
         try
         {
             Directory.CreateDirectory(directory, OnlyOwner);
-            AtomicFile.Write(PathOf(version), value, isDurable: false);
+            File.SetUnixFileMode(directory, OnlyOwner);
+            AtomicFile.Write(PathOf(version), value, AllRead, isDurable: false);
         }
         catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
         {

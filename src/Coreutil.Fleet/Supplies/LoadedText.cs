@@ -8,7 +8,11 @@ namespace Coreutil.Fleet.Supplies;
 /// <param name="Credentials">The path of each secret, by its name.</param>
 /// <param name="FetchDirectory">Null if the unit fetches nothing.</param>
 /// <param name="Permit">The file that exists while a job may run.</param>
-public sealed record UnitPaths(IEnumerable<(string Name, string Path)> Credentials, string? FetchDirectory, string Permit);
+public sealed record UnitPaths(IEnumerable<(string Name, string Path)> Credentials, string? FetchDirectory, string Permit)
+{
+    /// <summary>The secrets are too large for <c>LoadCredential=</c>, so the unit sees them through mounts of its own.</summary>
+    public bool MountsCredentials { get; init; }
+}
 
 /// <summary>
 /// Translates <see cref="ApplicationSettings"/> into settings that systemd and unitd know. The file of the registry stands in a comment
@@ -31,7 +35,7 @@ public static partial class LoadedText
         }
 
         var options = UnitText.Read(text).Where(option => option.Section != XFleetRequirements.Section).ToList();
-        options.AddRange(paths.Credentials.Select(secret => Service("LoadCredential", $"{secret.Name}:{Escape(secret.Path)}")));
+        options.AddRange(CredentialSettings(paths));
         if (paths.FetchDirectory is { } directory)
         {
             options = options.ConvertAll(option => option with { Value = WithFetchDirectory(option.Value, directory) });
@@ -74,6 +78,22 @@ public static partial class LoadedText
 
     /// <summary>True if the path means the same in each setting, without quotes.</summary>
     public static bool IsPlainPath(string path) => path.All(letter => char.IsLetterOrDigit(letter) || "/._-+@,".Contains(letter));
+
+    private static IEnumerable<UnitOption> CredentialSettings(UnitPaths paths)
+    {
+        if (!paths.MountsCredentials)
+        {
+            return paths.Credentials.Select(secret => Service("LoadCredential", $"{secret.Name}:{Escape(secret.Path)}"));
+        }
+
+        const string Mounted = "/run/fleet-credentials";
+        return
+        [
+            Service("TemporaryFileSystem", $"{Mounted}:ro"),
+            .. paths.Credentials.Select(secret => Service("BindReadOnlyPaths", $"\"{Escape(secret.Path)}\":{Mounted}/{secret.Name}")),
+            Service("Environment", $"CREDENTIALS_DIRECTORY={Mounted}"),
+        ];
+    }
 
     private static UnitOption Service(string name, string value) => new("Service", name, value);
 

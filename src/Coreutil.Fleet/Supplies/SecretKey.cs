@@ -12,7 +12,7 @@ namespace Coreutil.Fleet.Supplies;
 /// </summary>
 public sealed class SecretKey
 {
-    /// <summary>systemd's limit for the credentials of a unit.</summary>
+    /// <summary>A sealed value of this size fits into one request to etcd 3.</summary>
     public const int LargestValue = 1 << 20;
 
     /// <summary>Says what a machine without a key needs.</summary>

@@ -73,7 +73,10 @@ public sealed partial class UnitSupplies(
     public UnitPaths PathsOf(ApplicationSettings needs, string permit) => new(
         needs.Secrets.Select(version => (version.Name, credentials.PathOf(version))),
         needs.Fetches.IsEmpty ? null : cache.DirectoryOf(needs.Fetches),
-        permit);
+        permit)
+    {
+        MountsCredentials = credentials.AreTooLarge(needs.Secrets),
+    };
 
     /// <summary>Brings the notes in the registry up to date.</summary>
     public async Task TellAsync(CancellationToken cancel)

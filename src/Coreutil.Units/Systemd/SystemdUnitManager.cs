@@ -50,6 +50,9 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
     /// <summary>Known after <see cref="PingAsync"/>. It cannot change afterwards, because a soft reboot ends this process.</summary>
     public uint SoftReboots { get; private set; }
 
+    /// <summary>CREDENTIALS_TOTAL_SIZE_MAX in systemd's source.</summary>
+    public long CredentialsLimit => 1 << 20;
+
     /// <summary>Sends harmless calls, so that fleetd reports an unreachable systemd when it starts.</summary>
     public async Task PingAsync(CancellationToken cancel)
     {

@@ -47,6 +47,22 @@ public sealed class ClusterUpgradeTests
         await Task.WhenAll(hosts.Select(host => host.UntilAsync("systemctl is-active new.service")));
         Assert.Equal(units, await hosts[2].ShellAsync($"{Units} | grep -v new.service"));
         Assert.Equal(runs, await OnEachAsync(hosts, Runs));
+        if (hasSetup)
+        {
+            await EveryMachineOpensASecretAsync(hosts);
+        }
+    }
+
+    /// <summary>The earlier release has passed on no key for secrets at its joins.</summary>
+    private static async Task EveryMachineOpensASecretAsync(NspawnHost[] hosts)
+    {
+        await hosts[2].ShellAsync("""
+            cd /root
+            printf sesame | coreutil fleetctl secret set word
+            printf '[Service]\nExecStart=/bin/cp %%d/word /root/word\n[X-Fleet]\nGlobal=true\nCredential=word\n' >word.service
+            coreutil fleetctl start word.service
+            """);
+        await Task.WhenAll(hosts.Select(host => host.UntilAsync("grep sesame /root/word")));
     }
 
     private static Task<string[]> OnEachAsync(NspawnHost[] hosts, string command) =>
