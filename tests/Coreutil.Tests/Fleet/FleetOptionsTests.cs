@@ -46,6 +46,10 @@ public sealed class FleetOptionsTests
         { "memory=2K", "Memory", "2048" },
         { "fence_margin=7s", "FenceMargin", "00:00:07" },
         { "docker_endpoint=unix:///a", "DockerEndpoint", "unix:///a" },
+        { "secret_key_file=/a", "SecretKeyFile", "/a" },
+        { "credentials_dir=/a", "CredentialsDirectory", "/a" },
+        { "fetch_dir=/a", "FetchDirectory", "/a" },
+        { "fetch_limit=2K", "FetchLimit", "2048" },
     };
 
     [Theory]
