@@ -58,6 +58,9 @@ public sealed record DeployRequest(ImmutableArray<DeployFile> Files, DeployPace 
 {
     /// <summary>A stored value that all units which use its secret get. Such a request has no files.</summary>
     public SecretVersion? Secret { get; init; }
+
+    /// <summary>Asks for extra instances. A fleetd that knows this field sets <see cref="DeployPlan.Surge"/>.</summary>
+    public bool IsSurge { get; init; }
 }
 
 /// <summary>A unit file by its text, or by its hash if the registry has it.</summary>

@@ -32,6 +32,13 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
         int number = snapshot.Deployments.Keys.LastOrDefault() + 1;
         ulong knownIndex = snapshot.Jobs.Values.Select(job => job.CreatedIndex).DefaultIfEmpty().Max();
         var plan = new DeployPlan(time.GetUtcNow(), request.Pace, steps, request.Undoes, knownIndex) { Secret = secret };
+        if (request.IsSurge)
+        {
+            var (extras, obstacle) = SurgePlan.Plan(snapshot, steps, files, request.Pace);
+            ThrowIfRefused(obstacle);
+            plan = plan with { Surge = extras };
+        }
+
         var deployment = new Deployment(number, plan, DeployProgress.Start);
         if (!request.IsDryRun && steps.IsEmpty && secret is not null)
         {

@@ -70,8 +70,9 @@ internal sealed class BatchChooser(Deployment deployment, ClusterState state)
         {
             var effect = Foresee(step);
 
-            // A restore destroys the units that the deployment has created, so their instances are not wanted.
-            var stops = effect.Stops.Where(instance => !(deployment.IsRestoring && _created.Contains(instance.Unit))).ToArray();
+            // A restore destroys the units that the deployment has created, so their instances are not wanted. Nor are extra ones.
+            var stops = effect.Stops.Where(instance => !(deployment.IsRestoring && _created.Contains(instance.Unit)))
+                .Where(instance => state.Jobs.GetValueOrDefault(instance.Unit)?.IsExtra != true).ToArray();
             string? obstacle = FindLoss(effect);
             obstacle ??= stops.Length == 0 ? null : _rule.WhyNot([.. _stops, .. stops], _pace.MaxUnavailable, deployment.IsRestoring);
             if (obstacle is null)

@@ -14,7 +14,7 @@ internal static class DeployFiles
         var pinned = files.ToDictionary(file => file.Key, file => SecretPins.Apply(file.Key, file.Value, snapshot.CurrentSecret));
 
         // An instance needs a file of its own if the name of a secret has %i.
-        foreach (var job in snapshot.Jobs.Values.Where(job => !files.ContainsKey(job.Name) && files.ContainsKey(job.Service)))
+        foreach (var job in snapshot.Jobs.Values.Where(job => !job.IsExtra && !files.ContainsKey(job.Name) && files.ContainsKey(job.Service)))
         {
             if (SecretPins.Apply(job.Name, files[job.Service], snapshot.CurrentSecret) is var own && own != pinned[job.Service])
             {
@@ -31,5 +31,5 @@ internal static class DeployFiles
             job => job.Name, job => SecretPins.Apply(job.Name, job.Unit, name => name == version.Name ? version : snapshot.CurrentSecret(name)));
 
     public static IEnumerable<Job> UsersOf(string secret, RegistrySnapshot snapshot) =>
-        snapshot.Jobs.Values.Where(job => job.Application.Credentials.Contains(secret));
+        snapshot.Jobs.Values.Where(job => !job.IsExtra && job.Application.Credentials.Contains(secret));
 }

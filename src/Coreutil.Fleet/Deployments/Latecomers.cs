@@ -73,7 +73,7 @@ internal sealed class Latecomers(Deployment deployment, ClusterState state)
         var planned = _plan.Steps.Where(step => step.Machine is null).ToLookup(step => step.Unit, StringComparer.Ordinal);
         return
             from job in state.Jobs.Values
-            where job.CreatedIndex > _plan.KnownIndex && !job.RunsOnce && !planned.Contains(job.Name)
+            where job.CreatedIndex > _plan.KnownIndex && !job.RunsOnce && !job.IsExtra && !planned.Contains(job.Name)
             from template in planned[job.Service].Take(1)
             select (job, template);
     }

@@ -18,7 +18,7 @@ internal static class OperationRules
             return ([], $"{broken} cannot be read in the registry: destroy it");
         }
 
-        var state = ClusterState.Of(snapshot);
+        var state = Surge.WithoutExtras(ClusterState.Of(snapshot));
         var (steps, impossible) = DeploySteps.Plan(state, files, isRollback, maxUnavailable);
         string? busy = isDryRun ? null : WhyBusy(state);
         return (steps, impossible ?? busy);

@@ -32,6 +32,7 @@ internal sealed class OperationRunner(IRegistry registry, TimeProvider time, ILo
         // All decisions come before the first write, so that each waiting time is measured in each pass.
         Func<Task<ulong>>?[] writes =
         [
+            Surge.RemoveLeftover(state) is { } leftover ? () => ChangeExtraAsync(leftover, cancel) : null,
             state.Deployment is { } deployment ? Deploy(deployment, state, cancel) : null,
             state.Move is { } move ? ContinueMove(move, state, cancel) : null,
             .. state.Restarts.Select(restart => ContinueRestart(restart, state, cancel)),
@@ -64,6 +65,8 @@ internal sealed class OperationRunner(IRegistry registry, TimeProvider time, ILo
             RolloutAction.Wait wait when isLate => Fail($"{wait.Reason} (after {GoDuration.Format(timeout)})"),
             RolloutAction.Change stuck when isLate => Fail($"{stuck.Units[0].Unit} cannot be written to the registry"),
             RolloutAction.Change change => () => ChangeVersionsAsync(change, cancel),
+            RolloutAction.ChangeExtra stuck when steady >= timeout => Fail($"{stuck.Unit} cannot be written to the registry"),
+            RolloutAction.ChangeExtra change => () => ChangeExtraAsync(change, cancel),
             RolloutAction.Replan replan => () => registry.ReplanDeploymentAsync(deployment, replan.Steps, cancel),
             _ => null,
         };
@@ -95,6 +98,9 @@ internal sealed class OperationRunner(IRegistry registry, TimeProvider time, ILo
             change.Units, Writers, unit => registry.ChangeVersionAsync(unit.Unit, unit.Present, unit.Next, unit.FirstTarget, cancel));
         return 0;
     }
+
+    private Task<ulong> ChangeExtraAsync(RolloutAction.ChangeExtra change, CancellationToken cancel) =>
+        registry.ChangeExtraAsync(change.Unit, change.Present, change.Next, cancel);
 
     private Func<Task<ulong>>? ContinueMove(Move move, ClusterState state, CancellationToken cancel)
     {

@@ -42,14 +42,17 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
     private readonly DeployProgress _progress = deployment.Progress;
     private readonly StepChanges _changes = new(deployment, state);
     private readonly StepHealth _health = new(deployment, state);
+    private readonly Surge _surge = new(deployment, state);
 
     private ImmutableArray<DeployStep> Applied => _steps[.._progress.Applied];
 
     private ImmutableArray<DeployStep> Unapplied => _steps[_progress.Applied..];
 
+    private TimeSpan Observation => deployment.IsRestoring ? Readiness.Settling : deployment.Plan.Pace.Wait + _stateDelay;
+
     public RolloutAction Next()
     {
-        if (!deployment.IsRestoring && _health.FindFailure(Applied) is { } failure)
+        if (!deployment.IsRestoring && (_health.FindFailure(Applied) ?? _surge.FindFailure()) is { } failure)
         {
             return Fail(failure);
         }
@@ -65,6 +68,11 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
     /// <summary>Returns the part that the deployment plays for a unit, or null.</summary>
     public string? Explain(string unit)
     {
+        if (state.Jobs.GetValueOrDefault(unit)?.Requirements.ExtraOf == deployment.Number)
+        {
+            return $"it is an extra instance, and deployment {deployment.Number} removes it at its end";
+        }
+
         if (_steps.All(step => step.Unit != unit))
         {
             return null;
@@ -98,9 +106,8 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
             return new RolloutAction.Wait(trouble);
         }
 
-        var observation = deployment.IsRestoring ? Readiness.Settling : deployment.Plan.Pace.Wait + _stateDelay;
         bool isIdle = batch.All(_changes.IsIdle);
-        return new RolloutAction.Advance(_progress with { Checked = _progress.Applied }, isIdle ? TimeSpan.Zero : observation);
+        return new RolloutAction.Advance(_progress with { Checked = _progress.Applied }, isIdle ? TimeSpan.Zero : Observation);
     }
 
     private RolloutAction StepForward()
@@ -118,7 +125,7 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
 
         if (Unapplied.IsEmpty)
         {
-            return new RolloutAction.Advance(_progress with { Phase = DeployPhase.Done });
+            return _surge.End(DeployPhase.Done);
         }
 
         if (state.Move is { } move)
@@ -141,13 +148,18 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
                 : Replan([.. Applied, .. late, .. Unapplied.Except(late)]);
         }
 
+        if (_surge.RemoveRestored(Applied) is { } removal)
+        {
+            return removal;
+        }
+
         if (!Applied.IsEmpty)
         {
             var next = new BatchChooser(deployment, state).Choose([.. Applied.Reverse()]);
             return Begin(next, [.. next.Rest.Reverse(), .. next.Batch.Reverse(), .. Unapplied], _progress.Applied - next.Batch.Length);
         }
 
-        return new RolloutAction.Advance(_progress with { Phase = DeployPhase.Restored });
+        return _surge.End(DeployPhase.Restored);
     }
 
     /// <summary>Names the batch in the progress, after the plan has it in its place.</summary>
@@ -158,7 +170,9 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
             return new RolloutAction.Wait(obstacle);
         }
 
-        return steps.SequenceEqual(_steps) ? new RolloutAction.Advance(_progress with { Applied = applied }) : Replan(steps);
+        return steps.SequenceEqual(_steps)
+            ? _surge.Before(next.Batch, new(_progress with { Applied = applied }), Observation)
+            : Replan(steps);
     }
 
     private RolloutAction Replan(ImmutableArray<DeployStep> steps) =>

@@ -13,6 +13,9 @@ public abstract record RolloutAction
 
     public sealed record Change(ImmutableArray<VersionChange> Units) : RolloutAction;
 
+    /// <summary>Creates the extra instance of a service, gives it another file, or destroys it.</summary>
+    public sealed record ChangeExtra(string Unit, JobVersion? Present, StoredUnit? Next) : RolloutAction;
+
     /// <summary>The deployment fails with this reason if it lasts until the timeout.</summary>
     public record Wait(string Reason) : RolloutAction;
 

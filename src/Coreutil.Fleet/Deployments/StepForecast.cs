@@ -71,6 +71,9 @@ internal sealed class StepForecast(ClusterState state)
         return effect;
     }
 
+    /// <summary>Returns why no machine fits a new job after the steps so far, or null.</summary>
+    public string? WhyNowhere(Job job) => Schedule.Choose(job, _state, _board) is null ? Schedule.WhyNowhere(job, _state, _board) : null;
+
     public void Undo(StepEffect effect)
     {
         foreach (var (name, job) in effect.Before)

@@ -32,7 +32,9 @@ public sealed class StopRule
     public StopRule(ClusterState state)
     {
         (_state, _board) = (state, new(state));
-        _services = state.Jobs.Values.Where(Serves).ToLookup(job => job.Service, StringComparer.Ordinal);
+
+        // Nobody misses an extra instance that is down. Its stop is still held back while it stands in for another one.
+        _services = state.Jobs.Values.Where(job => Serves(job) && !job.IsExtra).ToLookup(job => job.Service, StringComparer.Ordinal);
         if (state.Deployment is { } deployment)
         {
             foreach (var step in deployment.Batch)

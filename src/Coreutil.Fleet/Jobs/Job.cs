@@ -39,6 +39,9 @@ public sealed record Job
 
     public bool IsGlobal => Requirements.IsGlobal;
 
+    /// <summary>The job is an extra instance of <c>deploy --surge</c>, so no user wants it to stay.</summary>
+    public bool IsExtra => Requirements.ExtraOf is not null;
+
     public string Service => Instance.ServiceOf(Name);
 
     /// <summary>The unit is a command that fleet itself starts, such as a migration.</summary>

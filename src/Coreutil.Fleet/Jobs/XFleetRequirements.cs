@@ -61,6 +61,9 @@ public sealed record XFleetRequirements
     /// <summary>The unit that this timer, socket or path starts.</summary>
     public string? Triggered { get; init; }
 
+    /// <summary>The number of the deployment that has added the unit for <c>--surge</c>, or null.</summary>
+    public int? ExtraOf { get; init; }
+
     public Resources Resources { get; init; }
 
     public ServiceSettings Service { get; init; }
@@ -98,6 +101,7 @@ public sealed record XFleetRequirements
             Resources = Resources.Read(memory ?? 0, file),
             Needs = Dependents.ReadNeeds(unitName, file),
             Triggered = Dependents.ReadTriggered(unitName, file),
+            ExtraOf = SurgeMark.Read(unitName, file),
             Service = service,
             Application = application,
             Mistake = memory is null ? $"Memory={Last("Memory")} is not a size such as 512M"

@@ -34,6 +34,9 @@ public sealed record DeployPlan(
     /// <summary>The new value of a secret that the steps bring to their units. New units get it when the deployment is done.</summary>
     public SecretChange? Secret { get; init; }
 
+    /// <summary>The names for the extra instances, one for each template that gets one. Null without <c>--surge</c>.</summary>
+    public ImmutableArray<string>? Surge { get; init; }
+
     /// <summary>
     /// Returns the old file of a template. If the deployment has created the template, that is the file of most instances.
     /// </summary>

@@ -40,7 +40,8 @@ public sealed partial class EtcdRegistry
             cancel);
     }
 
-    public async Task ChangeVersionAsync(string name, JobVersion? present, JobVersion? wanted, TargetState firstTarget, CancellationToken cancel)
+    public async Task<ulong> ChangeVersionAsync(
+        string name, JobVersion? present, JobVersion? wanted, TargetState firstTarget, CancellationToken cancel)
     {
         if (present is null && await keys.FindAsync(paths.JobObject(name), cancel) is null)
         {
@@ -50,10 +51,23 @@ public sealed partial class EtcdRegistry
 
         string? value = wanted is null ? null : RegistryJson.WriteJobObject(name, wanted);
         bool IsPresent(string? text) => (text is null ? null : RegistryJson.ReadJobVersion(text)) == present;
-        if (await SwapAsync(paths.JobObject(name), IsPresent, value, cancel) > 0 && wanted is null)
+        ulong index = await SwapAsync(paths.JobObject(name), IsPresent, value, cancel);
+        if (index > 0 && wanted is null)
         {
             await DestroyJobAsync(name, cancel);
         }
+
+        return index;
+    }
+
+    public async Task<ulong> ChangeExtraAsync(string name, JobVersion? present, StoredUnit? wanted, CancellationToken cancel)
+    {
+        if (wanted is not null)
+        {
+            await StoreUnitAsync(wanted, cancel);
+        }
+
+        return await ChangeVersionAsync(name, present, wanted is null ? null : JobVersion.Of(wanted.Hash), TargetState.Launched, cancel);
     }
 
     public Task<ulong> ChangeMoveAsync(Move? present, Move? wanted, CancellationToken cancel) => SwapAsync(

@@ -64,7 +64,11 @@ public interface IRegistry : IApplicationRegistry
     Task<ulong> ReplanDeploymentAsync(Deployment deployment, ImmutableArray<DeployStep> steps, CancellationToken cancel);
 
     /// <summary>Gives a job another file, if it still has the present one. A version of null means that the job does not exist.</summary>
-    Task ChangeVersionAsync(string name, JobVersion? present, JobVersion? wanted, TargetState firstTarget, CancellationToken cancel);
+    /// <returns>The index of the write, or 0 if the job has another file by now.</returns>
+    Task<ulong> ChangeVersionAsync(string name, JobVersion? present, JobVersion? wanted, TargetState firstTarget, CancellationToken cancel);
+
+    /// <summary>Does the same for an extra instance of a deployment, whose file is not in the registry yet.</summary>
+    Task<ulong> ChangeExtraAsync(string name, JobVersion? present, StoredUnit? wanted, CancellationToken cancel);
 
     /// <summary>Begins, continues or ends a move. Returns the index of the write, or 0 if the registry has another move.</summary>
     Task<ulong> ChangeMoveAsync(Move? present, Move? wanted, CancellationToken cancel);

@@ -23,7 +23,7 @@ internal sealed partial class OperationJson : JsonSerializerContext
     /// <summary>A damaged deployment counts as halted, so that it neither changes a unit nor blocks the next deployment.</summary>
     public static Deployment ReadDeployment(int number, string? planText, string? progressText) =>
         TryRead(planText, Default.DeployPlan) is { Pace: { Batch: > 0, MaxUnavailable: > 0, Wait.TotalHours: <= 1 } } plan && ReadProgress(progressText) is { } progress
-        && plan.Steps.All(step => step is not null && !step.Healthy.Contains(null!))
+        && plan.Steps.All(step => step is not null && !step.Healthy.Contains(null!)) && plan.Surge?.Contains(null!) != true
         && (uint)progress.Applied <= plan.Steps.Length && (uint)progress.Checked <= plan.Steps.Length
             ? new(number, plan, progress)
             : new(number, new(default, new(1, 1, default, default), []), new(Registry.DeployPhase.Halted, 0, 0, "its record in the registry is damaged"));

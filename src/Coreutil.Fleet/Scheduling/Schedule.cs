@@ -269,7 +269,7 @@ public static class Schedule
         var holders => $"still stopping on Machine({holders[0]})",
     };
 
-    private static string WhyNowhere(Job job, ClusterState state, Board board)
+    internal static string WhyNowhere(Job job, ClusterState state, Board board)
     {
         if (FindCircular(job, board) is { } other)
         {

@@ -20,7 +20,9 @@ internal sealed class DeployRun(IOperationsApi operations, AppletContext context
 
     public async Task<int> RunAsync(DeployRequest request, CancellationToken cancel)
     {
-        var deployment = await operations.DeployAsync(request, cancel);
+        var deployment = request.IsSurge
+            ? await SurgeRun.BeginAsync(operations.DeployAsync, request, cancel)
+            : await operations.DeployAsync(request, cancel);
         if (deployment.Plan.Steps.IsEmpty)
         {
             await context.Out.WriteAsync(IsQuietIfIdle ? "" : "Nothing to do: all units have these files.\n");
@@ -34,6 +36,7 @@ internal sealed class DeployRun(IOperationsApi operations, AppletContext context
         ];
         string table = context.OutTerminal?.Table(rows, hasHeading: true) ?? ColumnWriter.Format(rows);
         await context.Out.WritePaintedAsync(table, CancellationToken.None);
+        await SurgeRun.TellAsync(deployment.Plan, context);
         if (request.IsDryRun)
         {
             return ExitCode.Success;
@@ -44,7 +47,7 @@ internal sealed class DeployRun(IOperationsApi operations, AppletContext context
             return ExitCode.Failure;
         }
 
-        if ((await operations.DeployAsync(request with { IsDryRun = true }, cancel)).Plan.Steps is [var missed, ..])
+        if ((await operations.DeployAsync(request with { IsDryRun = true, IsSurge = false }, cancel)).Plan.Steps is [var missed, ..])
         {
             throw new FleetApiException($"{missed.Unit} was created, changed or destroyed meanwhile, and does not have the new file: deploy again");
         }

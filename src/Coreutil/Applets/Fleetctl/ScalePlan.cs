@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Health;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
@@ -24,16 +25,25 @@ internal sealed record ScalePlan(ImmutableArray<string> Wanted, ImmutableArray<s
         // A fleetd that has just started publishes its units before their first checks, so these rank above units that are known to fail.
         var working = states.Where(state => state is { Activity: Activity.Active, Trouble: null or HttpChecks.Unanswered })
             .Select(state => state.Name).ToHashSet();
-        var instances = units.Where(unit => UnitName.Template(unit.Name) == template).ToLookup(unit => NumberOf(unit.Name) is not null);
+        var all = units.Where(unit => UnitName.Template(unit.Name) == template).ToArray();
+
+        // A deployment removes its extra instance, so that one neither counts nor has a free name.
+        string[] extras = [.. all.Where(IsExtra).Select(unit => unit.Name)];
+        var instances = all.Where(unit => !extras.Contains(unit.Name)).ToLookup(unit => NumberOf(unit.Name) is not null);
         string[] ranked =
         [
             .. instances[true].OrderBy(unit => unit.DesiredState != "launched").ThenBy(unit => !working.Contains(unit.Name))
                 .ThenBy(unit => unavailable.Contains(unit.Name)).ThenBy(unit => NumberOf(unit.Name)).Select(unit => unit.Name),
         ];
         long lowest = ranked.Min(NumberOf) ?? 1;
-        var free = Enumerable.Range(0, count).Select(step => string.Create(CultureInfo.InvariantCulture, $"{UnitName.Prefix(template)}@{lowest + step}.{UnitName.Suffix(template)}"));
+        var free = Enumerable.Range(0, count + extras.Length).Select(step => NameOf(template, lowest + step)).Except(extras);
         return new([.. ranked.Union(free).Take(count).OrderBy(NumberOf)], [.. ranked.Skip(count).Reverse()], [.. instances[false].Select(unit => unit.Name)]);
     }
+
+    private static bool IsExtra(UnitEntry unit) => XFleetRequirements.Read(unit.Name, unit.File).ExtraOf is not null;
+
+    private static string NameOf(string template, long number) =>
+        string.Create(CultureInfo.InvariantCulture, $"{UnitName.Prefix(template)}@{number}.{UnitName.Suffix(template)}");
 
     /// <summary>Returns null unless the instance is a number without leading zeros.</summary>
     private static int? NumberOf(string name) =>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Units;
 
 namespace Coreutil.Applets.Fleetctl;
@@ -26,6 +27,11 @@ internal static class UnitTargets
             if (verb == "load" && unit.DesiredState == "launched")
             {
                 await context.Error.WriteLineAsync($"Unit {name} was started before: load stops it".AsMemory(), cancel);
+            }
+
+            if (verb == "start" && XFleetRequirements.Read(name, unit.File).ExtraOf is { } number)
+            {
+                await context.Error.WriteLineAsync($"Unit {name} is an extra instance: deployment {number} removes it".AsMemory(), cancel);
             }
 
             if (unit.DesiredState != state)

@@ -44,6 +44,11 @@ internal static class RollbackCommand
             ?? throw new FleetApiException($"there is no deployment{(word is null ? "" : $" for {word}")}: see 'fleetctl history'");
         if (!deployment.Progress.IsOver)
         {
+            if (request.IsSurge && deployment.Plan.Surge is null)
+            {
+                await context.Error.WriteLineAsync($"Deployment {deployment.Number} began without --surge, and is restored without it.");
+            }
+
             return await AbortAsync(api.Operations, context, deployment, request.IsDryRun, cancel);
         }
 

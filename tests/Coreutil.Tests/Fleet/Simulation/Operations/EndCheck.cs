@@ -43,6 +43,11 @@ internal sealed class EndCheck(SimulatedCluster cluster, Instances instances, Ou
             return $"{away.Id} does not register";
         }
 
+        if (SurgeCheck.FindExtra(cluster) is { } extra)
+        {
+            return $"the extra instance {extra} stays";
+        }
+
         return OpenOperations.Describe(cluster.Registry) ?? instances.All.Select(FindUnfinished).FirstOrDefault(open => open is not null);
     }
 

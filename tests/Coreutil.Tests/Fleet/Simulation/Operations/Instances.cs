@@ -65,10 +65,10 @@ internal sealed class Instances(SimulatedCluster cluster)
 
     /// <summary>
     /// A started unit is wanted until a user stops or destroys it, or a unit that it cannot do without. A global unit is wanted on each
-    /// machine that takes orders.
+    /// machine that takes orders. Nobody wants an extra instance.
     /// </summary>
     private bool IsWanted(Job? job, SimulatedMachine? machine) =>
-        job is not null
+        job is not null && !SurgeCheck.IsExtra(job.Unit.Text)
         && (job.TargetState == TargetState.Launched || !cluster.EverStopped.Contains(job.Name))
         && job.Requirements.Peers.All(_registry.Jobs.ContainsKey)
         && job.Requirements.Needs.All(name => IsWanted(_registry.Jobs.GetValueOrDefault(name), machine: null))

@@ -55,6 +55,8 @@ public sealed class OperationsSimulationTests(ITestOutputHelper output)
     [InlineData("done", nameof(Mistake.PassEveryCheck), 11)]
     [InlineData("migrated", nameof(Mistake.ReportEveryStartAsDone), 67)]
     [InlineData("restored", nameof(Mistake.EndARestoreEarly), 1)]
+    [InlineData("surge", nameof(Mistake.PassEveryCheck), 3)]
+    [InlineData("extra", nameof(Mistake.EndARestoreEarly), 3)]
     [InlineData("sticky", nameof(Mistake.DrainStickyUnits), 4)]
     [InlineData("ends", nameof(Mistake.LoseAStart), 5)]
     [InlineData("fresh", nameof(Mistake.LoseAStart), 3)]

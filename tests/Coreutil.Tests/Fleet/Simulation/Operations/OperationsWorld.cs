@@ -20,6 +20,7 @@ internal sealed class OperationsWorld
     private readonly OutcomeCheck _outcomes;
     private readonly AnnouncementCheck _announcements;
     private readonly PlacementCheck _placement;
+    private readonly SurgeCheck _surge;
     private (RegistrySnapshot? Registry, int HostChanges) _checked;
 
     private OperationsWorld(FleetPlan plan, string directory, List<string>? trace)
@@ -33,6 +34,7 @@ internal sealed class OperationsWorld
         _outcomes = new(_cluster, _instances, _outages);
         _announcements = new(_cluster, _outages);
         _placement = new(_cluster);
+        _surge = new(_cluster, _outages);
         _cluster.KeyChanged += OnKeyChanged;
         _cluster.KeyChanged += new StoreMistakes(_cluster).OnEvent;
         Array.ForEach(_cluster.Machines, machine => machine.Host.OnRequestedStop = unit => OnStop(machine, unit));
@@ -172,6 +174,7 @@ internal sealed class OperationsWorld
         _availability.Update();
         _outcomes.Update();
         _placement.Update();
+        _surge.Update();
     }
 
     private void OnKeyChanged(KeyEvent happened)
@@ -203,6 +206,11 @@ internal sealed class OperationsWorld
             _announcements.OnStop(machine, unit, horizon);
         }
 
+        if (SurgeCheck.IsExtra(unit.Text))
+        {
+            _surge.OnExtraStop(unit, machine, horizon);
+        }
+
         if (instance is null || instance.WantedSince > horizon || _instances.HealthyCopiesOf(instance).Any(copy => copy != unit))
         {
             return;
@@ -213,6 +221,7 @@ internal sealed class OperationsWorld
         {
             _availability.OnStop(instance, horizon);
             _outcomes.OnStop(instance, unit);
+            _surge.OnStop(instance, unit, machine, horizon);
         }
 
         instance.OnVoluntaryStop(_cluster.Now);

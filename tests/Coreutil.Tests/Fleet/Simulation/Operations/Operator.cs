@@ -172,7 +172,10 @@ internal sealed class Operator(SimulatedCluster cluster)
 
     private string Pace()
     {
-        string limits = _random.Of("", "", "", "", "--batch 2", "--batch 3 --max-unavailable 2", "--batch 2 --max-unavailable 1");
+        bool likesSurge = cluster.Plan.Seed % 3 == 0;
+        string limits = likesSurge
+            ? _random.Of("--surge", "--surge", "--surge", "--surge", "--surge", "--surge --max-unavailable 2", "")
+            : _random.Of("", "", "", "", "--batch 2", "--batch 3 --max-unavailable 2", "--batch 2 --max-unavailable 1");
         return $"{Timeout} {limits} {_random.Of("", "", "", "--wait 15s")}";
     }
 

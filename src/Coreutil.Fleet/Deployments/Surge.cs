@@ -1,0 +1,126 @@
+using System.Collections.Immutable;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
+
+namespace Coreutil.Fleet.Deployments;
+
+/// <summary>
+/// Decides about the extra instances of <c>deploy --surge</c>. They are no steps, so the history and a rollback do not see them.
+/// <para>
+/// A step stops a working instance only while the extra instance of its service is healthy with the file that the step brings: the new
+/// one, or the old one in a restore. The extra instance gets another file only at that point, when the service has all its own instances.
+/// It stays until the deployment is done or its service is restored, so it also serves while a failed instance gets its old file back.
+/// </para>
+/// <para>
+/// The registry has no other record of an extra instance than its <see cref="SurgeMark"/>. So an engine can end after any write, and the
+/// next one removes each marked unit whose deployment is over.
+/// </para>
+/// </summary>
+internal sealed class Surge(Deployment deployment, ClusterState state)
+{
+    private readonly StepChanges _changes = new(deployment, state);
+    private readonly ImmutableArray<string> _planned = deployment.Plan.Surge ?? [];
+    private readonly Job[] _extras =
+        deployment.Plan.Surge is null ? [] : [.. state.Jobs.Values.Where(job => job.Requirements.ExtraOf == deployment.Number)];
+
+    /// <summary>Returns the removal of an extra instance that a halted or damaged deployment has left, or null.</summary>
+    public static RolloutAction.ChangeExtra? RemoveLeftover(ClusterState state) =>
+        Remove(state.Jobs.Values.FirstOrDefault(job => job.IsExtra && job.Requirements.ExtraOf != state.Deployment?.Number));
+
+    public static ClusterState WithoutExtras(ClusterState state) =>
+        state with { Jobs = state.Jobs.RemoveRange(state.Jobs.Values.Where(job => job.IsExtra).Select(job => job.Name)) };
+
+    /// <summary>Returns why the new version has failed for good in an extra instance, or null.</summary>
+    public string? FindFailure() => _extras
+        .Select(extra => Describe(extra.Name, Readiness.FindFailure(state, extra, extra.TargetMachine)))
+        .FirstOrDefault(failure => failure is not null);
+
+    /// <summary>Returns what must happen before the batch begins, or <paramref name="begin"/> if its extra instance is ready.</summary>
+    /// <param name="observation">The time for which a file must stay healthy before the first instance stops for it.</param>
+    public RolloutAction Before(ImmutableArray<DeployStep> batch, RolloutAction.Advance begin, TimeSpan observation)
+    {
+        if (batch.FirstOrDefault(NeedsExtra) is not { } step || state.FindFile(_changes.WantedFile(step)!) is not { } file)
+        {
+            return begin;
+        }
+
+        string service = Instance.ServiceOf(step.Unit);
+        var present = Array.Find(_extras, extra => extra.Service == service);
+        string name = present?.Name ?? ChooseName(service);
+        var marked = SurgeMark.Add(file, name, deployment.Number);
+        var wanted = (present ?? DeploySteps.NewJob(name, marked, TargetState.Launched)).With(marked);
+
+        // No waiting would bring a lost machine back, and the service must not keep the failed version for that.
+        if (deployment.IsRestoring && Schedule.HasNoPlace(wanted, state, new(state)))
+        {
+            return Remove(present) ?? (RolloutAction)begin;
+        }
+
+        if (present?.Version != wanted.Version)
+        {
+            return new RolloutAction.ChangeExtra(name, present?.Version, marked);
+        }
+
+        if (Describe(name, FindTrouble(wanted)) is { } trouble)
+        {
+            return new RolloutAction.Wait(trouble);
+        }
+
+        return IsTested(step) ? begin : begin with { After = observation };
+    }
+
+    /// <summary>Returns the removal of an extra instance whose service is restored, or null.</summary>
+    public RolloutAction? RemoveRestored(ImmutableArray<DeployStep> applied) =>
+        Remove(Array.Find(_extras, extra => applied.All(step => Instance.ServiceOf(step.Unit) != extra.Service)));
+
+    /// <summary>Removes the extra instances before the end. One that does not stop delays the end, but fails no deployment.</summary>
+    public RolloutAction End(DeployPhase phase)
+    {
+        if (Remove(_extras.FirstOrDefault()) is { } removal)
+        {
+            return removal;
+        }
+
+        var removed = state.States.Keys.Where(unit => !state.Jobs.ContainsKey(unit) && FindPlanned(Instance.ServiceOf(unit)) is not null);
+        bool isStopping = removed.Any(unit => state.HoldersOf(unit).Any(state.HasAgent));
+        return new RolloutAction.Advance(deployment.Progress with { Phase = phase }, isStopping ? deployment.Plan.Pace.Timeout : default);
+    }
+
+    private static RolloutAction.ChangeExtra? Remove(Job? extra) => extra is null ? null : new(extra.Name, extra.Version, Next: null);
+
+    private static string? Describe(string name, string? trouble) => trouble is null ? null : $"the extra instance {name} {trouble}";
+
+    /// <summary>
+    /// An instance may be down only for a moment, so it gets no untested file either. A restore frees such an instance at once, and needs
+    /// the old file to work only where it did before the deployment.
+    /// </summary>
+    private bool NeedsExtra(DeployStep step) =>
+        step.From is not null && FindPlanned(Instance.ServiceOf(step.Unit)) is not null
+        && state.Jobs.TryGetValue(step.Unit, out var job) && SurgePlan.CanSurge(job)
+        && _changes.Changes(step)
+        && (!deployment.IsRestoring || (step.Healthy.Contains(step.Unit) && !Readiness.IsDown(state, new(step.Unit))));
+
+    private string? FindPlanned(string service) => _planned.FirstOrDefault(name => Instance.ServiceOf(name) == service);
+
+    /// <summary>A user may have given the planned name to an ordinary instance since the plan was made.</summary>
+    private string ChooseName(string service) => FindPlanned(service) is { } name && !state.Jobs.ContainsKey(name)
+        ? name
+        : SurgePlan.ChooseName(service, [.. state.Jobs.Keys, .. _planned]);
+
+    private string? FindTrouble(Job extra)
+    {
+        if (extra.TargetState != TargetState.Launched)
+        {
+            return "was stopped by a user";
+        }
+
+        bool isRestarting = state.Restarts.Any(restart => restart.IsUnderWay && restart.Units.Contains(extra.Name));
+        return isRestarting ? "is being restarted" : Readiness.FindTrouble(state, extra, extra.TargetMachine);
+    }
+
+    /// <summary>True if the same file has passed in another instance of the service.</summary>
+    private bool IsTested(DeployStep step) => !deployment.IsRestoring && deployment.Plan.Steps.Take(deployment.Progress.Checked)
+        .Where(other => Instance.ServiceOf(other.Unit) == Instance.ServiceOf(step.Unit))
+        .Any(other => other.To == step.To && other.Healthy.Contains(other.Unit));
+}

@@ -1,0 +1,25 @@
+using System.Globalization;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Fleet.Jobs;
+
+/// <summary>
+/// The section that marks the file of an extra instance of <c>deploy --surge</c>. The mark is in the file, so one write creates the job and
+/// says who owns it. It names the unit, so a copy of the file under another name is an ordinary unit.
+/// </summary>
+internal static class SurgeMark
+{
+    private const string Section = "X-Surge";
+
+    public static StoredUnit Add(StoredUnit file, string unit, int deployment)
+    {
+        string text = string.Create(CultureInfo.InvariantCulture, $"{file.Text}\n[{Section}]\nUnit={unit}\nDeployment={deployment}\n");
+        return new(UnitText.HashOf(text), text);
+    }
+
+    /// <summary>Returns the number of the deployment that owns the unit, or null.</summary>
+    public static int? Read(string unit, UnitFile file) =>
+        file.Value(Section, "Unit") == unit && int.TryParse(file.Value(Section, "Deployment"), CultureInfo.InvariantCulture, out int number)
+            ? number
+            : null;
+}
