@@ -49,22 +49,22 @@ public sealed class OperationsSimulationTests(ITestOutputHelper output)
 
     /// <param name="first">A seed that reveals the mistake at once. After a change of the fleet, a later one may be needed.</param>
     [Theory]
-    [InlineData("available", nameof(Mistake.PassEveryCheck), 10)]
-    [InlineData("available", nameof(Mistake.StopTheNeighbours), 1)]
+    [InlineData("available", nameof(Mistake.PassEveryCheck), 11)]
+    [InlineData("available", nameof(Mistake.StopTheNeighbours), 3)]
     [InlineData("scale", nameof(Mistake.PassEveryCheck), 187)]
-    [InlineData("done", nameof(Mistake.PassEveryCheck), 11)]
-    [InlineData("migrated", nameof(Mistake.ReportEveryStartAsDone), 67)]
-    [InlineData("restored", nameof(Mistake.EndARestoreEarly), 1)]
-    [InlineData("surge", nameof(Mistake.PassEveryCheck), 3)]
-    [InlineData("extra", nameof(Mistake.EndARestoreEarly), 3)]
+    [InlineData("done", nameof(Mistake.PassEveryCheck), 21)]
+    [InlineData("migrated", nameof(Mistake.ReportEveryStartAsDone), 166)]
+    [InlineData("restored", nameof(Mistake.EndARestoreEarly), 2)]
+    [InlineData("surge", nameof(Mistake.PassEveryCheck), 69)]
+    [InlineData("extra", nameof(Mistake.EndARestoreEarly), 27)]
     [InlineData("sticky", nameof(Mistake.DrainStickyUnits), 4)]
     [InlineData("ends", nameof(Mistake.LoseAStart), 5)]
     [InlineData("fresh", nameof(Mistake.LoseAStart), 3)]
     [InlineData("withdrawn", nameof(Mistake.StopTheNeighbours), 2)]
-    [InlineData("stale", nameof(Mistake.PassEveryCheck), 3)]
+    [InlineData("stale", nameof(Mistake.PassEveryCheck), 6)]
     [InlineData("announced", nameof(Mistake.LoseAnAnnouncement), 1)]
     [InlineData("taken", nameof(Mistake.TakeAnAnnouncement), 1)]
-    [InlineData("twice", nameof(Mistake.LetGoBeforeStopped), 11)]
+    [InlineData("twice", nameof(Mistake.LetGoBeforeStopped), 12)]
     public void Each_invariant_detects_a_planted_mistake(string invariant, string name, int first)
     {
         for (int seed = first; seed < first + SeedsAtMost; seed++)
