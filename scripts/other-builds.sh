@@ -10,7 +10,8 @@ test_other_build() {
   done
   need curl=curl openssl=openssl strace=strace jq=jq
   dotnet build tests/Coreutil.FunctionalTests -c "${configuration:?}" -nodeReuse:false -v quiet
-  COREUTIL_PUBLISHED=$directory run_tests Coreutil.FunctionalTests "${filters[@]}"
+  # An emulated program is about ten times slower, so more tests at once would exceed their time limits.
+  COREUTIL_PUBLISHED=$directory run_tests Coreutil.FunctionalTests -maxThreads 2 "${filters[@]}"
 }
 
 # Writes a script for each program, which starts it in qemu-user under its own name. The Cortex-A53 has only the first version of arm64.
@@ -35,7 +36,8 @@ arm64() {
   need_emulator
   link_emulated
   test_other_build "$out/arm64/emulated" Builds.Arm64Tests
-  long_summary
+  # The summary of this verb covers both runs.
+  vm --arch arm64
 }
 
 # in_root DIRECTORY COMMAND …: runs a command in /build of a root directory, with this machine's network, .NET SDK and NuGet packages.
@@ -46,7 +48,7 @@ in_root() {
   systemd-nspawn --quiet --pipe --register=no --keep-unit --as-pid2 --directory="$directory" --chdir=/build \
     --resolv-conf=copy-host --bind-ro=/etc/hosts --bind-ro="$sdk:/opt/dotnet" --bind="${NUGET_PACKAGES:-$HOME/.nuget/packages}:/nuget" \
     --setenv=PATH=/opt/dotnet:/usr/sbin:/usr/bin --setenv=NUGET_PACKAGES=/nuget --setenv=NuGetAudit=false \
-    --setenv=DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1 --setenv=UseSharedCompilation=false "$@" </dev/null
+    --setenv=DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1 "$@" </dev/null
 }
 
 # The root directory is a minimal system, so the copy's own build.sh has to install the tools.
@@ -62,7 +64,8 @@ debian13() {
   mkdir -p "$system/build" "$out/debian13"
   git ls-files -z --cached --others --exclude-standard | tar -c --null --ignore-failed-read -T - | tar -x -C "$system/build"
   in_root "$system" ./build.sh package
-  cp -a "$system"/build/out/{coreutil,bin,release} "$out/debian13"
+  cp -a "$system"/build/out/{coreutil,release} "$out/debian13"
+  "$out/debian13/coreutil" --install "$out/debian13/bin"
   rm -rf "$system/build"
   jq -e 'any(.components[]; .name == "libzstd")' "$out"/debian13/release/*.cdx.json >/dev/null ||
     fail "the SBOM in out/debian13/release lacks libzstd, which the OpenSSL of Debian 13 needs"

@@ -5,6 +5,7 @@ public sealed class Arm64Tests : IDisposable
 {
     private static readonly string _x64 = Path.Combine(Published.Root, "out", "coreutil");
     private static readonly string _arm64 = Path.Combine(Published.Root, "out", "arm64", "emulated", "coreutil");
+    private static readonly string _etcdctl = $"{_arm64} etcdctl {LinkedOpenSslTests.Patience}";
     private readonly TemporaryDirectory _directory = new();
 
     public void Dispose() => _directory.Dispose();
@@ -19,12 +20,12 @@ public sealed class Arm64Tests : IDisposable
         await using var second = await StartAsync(_arm64, b, members);
         await second.UntilAsync(() => Daemon.SucceedsAsync($"{b.Url}/health"), TimeSpan.FromMinutes(1), "the cluster has no leader");
 
-        // So many writes make the log shorter than the history, and the late member needs a snapshot.
+        // So many writes push the first ones out of the log, so the late member needs a snapshot.
         await Published.ShellAsync($"curl -fsS -X PUT -d value=early '{a.Url}/v2/keys/early/[1-{Member.WritesBeforeSnapshot}]'");
         await using var third = await StartAsync(_arm64, c, members);
         await ExpectAsync(third, c, "/early/1", "early");
         Assert.Contains("installed a snapshot", third.Log, StringComparison.Ordinal);
-        await Published.ShellAsync($"{_arm64} etcdctl --no-sync --endpoints {c.Url} set /late 'from arm64'");
+        await Published.ShellAsync($"{_etcdctl} --no-sync --endpoints {c.Url} set /late 'from arm64'");
         await ExpectAsync(first, a, "/late", "from arm64");
 
         await Task.WhenAll(first.EndAsync("KILL"), second.EndAsync("KILL"), third.EndAsync("KILL"));
@@ -50,7 +51,7 @@ public sealed class Arm64Tests : IDisposable
 
         await Published.ShellAsync($"curl -fsS -o /dev/null -X PUT --data-urlencode value@{_directory["large"]} '{url}/v2/keys/k[1-20]'");
 
-        Assert.Equal($"{large}\n", await Published.ShellAsync($"{setting}={value} {_arm64} etcdctl --endpoints {url} get /k20"));
+        Assert.Equal($"{large}\n", await Published.ShellAsync($"{setting}={value} {_etcdctl} --endpoints {url} get /k20"));
     }
 
     [Fact]

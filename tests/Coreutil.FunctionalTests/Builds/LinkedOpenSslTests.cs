@@ -3,6 +3,9 @@ namespace Coreutil.FunctionalTests.Builds;
 /// <summary>The OpenSSL inside the binary. The verbs arm64 and debian13 run these tests with their builds.</summary>
 public sealed class LinkedOpenSslTests : IDisposable
 {
+    /// <summary>Under emulation a handshake takes longer than etcdctl waits by default.</summary>
+    internal const string Patience = "--timeout 30s --total-timeout 60s";
+
     /// <summary>No host has this module. With such a configuration, OpenSSL has no algorithm at all.</summary>
     private const string MissingProvider = """
         openssl_conf = start
@@ -25,7 +28,8 @@ public sealed class LinkedOpenSslTests : IDisposable
 
     private string Key => _directory["tls.key"];
 
-    private string[] EtcdctlOptions => ["--endpoints", _url, "--ca-file", Certificate, "--cert-file", Certificate, "--key-file", Key];
+    private string[] EtcdctlOptions =>
+        ["--endpoints", _url, "--ca-file", Certificate, "--cert-file", Certificate, "--key-file", Key, .. Patience.Split(' ')];
 
     public void Dispose() => _directory.Dispose();
 
