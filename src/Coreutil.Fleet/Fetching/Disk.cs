@@ -11,9 +11,6 @@ internal static class Disk
     public const UnixFileMode Public = Readable | Executable | UnixFileMode.UserWrite;
     public const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
-    // syncfs(2) on x86-64.
-    private const int SyncFileSystemCall = 306;
-
     /// <summary>Creates the missing directories of a path so that every user can enter them, whatever the umask.</summary>
     public static void CreatePublic(string directory)
     {
@@ -53,7 +50,7 @@ internal static class Disk
     /// <summary>Waits until a file, or the names in a directory, are on the disk.</summary>
     public static void Sync(string path) => Call(path, LibC.SyncAll);
 
-    public static void SyncFileSystemOf(string path) => Call(path, SyncFileSystem);
+    public static void SyncFileSystemOf(string path) => Call(path, LibC.SyncFileSystem);
 
     public static bool IsFailure(Exception failure) => failure is (IOException and not FetchException) or UnauthorizedAccessException;
 
@@ -71,7 +68,4 @@ internal static class Disk
             throw SystemError.Last();
         }
     }
-
-    private static int SyncFileSystem(SafeFileHandle file) =>
-        (int)LibC.SystemCall(SyncFileSystemCall, file.DangerousGetHandle(), 0, 0, 0);
 }

@@ -140,6 +140,21 @@ public sealed class AbiTests
         Assert.All(_differing.Values, expression => Assert.Contains($"({expression}) ==", errors, StringComparison.Ordinal));
     }
 
+    [Fact]
+    public void Each_system_call_by_number_has_a_number_that_these_tests_compare()
+    {
+        string[] compared = [.. _differing.Keys, .. _common.Keys, .. _private.Select(row => row.Name)];
+
+        string[] used =
+        [
+            .. Repository.Sources("src").SelectMany(path => File.ReadAllText(path).Split("LibC.SystemCall(").Skip(1))
+                .Select(arguments => arguments.Split(',')[0].Split('.')[^1]),
+        ];
+
+        Assert.NotEmpty(used);
+        Assert.Empty(used.Except(compared));
+    }
+
     private static IEnumerable<string> Claims(Abi abi)
     {
         var differing = typeof(Abi).GetProperties().Where(property => property.PropertyType.IsPrimitive)
