@@ -17,7 +17,8 @@ first(.dependencies[]) as $packages
   components: [
     # The compiler and the trimmer are not in the binary. The runtime has the version of the compiler.
     ($packages | to_entries[] | select(.value.type != "Project" and (.key | test("ILCompiler|ILLink") | not)) | dotnet("library"; .key; .value.resolved)),
-    (("NETCore", "AspNetCore") | dotnet("framework"; "Microsoft.\(.).App.Runtime.\($runtime)"; $packages["Microsoft.DotNet.ILCompiler"].resolved)),
+    (("NETCore", "AspNetCore")
+      | dotnet("framework"; "Microsoft.\(.).App.Runtime.\($runtime)"; $packages["Microsoft.DotNet.ILCompiler"].resolved)),
     ($libraries | split("\n")[] | split(" ") | { type: "library", name: .[0], version: .[1], purl: "pkg:deb/\($distribution)/\(.[0])@\(.[1] | @uri)" })
   ]
 }
