@@ -144,6 +144,7 @@ want_patroni() {
 make_host_root() {
   make_root bookworm-systemd bookworm \
     systemd,systemd-sysv,dbus,iproute2,procps,openssh-server,sudo,curl,docker.io,docker-registry,nginx-light || true
+  make_layer bookworm-shop bookworm-systemd bookworm nodejs node-pg postgresql || true
   # A few tests need the newer systemd of Debian 13.
   make_root trixie-systemd trixie systemd,systemd-sysv,dbus,iproute2 || true
   # Only a test host gets Podman, because its package would enable services on this machine.

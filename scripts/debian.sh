@@ -50,6 +50,54 @@ make_root() {
   keep "$directory" "$packages"
 }
 
+# make_layer NAME ROOT SUITE PACKAGE …: installs packages on an overlay of $cache/ROOT, and keeps its upper directory as $cache/NAME.
+make_layer() {
+  local directory=$cache/$1 lower=$cache/$2 suite=$3 recipe work
+  shift 3
+  if [ "$(id -u)" != 0 ] || [ ! -d "$lower" ]; then
+    say "cannot make $directory: this needs root and $lower"
+    return 1
+  fi
+  # A layer fits only the versions of the packages below it.
+  recipe="$* $(sha256sum <"$lower/var/lib/dpkg/status")"
+  if is_cached "$directory" "$recipe"; then
+    return 0
+  fi
+  say "making $directory"
+  rm -rf "$directory.new"
+  mkdir -p "$directory.new"
+  work=$(mktemp -d "$directory.XXXXXX")
+  if ! install_layer "$directory.new" "$lower" "$work" "$suite" "$@" >"$work/log" 2>&1; then
+    say "cannot make $directory: $(tail -n 1 "$work/log")"
+    rm -r "$work"
+    return 1
+  fi
+  rm -r "$work"
+  keep "$directory" "$recipe"
+}
+
+# install_layer UPPER LOWER WORK SUITE PACKAGE …
+install_layer() (
+  local upper=$1 lower=$2 work=$3 suite=$4 architecture
+  shift 4
+  umask 022
+  architecture=$(dpkg --print-architecture)
+  mkdir -p "$work"/{overlay,root,packages/partial} "$upper"/{usr/sbin,etc/postgresql-common/createcluster.d}
+  other_apt "$suite" "$architecture" apt-get update || return 1
+  other_apt "$suite" "$architecture" apt-get install -y --download-only --no-install-recommends \
+    -o "Dir::State::Status=$lower/var/lib/dpkg/status" -o "Dir::Cache::Archives=$work/packages" "$@" || return 1
+
+  # No package may start a service on this machine, and PostgreSQL gets no database that each host would start at its boot.
+  install /dev/stdin "$upper/usr/sbin/policy-rc.d" <<<$'#!/bin/sh\nexit 101'
+  echo "create_main_cluster = false" >"$upper/etc/postgresql-common/createcluster.d/coreutil.conf"
+  unshare --mount --propagation private bash -e <<SCRIPT
+mount -t overlay overlay -o "lowerdir=$lower,upperdir=$upper,workdir=$work/overlay" "$work/root"
+mount --bind "$work/packages" "$work/root/mnt"
+mount -t proc proc "$work/root/proc"
+DEBIAN_FRONTEND=noninteractive LC_ALL=C chroot "$work/root" sh -c 'dpkg --force-unsafe-io --install /mnt/*.deb' </dev/null
+SCRIPT
+)
+
 # other_apt SUITE ARCHITECTURE COMMAND ARGUMENT …: runs apt-get or apt-cache with lists of its own, so this machine's lists stay as they are.
 other_apt() {
   local state=$cache/apt/$1-$2

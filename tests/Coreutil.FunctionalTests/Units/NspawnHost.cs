@@ -27,6 +27,9 @@ internal sealed class NspawnHost : IAsyncDisposable
     /// <summary>Debian 13, with little more than systemd.</summary>
     public static string NewestRoot => CacheDirectory.Of("trixie-systemd");
 
+    /// <summary>Debian 12 below a layer with Node.js and PostgreSQL, in the notation of an overlay.</summary>
+    public static string ShopRoot => $"{CacheDirectory.Of("bookworm-shop")}:{Root}";
+
     public static bool IsPossible => Environment.UserName == "root" && Directory.Exists(Root) && File.Exists("/usr/bin/systemd-nspawn");
 
     public static void SkipUnlessPossible(string? root = null)
@@ -34,7 +37,8 @@ internal sealed class NspawnHost : IAsyncDisposable
         root ??= Root;
         Assert.SkipUnless(Environment.UserName == "root", "hosts with systemd need root");
         Assert.SkipUnless(File.Exists("/usr/bin/systemd-nspawn"), "systemd-nspawn is missing: install systemd-container");
-        Assert.SkipUnless(Directory.Exists($"{root}/etc"), $"the root directory of hosts is missing: {root} (./build.sh test makes it)");
+        bool isComplete = root.Split(':').All(layer => Directory.Exists($"{layer}/etc"));
+        Assert.SkipUnless(isComplete, $"the root directory of hosts is missing: {root} (./build.sh test makes it)");
     }
 
     /// <summary>The name is short enough for a network interface.</summary>
