@@ -18,7 +18,8 @@ public sealed partial class PageTests
     public void A_test_runs_every_command_of_a_page(string path)
     {
         var lines = Page.CodeLines(Page.Read(path)).ToArray();
-        string tests = Page.Read("tests/Coreutil.FunctionalTests/Documents/GuideTests.cs") + Page.Read("tests/Coreutil.FunctionalTests/Documents/ExampleTests.cs");
+        string[] classes = ["GuideTests", "ExampleTests", "ShopTests"];
+        string tests = string.Concat(classes.Select(name => Page.Read($"tests/Coreutil.FunctionalTests/Documents/{name}.cs")));
 
         Assert.All(lines.Where(line => line.Language is not ("console" or "ini" or "yaml" or "mermaid")), line => Assert.Matches(@"^\./build\.sh (run|test|package) +#", line.Text));
         Assert.True(lines.All(line => line.Language != "console") || tests.Contains($"\"{path}\"", StringComparison.Ordinal), $"no test follows {path}");
