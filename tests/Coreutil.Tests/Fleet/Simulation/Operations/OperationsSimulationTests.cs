@@ -55,7 +55,7 @@ public sealed class OperationsSimulationTests(ITestOutputHelper output)
     [InlineData("done", nameof(Mistake.PassEveryCheck), 21)]
     [InlineData("migrated", nameof(Mistake.ReportEveryStartAsDone), 166)]
     [InlineData("restored", nameof(Mistake.EndARestoreEarly), 2)]
-    [InlineData("surge", nameof(Mistake.PassEveryCheck), 69)]
+    [InlineData("surge", nameof(Mistake.PassEveryCheck), 366)]
     [InlineData("extra", nameof(Mistake.EndARestoreEarly), 27)]
     [InlineData("sticky", nameof(Mistake.DrainStickyUnits), 4)]
     [InlineData("ends", nameof(Mistake.LoseAStart), 5)]
