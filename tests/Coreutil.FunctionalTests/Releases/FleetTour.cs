@@ -22,6 +22,9 @@ internal static class FleetTour
         await tour.AskAsync("fleet", "POST /fleet/v1/x-units/a.service/restart");
         await tour.AskAsync("fleet", "DELETE /fleet/v1/units/b.service");
         await VisitOperationsAsync(tour);
+        tour.MaxDepth = int.MaxValue;
+        await VisitSecretsAsync(tour);
+        await VisitRunsAsync(tour);
     }
 
     private static async Task StartAsync(Tour tour)
@@ -30,6 +33,7 @@ internal static class FleetTour
         await EtcdTour.StartMemberAsync(tour, "store", "--initial-cluster store={store-peer}");
         await tour.StartAsync($"unitd {Unitctl} --unit-path {{dir}}/none");
         await tour.UntilAsync(async () => await tour.RunAsync("unitctl list-units", Unitctl) is not null, "unitd does not answer");
+        tour.Write("secret.key", "this key belongs to one tour, and protects nothing");
         tour.Write("fleet.conf", """
             etcd_servers={store}
             etcd_request_timeout=30
@@ -37,6 +41,9 @@ internal static class FleetTour
             state_dir={dir}/fleet
             unit_manager=embedded
             docker_endpoint=unix://{dir}/none
+            secret_key_file={dir}/secret.key
+            credentials_dir={dir}/credentials
+            fetch_dir={dir}/fetched
             machine_id=m1
             public_ip=127.0.0.1
             metadata=role=web
@@ -154,5 +161,45 @@ internal static class FleetTour
         await tour.AskAsync("fleet", $"POST /fleet/v1/x-restarts/a.service {request}");
         const string question = "GET /fleet/v1/x-restarts/a.service?machineID=m1";
         await tour.UntilAsync(async () => await tour.AskAsync("fleet", question) is not null, "fleetd has no restart");
+    }
+
+    private static async Task VisitSecretsAsync(Tour tour)
+    {
+        if (await tour.AskAsync("fleet", "GET /fleet/v1/x-secrets") is null)
+        {
+            return;
+        }
+
+        await tour.AskAllAsync("fleet", """
+            POST /fleet/v1/x-secrets/one {"value":"b25l"}
+            POST /fleet/v1/x-secrets/two {"value":"dHdv"}
+            GET /fleet/v1/x-secrets
+            """);
+        await tour.RunAsync("fleetctl secret list -o json", Fleetctl);
+
+        // fleetd removes no secret until the aborted deployment is over.
+        const string removal = "DELETE /fleet/v1/x-secrets/one";
+        await tour.UntilAsync(async () => await tour.AskAsync("fleet", removal) is not null, $"fleetd refuses {removal}");
+        await tour.AskAsync("fleet", removal, 409);
+    }
+
+    private static async Task VisitRunsAsync(Tour tour)
+    {
+        if (await tour.AskAsync("fleet", "GET /fleet/v1/x-runs") is null)
+        {
+            return;
+        }
+
+        const string command = """{"section":"Service","name":"ExecStart","value":"/bin/true"}""";
+        const string soon = """{"section":"Timer","name":"OnActiveSec","value":"1ms"}""";
+        const string later = """{"section":"Timer","name":"OnActiveSec","value":"1d"}""";
+        const string once = """{"section":"X-Fleet","name":"Once","value":"true"}""";
+        await tour.AskAllAsync("fleet", $$"""
+            PUT /fleet/v1/units/c.service {"desiredState":"loaded","options":[{{command}}]}
+            PUT /fleet/v1/units/c.timer {"desiredState":"launched","options":[{{soon}},{{later}},{{once}}]}
+            """);
+        await tour.UntilAsync("{fleet}/fleet/v1/x-runs", "Succeeded");
+        await tour.AskAsync("fleet", "GET /fleet/v1/x-runs?unitName=c.timer");
+        await tour.RunAsync("fleetctl list-timers -o json", Fleetctl);
     }
 }
