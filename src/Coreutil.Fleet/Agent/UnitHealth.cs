@@ -33,7 +33,7 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
     {
         bool isUp = state.State.Activity.IsUp();
         state = unit.Service.Check is null ? state : WithLastContainer(state);
-        string? trouble = isUp ? FindContainerTrouble(unit, state) : null;
+        string? trouble = isUp ? FindContainerTrouble(unit, state) ?? FindScheduleTrouble(unit) : null;
         if (unit.Service is { Check: null, Key: null })
         {
             return trouble;
@@ -142,6 +142,10 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         _ when unit.Container is null || !unit.IsInContainer || (state.State.SubState == "exited" && unit.Service is { Check: null, Key: null }) => null,
         _ => $"has no running container {unit.Container.Name} in {unit.Container.Engine}",
     };
+
+    private static string? FindScheduleTrouble(LocalUnit unit) => unit.Application.Schedule?.Unreadable is { } line
+        ? $"ignores {line}, because its machine cannot compute these times: install tzdata there, and restart fleetd"
+        : null;
 
     private string? Check(LocalUnit unit, PublishedState state)
     {

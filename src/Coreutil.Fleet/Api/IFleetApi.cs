@@ -74,6 +74,9 @@ public sealed class FleetApiException(string message, Exception? inner = null) :
     /// <summary>The next step for the user, or null if the message already names it.</summary>
     public string? Advice { get; init; }
 
+    /// <summary>The fleetd does not know the request, because it is older or not coreutil's.</summary>
+    public bool IsNotOffered { get; init; }
+
     internal static void ThrowIfRefused(string? reason)
     {
         if (reason is not null)

@@ -176,8 +176,16 @@ public sealed record ApplicationSettings
 
         private TimerSchedule TakeSchedule()
         {
-            var (schedule, unreadable) = TimerSchedule.Read(unitName, file);
-            Mistake ??= unreadable is null ? null : $"Once cannot be used with {unreadable}";
+            var schedule = TimerSchedule.Read(unitName, file);
+            if (schedule.Unreadable is { } line)
+            {
+                Mistake ??= $"Once cannot be used with {line}, because fleet cannot compute these times: see fleetctl(1) for the forms";
+            }
+            else if (!file.Options.Any(option => TimerSchedule.Triggers.Contains(option.Name)))
+            {
+                Mistake ??= "Once cannot be used with a timer without OnCalendar= or another time";
+            }
+
             return schedule;
         }
     }

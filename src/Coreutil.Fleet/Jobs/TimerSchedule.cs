@@ -38,24 +38,24 @@ public sealed class TimerSchedule
     public static ImmutableArray<string> Triggers { get; } =
         ["OnCalendar", "OnActiveSec", "OnBootSec", "OnStartupSec", "OnUnitActiveSec", "OnUnitInactiveSec"];
 
+    /// <summary>The first line that fleet cannot follow, or null. Machines can differ in this, because they need the time zones.</summary>
+    public string? Unreadable { get; private set; }
+
     public static bool IsPersistent(UnitFile file) => XFleetRequirements.IsTruthy(file.Value(Section, "Persistent"));
 
-    /// <summary>Returns the schedule, and the first line that fleet cannot follow, with the reason.</summary>
-    public static (TimerSchedule Schedule, string? Unreadable) Read(string name, UnitFile file)
+    public static TimerSchedule Read(string name, UnitFile file)
     {
         var schedule = new TimerSchedule { _isPersistent = IsPersistent(file) };
-        string? unreadable = null;
         foreach (var option in file.Options.Where(option => option.Section == Section))
         {
             bool isIncomplete = UnitName.IsTemplate(name) && option.Value.Contains('%', StringComparison.Ordinal);
             if (!isIncomplete && !schedule.TryAdd(name, option.Name, XFleetSpecifiers.Expand(option.Value, name)))
             {
-                unreadable ??= $"{option.Name}={option.Value}, because fleet cannot compute these times: see fleetctl(1) for the forms";
+                schedule.Unreadable ??= $"{option.Name}={option.Value}";
             }
         }
 
-        bool hasTimes = file.Options.Any(option => option.Section == Section && Triggers.Contains(option.Name));
-        return (schedule, hasTimes ? unreadable : "a timer without OnCalendar= or another time");
+        return schedule;
     }
 
     /// <summary>Returns the time of the next firing, or null if there is none.</summary>

@@ -22,11 +22,11 @@ public abstract class ApplicationTests(StoreKind? store)
 
     private static async Task RunReturnsTheOutputAndTheExitCodeAsync(ApplicationSite site)
     {
-        await site.WriteAsync("answer.service", "[Service]\nExecStart=/bin/sh -c 'echo one; sleep 1; echo two: 2 >&2; exit 42'");
+        await site.WriteAsync("answer.service", "[Service]\nExecStart=/bin/sh -c 'echo %p; sleep 1; echo two: 2 >&2; exit 42'");
 
         var outcome = await site.TryAsync("fleetctl run answer.service");
 
-        Assert.Equal((42, "one\ntwo: 2\n"), (outcome.ExitCode, outcome.Output));
+        Assert.Equal((42, "answer\ntwo: 2\n"), (outcome.ExitCode, outcome.Output));
         Assert.Equal("", await site.RunAsync("fleetctl list-unit-files --no-legend"));
     }
 

@@ -12,6 +12,8 @@ internal sealed class JobRun(IFleetApi api, AppletContext context, string name)
     /// <summary>The time for the removal of the unit after Ctrl-C. It includes the usual limit of a stop.</summary>
     private static readonly TimeSpan _longestStop = TimeSpan.FromSeconds(100);
 
+    private static readonly WaitPolicy _unlimited = new(Attempts: 0, IsNotWaiting: false);
+
     private string Advice => $"{name} may still be in the cluster: see 'fleetctl logs {name}', and remove it with 'fleetctl destroy {name}'.";
 
     /// <summary>Returns the exit code of the job. If its result is unknown, the unit stays, so that its journal can be read later.</summary>
@@ -43,7 +45,7 @@ internal sealed class JobRun(IFleetApi api, AppletContext context, string name)
 
     private async Task<UnitRun> FollowAsync(CancellationToken cancel)
     {
-        var jobs = new JobWatch(api, context);
+        var jobs = new JobWatch(api, context, _unlimited);
         var begun = await jobs.WaitAsync(name, _ => true, Advice, cancel);
         var output = new JobOutput(api, context, name, begun.Machine);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -74,7 +76,7 @@ internal sealed class JobRun(IFleetApi api, AppletContext context, string name)
         try
         {
             await api.DeleteUnitAsync(name, limit.Token);
-            await new UnitWaiter(api, context).WaitForStopAsync(name, new(Attempts: 0, IsNotWaiting: false), limit.Token);
+            await new UnitWaiter(api, context).WaitForStopAsync(name, _unlimited, limit.Token);
         }
         catch (Exception failure) when (failure is FleetApiException or OperationCanceledException)
         {

@@ -5,13 +5,14 @@ using Coreutil.Fleet.Jobs;
 namespace Coreutil.Applets.Fleetctl;
 
 /// <summary>Waits for the run of a unit with <c>Once=true</c>, and says what keeps it from beginning.</summary>
-internal sealed class JobWatch(IFleetApi api, AppletContext context)
+internal sealed class JobWatch(IFleetApi api, AppletContext context, WaitPolicy policy)
 {
     private static readonly TimeSpan _explanationPeriod = TimeSpan.FromSeconds(3);
 
     /// <summary>Returns the first run that is reached.</summary>
     /// <param name="advice">Tells the user what to do if fleetd does not answer any more.</param>
     /// <exception cref="FleetApiException">The unit is destroyed, or fleetd does not answer any more.</exception>
+    /// <exception cref="UnitWaitException">The number of attempts is exceeded.</exception>
     public async Task<UnitRun> WaitAsync(string name, Func<UnitRun, bool> isReached, string advice, CancellationToken cancel)
     {
         var watch = new OperationWatch(context, advice);
@@ -28,6 +29,11 @@ internal sealed class JobWatch(IFleetApi api, AppletContext context)
             if (run is not null && isReached(run))
             {
                 return run;
+            }
+
+            if (policy.IsOver(pause.Waited))
+            {
+                throw new UnitWaitException($"timed out waiting for unit {name} to end");
             }
 
             if (run is null && pause.Waited >= nextExplanation)

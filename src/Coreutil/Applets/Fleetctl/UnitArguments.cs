@@ -82,13 +82,15 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context)
             throw new UnitCreationException(badName);
         }
 
-        if (XFleetRequirements.Read(name, source.File).FindContradiction() is { } contradiction)
+        var requirements = XFleetRequirements.Read(name, source.File);
+        if (requirements.FindContradiction() is { } contradiction)
         {
             throw new UnitCreationException(contradiction);
         }
 
         try
         {
+            await RefuseOlderFleetdAsync(api, requirements.Application.Used, cancel);
             await api.PutUnitAsync(name, "inactive", source.File.Options, cancel);
         }
         catch (FleetApiException refused)
@@ -140,6 +142,26 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context)
 
         await CreateOneAsync(present.Name, local, cancel);
         return true;
+    }
+
+    /// <summary>An older fleetd would store the unit like any other, and older machines would run it without the setting.</summary>
+    /// <param name="setting">One of the unit's <see cref="ApplicationSettings"/>, or null.</param>
+    /// <exception cref="FleetApiException">The fleetd does not know the setting.</exception>
+    internal static async Task RefuseOlderFleetdAsync(IFleetApi api, string? setting, CancellationToken cancel)
+    {
+        if (setting is null)
+        {
+            return;
+        }
+
+        try
+        {
+            await api.Secrets.ListSecretsAsync(cancel);
+        }
+        catch (FleetApiException unknown) when (unknown.IsNotOffered)
+        {
+            throw new FleetApiException($"this fleetd is too old for {setting}=: upgrade it, or use a newer one", unknown);
+        }
     }
 
     /// <summary>Reads a local file and follows links. Returns null if it does not exist.</summary>

@@ -109,7 +109,7 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
     {
         if (IsJob(unit))
         {
-            await WaitForJobAsync(unit.Name, cancel);
+            await WaitForJobAsync(unit.Name, policy, cancel);
             return;
         }
 
@@ -173,11 +173,11 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
         MachineLegend.Of(id, await _turns.RunAsync(() => api.ListMachinesAsync(cancel)), isFull: false);
 
     /// <summary>The result may be that of an earlier run, because a start does not repeat a job.</summary>
-    private async Task WaitForJobAsync(string name, CancellationToken cancel)
+    private async Task WaitForJobAsync(string name, WaitPolicy policy, CancellationToken cancel)
     {
         using var step = context.Progress?.Begin(() => $"Waiting for {name} to end");
         string advice = $"{name} continues in the cluster: see 'fleetctl why {name}'.";
-        var run = await new JobWatch(api, context).WaitAsync(name, now => now.Result != RunResult.Running, advice, cancel);
+        var run = await new JobWatch(api, context, policy).WaitAsync(name, now => now.Result != RunResult.Running, advice, cancel);
         string outcome = $"Unit {name} {run.Outcome} (started {TimeText.Timestamp(run.Started)})";
         if (run.Result != RunResult.Succeeded)
         {

@@ -61,8 +61,8 @@ public sealed class TimerScheduleTests
 
     private static TimerSchedule Read(string lines)
     {
-        var (schedule, unreadable) = TimerSchedule.Read("a.timer", new(UnitText.Read($"[Timer]\n{lines}\n")));
-        Assert.Null(unreadable);
+        var schedule = TimerSchedule.Read("a.timer", new(UnitText.Read($"[Timer]\n{lines}\n")));
+        Assert.Null(schedule.Unreadable);
         return schedule;
     }
 }

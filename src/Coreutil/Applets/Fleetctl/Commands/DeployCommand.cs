@@ -57,10 +57,8 @@ internal static class DeployCommand
     private static async Task CheckJobsAsync(IFleetApi api, AppletContext context, List<DeployFile> files, CancellationToken cancel)
     {
         var units = files.Select(file => (file.Name, Rules: UnitText.ReadRequirements(file.Name, UnitText.Read(file.Text!)))).ToList();
-        if (units.Exists(unit => unit.Rules.Application.Used is not null))
-        {
-            await api.Secrets.ListSecretsAsync(cancel);
-        }
+        string? newer = units.Select(unit => unit.Rules.Application.Used).FirstOrDefault(setting => setting is not null);
+        await UnitArguments.RefuseOlderFleetdAsync(api, newer, cancel);
 
         var commands = units.Where(unit => unit.Rules is { IsOneTime: true, IsGlobal: false, Application.IsJob: false })
             .Select(unit => unit.Name).Except(units.Select(unit => unit.Rules.Triggered)).ToList();

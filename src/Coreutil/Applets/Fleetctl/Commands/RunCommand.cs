@@ -34,8 +34,10 @@ internal static class RunCommand
         }
 
         var file = await ReadAsync(api, context, name, Path.Combine(Path.GetDirectoryName(paths[0]) ?? "", name), cancel);
-        var job = new UnitFile(file.Options.Add(new(XFleetRequirements.Section, "Once", "true")));
-        var requirements = XFleetRequirements.Read(name, job);
+        var options = file.Options.Select(option => option with { Value = WithPrefix(option.Value, UnitName.Prefix(name)) });
+        var job = new UnitFile([.. options, new(XFleetRequirements.Section, "Once", "true")]);
+        string nameOfRun = NameOfRun(name);
+        var requirements = XFleetRequirements.Read(nameOfRun, job);
         var secrets = await api.Secrets.ListSecretsAsync(cancel);
         string? missing = requirements.Application.Credentials
             .FirstOrDefault(wanted => !secrets.Any(secret => secret.Name == wanted && secret.Version is not null));
@@ -44,7 +46,7 @@ internal static class RunCommand
             throw new FleetApiException($"{name}: {refusal}");
         }
 
-        return await new JobRun(api, context, NameOfRun(name)).RunAsync(job, cancel);
+        return await new JobRun(api, context, nameOfRun).RunAsync(job, cancel);
     }
 
     /// <summary>Each run has a name of its own, so that it has its own journal and leaves the units of the cluster alone.</summary>
@@ -53,6 +55,10 @@ internal static class RunCommand
         string prefix = UnitName.Prefix(name);
         return $"{prefix}-run-{Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(NameBytes))}{name[prefix.Length..]}";
     }
+
+    /// <summary>%p keeps the meaning that it has in the file, so that a run finds the same directories and secrets as the unit.</summary>
+    private static string WithPrefix(string value, string prefix) =>
+        string.Join("%%", value.Split("%%").Select(part => part.Replace("%p", prefix, StringComparison.Ordinal)));
 
     private static async Task<UnitFile> ReadAsync(IFleetApi api, AppletContext context, string name, string path, CancellationToken cancel)
     {
