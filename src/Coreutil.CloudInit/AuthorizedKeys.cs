@@ -25,7 +25,7 @@ public static class AuthorizedKeys
         SystemError.Check(LibC.SetGroups(0, null), "setgroups");
         SystemError.Check(LibC.SetGroup(user.GroupId, user.GroupId, user.GroupId), "setresgid");
         SystemError.Check(LibC.SetUser(user.Id, user.Id, user.Id), "setresuid");
-        LibC.SetFileMask(OnlyForOwner);
+        _ = LibC.SetFileMask(OnlyForOwner);
         Add(user.Home, keys);
     }
 

@@ -12,12 +12,13 @@ internal static class PlacementReports
     {
         var state = ClusterState.Of(snapshot);
         var (summary, machines) = Schedule.Explain(state, job);
+        string? wait = ExplainWait(state, job);
         string?[] parts =
         [
-            summary,
+            wait is not null && job.TargetMachine is { } machineId ? $"scheduled to Machine({machineId})" : summary,
+            wait,
             job.Requirements.Resources.Reserved is > 0 and var bytes ? $"it reserves {Resources.Size(bytes)}" : null,
             state.StateOf(job, job.TargetMachine)?.Trouble is { } trouble ? $"it {trouble}" : null,
-            ExplainWait(state, job),
             ExplainRuns(state, job),
             Repairs.Explain(state, job),
             state.Deployment is { } deployment ? new Rollout(deployment, state).Explain(job.Name) : null,
@@ -38,20 +39,32 @@ internal static class PlacementReports
                 return $"it {note.Text}";
             }
 
-            if (Ties.FindAbsentService(job, machineId, state, board) is { Name: var service } absent)
+            if (Ties.FindAbsentService(job, machineId, state, board) is { } service)
             {
-                string advice = absent.TargetState == TargetState.Inactive ? $"run 'fleetctl load {service}'" : $"see 'fleetctl why {service}'";
-                return $"it starts when {service} is loaded there: {advice}";
+                return ExplainAbsence(service);
             }
         }
 
         return null;
     }
 
+    private static string ExplainAbsence(Job service)
+    {
+        if (service.Application.IsJob)
+        {
+            return $"it does not start because of {service.Name}: {Ties.WhyNoTriggerStartsAJob}";
+        }
+
+        string command = service.TargetState == TargetState.Inactive ? "load" : "why";
+        return $"it starts when {service.Name} is loaded there: run 'fleetctl {command} {service.Name}'";
+    }
+
     private static string? ExplainRuns(ClusterState state, Job job) => RunReport.Of(job, state) switch
     {
         { Activates: null, Last: { Result: RunResult.Running } } => "it is running",
         { Activates: null, Last: { } run } => $"it {run.Outcome}; it runs again only with another file, or after 'fleetctl restart'",
+        { Once: true, Activates: not null, Next: null, Last: null } when job.Runs.Since is not null && job.LaunchedOn is not null =>
+            "none of its times lies in the future, so it never fires",
         { Last: { Result: RunResult.Failed or RunResult.Unknown } run } => $"its last run {run.Outcome}",
         _ => null,
     };

@@ -14,8 +14,19 @@ public sealed record RunReport(
     string Unit, bool Once, string? Activates = null, string? Machine = null, UnitRun? Last = null, DateTimeOffset? Next = null,
     int Skipped = 0, DateTimeOffset? LastSkipped = null)
 {
+    /// <summary>Why the machine cannot load the unit, if waiting is useless.</summary>
+    public string? Obstacle { get; init; }
+
     /// <summary>Returns null for a template, and for a unit that is neither a job nor a timer.</summary>
     internal static RunReport? Of(Job job, ClusterState state)
+    {
+        var report = OfRuns(job, state);
+        return report is not null && state.NoteOf(job, job.TargetMachine) is { IsFinal: true } note
+            ? report with { Obstacle = note.Text }
+            : report;
+    }
+
+    private static RunReport? OfRuns(Job job, ClusterState state)
     {
         if (UnitName.IsTemplate(job.Name))
         {

@@ -112,9 +112,7 @@ public static class DeploySteps
             return SecretVersion.WhyMissing(secret);
         }
 
-        return job.Application.IsJob && triggered.Contains(job.Name)
-            ? "with Once=true it runs once in all, and no timer, socket or path can start it: write Once=true into the timer"
-            : null;
+        return job.Application.IsJob && triggered.Contains(job.Name) ? Ties.WhyNoTriggerStartsAJob : null;
     }
 
     private static string? WhyImpossible(Job? old, Job changed, ClusterState state)

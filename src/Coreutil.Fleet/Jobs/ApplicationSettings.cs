@@ -179,11 +179,11 @@ public sealed record ApplicationSettings
             var schedule = TimerSchedule.Read(unitName, file);
             if (schedule.Unreadable is { } line)
             {
-                Mistake ??= $"Once cannot be used with {line}, because fleet cannot compute these times: see fleetctl(1) for the forms";
+                Mistake ??= $"Once cannot be used with {line}, because fleet does not know this form or time zone: see fleetctl(1)";
             }
-            else if (!file.Options.Any(option => TimerSchedule.Triggers.Contains(option.Name)))
+            else if (!file.Options.Any(option => TimerSchedule.FirstTriggers.Contains(option.Name)))
             {
-                Mistake ??= "Once cannot be used with a timer without OnCalendar= or another time";
+                Mistake ??= "Once cannot be used with a timer without OnCalendar= or OnActiveSec=, because it would never fire";
             }
 
             return schedule;

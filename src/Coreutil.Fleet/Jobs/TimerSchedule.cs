@@ -34,9 +34,10 @@ public sealed class TimerSchedule
     {
     }
 
-    /// <summary>The settings that make a timer fire.</summary>
-    public static ImmutableArray<string> Triggers { get; } =
-        ["OnCalendar", "OnActiveSec", "OnBootSec", "OnStartupSec", "OnUnitActiveSec", "OnUnitInactiveSec"];
+    /// <summary>The settings that make a timer fire without an earlier run.</summary>
+    public static ImmutableArray<string> FirstTriggers { get; } = ["OnCalendar", "OnActiveSec", "OnBootSec", "OnStartupSec"];
+
+    private static ImmutableArray<string> Triggers { get; } = [.. FirstTriggers, "OnUnitActiveSec", "OnUnitInactiveSec"];
 
     /// <summary>The first line that fleet cannot follow, or null. Machines can differ in this, because they need the time zones.</summary>
     public string? Unreadable { get; private set; }

@@ -52,6 +52,8 @@ internal sealed partial class XFleetValueWarnings(string unit, UnitOption rule)
             "Global" => FindInGlobal(),
             "Memory" => FindInMemory(),
             "Check" or "Announce" => FindInAddress(),
+            "Fetch" when OtherArchive().IsMatch(rule.Value) =>
+                "fleet unpacks only .tar.gz, .tgz and .zip, so the unit gets this archive as a file",
             _ => null,
         };
     }
@@ -206,6 +208,9 @@ internal sealed partial class XFleetValueWarnings(string unit, UnitOption rule)
         // The last wildcard may stand for the dot and a part of the type.
         return IsRunnable($"{name}.service") && !name.Contains("@.", StringComparison.Ordinal) && UnitName.IsEndOfType(end);
     }
+
+    [GeneratedRegex(@"\.(tar|tar\.(xz|bz2|zst)|txz|tbz2?|7z)[\s?]")]
+    private static partial Regex OtherArchive();
 
     [GeneratedRegex("%[^inNp]")]
     private static partial Regex UnknownSpecifier();

@@ -10,6 +10,9 @@ namespace Coreutil.Fleet.Scheduling;
 /// </summary>
 internal static class Ties
 {
+    public const string WhyNoTriggerStartsAJob =
+        "with Once=true it runs once in all, and no timer, socket or path can start it: write Once=true into the timer";
+
     /// <summary>Returns the service of the cluster that a trigger starts, unless their own rules keep them apart.</summary>
     public static Job? ServiceOf(Job trigger, IReadOnlyDictionary<string, Job> jobs)
     {
@@ -41,7 +44,7 @@ internal static class Ties
     /// <summary>Returns why a trigger must make way, because its service waits for a machine and only another one takes both.</summary>
     public static string? WhyLeave(Job job, MachineState machine, ClusterState state, Board board)
     {
-        var service = job.Requirements.Triggered is null ? null : board.PartnersOf(job).FirstOrDefault();
+        var service = job.Requirements.Triggered is not null && board.PartnersOf(job) is [var first, ..] ? first : null;
         if (service is null || board.MachineOf(service) is not null || FindOwnObstacle(service, job, machine, board) is null)
         {
             return null;
@@ -52,17 +55,18 @@ internal static class Ties
         return hasOther ? $"it stays with {service.Name}, which needs another machine" : null;
     }
 
-    /// <summary>Returns the service that a trigger must not start without, if that service is not on the machine.</summary>
+    /// <summary>Returns the service that a trigger must not start without, if that service is a job or is not on the machine.</summary>
     public static Job? FindAbsentService(Job job, string machineId, ClusterState state, Board board)
     {
-        if (job.TargetState != TargetState.Launched || ServiceOf(job, state.Jobs) is not { } service || board.On(machineId).Has(service.Name))
+        if (job.TargetState != TargetState.Launched || ServiceOf(job, state.Jobs) is not { } service)
         {
             return null;
         }
 
         // The host may have a service of this name too.
         bool wasPlacedApart = job.LaunchedOn == machineId && service.TargetMachine is not null;
-        return wasPlacedApart ? null : service;
+        bool isThere = wasPlacedApart || board.On(machineId).Has(service.Name);
+        return isThere && !service.Application.IsJob ? null : service;
     }
 
     /// <summary>Peers that have no machine do not count, because they may be waiting for the job.</summary>

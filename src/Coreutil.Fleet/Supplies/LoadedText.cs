@@ -35,6 +35,7 @@ public static partial class LoadedText
         }
 
         var options = UnitText.Read(text).Where(option => option.Section != XFleetRequirements.Section).ToList();
+        options = options.ConvertAll(option => settings.Credentials.IsEmpty ? option : WithBraces(option));
         options.AddRange(CredentialSettings(paths));
         if (paths.FetchDirectory is { } directory)
         {
@@ -79,6 +80,11 @@ public static partial class LoadedText
     /// <summary>True if the path means the same in each setting, without quotes.</summary>
     public static bool IsPlainPath(string path) => path.All(letter => char.IsLetterOrDigit(letter) || "/._-+@,".Contains(letter));
 
+    /// <summary>The unit manager would drop the word <c>$CREDENTIALS_DIRECTORY/NAME</c> from a command.</summary>
+    private static UnitOption WithBraces(UnitOption option) => option.Name.StartsWith("Exec", StringComparison.Ordinal)
+        ? option with { Value = BareCredentialsVariable().Replace(option.Value, _ => "${CREDENTIALS_DIRECTORY}") }
+        : option;
+
     private static IEnumerable<UnitOption> CredentialSettings(UnitPaths paths)
     {
         if (!paths.MountsCredentials)
@@ -102,4 +108,7 @@ public static partial class LoadedText
     // Two dollar signs stand for one that the unit manager leaves to a shell.
     [GeneratedRegex(@"(?<!\$)\$(\{FETCH_DIRECTORY\}|FETCH_DIRECTORY\b)")]
     private static partial Regex FetchVariable();
+
+    [GeneratedRegex(@"(?<!\$)\$CREDENTIALS_DIRECTORY(?=/)")]
+    private static partial Regex BareCredentialsVariable();
 }

@@ -55,6 +55,15 @@ public sealed class TimerUnit : TriggerUnit
         }
     }
 
+    /// <summary>A start that a condition has skipped, or whose dependency has failed, does not change the unit.</summary>
+    public override void OnTriggeredJobEnded(SupervisedUnit triggered)
+    {
+        if (Sub == TriggerState.Running && triggered.IsIdle)
+        {
+            EnterWaiting();
+        }
+    }
+
     public override void OnClockSet(TimeSpan by)
     {
         // A time from the disk belongs to the clock of another boot.

@@ -21,7 +21,9 @@ public sealed partial class PageTests
         string[] classes = ["GuideTests", "ExampleTests", "ShopTests"];
         string tests = string.Concat(classes.Select(name => Page.Read($"tests/Coreutil.FunctionalTests/Documents/{name}.cs")));
 
-        Assert.All(lines.Where(line => line.Language is not ("console" or "ini" or "yaml" or "mermaid")), line => Assert.Matches(@"^\./build\.sh (run|test|package) +#", line.Text));
+        Assert.All(
+            lines.Where(line => line.Language is not ("console" or "ini" or "yaml" or "mermaid")),
+            line => Assert.Matches(@"^\./build\.sh (run|test|package|package --arch arm64) +#", line.Text));
         Assert.True(lines.All(line => line.Language != "console") || tests.Contains($"\"{path}\"", StringComparison.Ordinal), $"no test follows {path}");
     }
 

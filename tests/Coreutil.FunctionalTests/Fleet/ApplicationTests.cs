@@ -49,12 +49,12 @@ public abstract class ApplicationTests(StoreKind? store)
     {
         await site.WriteAsync(
             "sum.service",
-            "[Service]\nUser=nobody\nExecStart=/bin/sh -c 'sha256sum <$CREDENTIALS_DIRECTORY/blob'\n[X-Fleet]\nCredential=blob");
+            "[Service]\nUser=nobody\nExecStart=/usr/bin/sha256sum $CREDENTIALS_DIRECTORY/blob\n[X-Fleet]\nCredential=blob");
         var missing = await site.TryAsync("fleetctl run sum.service");
         string sum = await site.RunAsync("head -c 1048576 /dev/urandom >blob; fleetctl secret set blob <blob >&2; sha256sum <blob");
 
         Assert.Contains("the secret blob is not set", missing.Error, StringComparison.Ordinal);
-        Assert.Equal(sum, await site.RunAsync("fleetctl run sum.service"));
+        Assert.StartsWith(sum[..64], await site.RunAsync("fleetctl run sum.service"), StringComparison.Ordinal);
         Assert.Contains("1 MiB", (await site.TryAsync("echo >>blob; fleetctl secret set blob blob")).Error, StringComparison.Ordinal);
         Assert.Equal("Removed secret blob\n", await site.RunAsync("fleetctl secret rm blob"));
     }

@@ -37,7 +37,8 @@ internal sealed partial class JobOutput(IFleetApi api, AppletContext context, st
         }
         while (failure is null && _printed > before);
 
-        foreach (string line in showsManager ? _ofManager : [])
+        // A job that a condition has skipped counts as a success, and has no output.
+        foreach (string line in _ofManager.Where(line => showsManager || line.Contains("skipped", StringComparison.Ordinal)))
         {
             await context.Error.WriteLineAsync(line);
         }

@@ -9,7 +9,7 @@ namespace Coreutil.Applets.Fleetctl;
 /// <summary>Creates the unit of <c>fleetctl run</c>, follows it to its end, and destroys it.</summary>
 internal sealed class JobRun(IFleetApi api, AppletContext context, string name)
 {
-    /// <summary>The time for the removal of the unit after Ctrl-C. It includes the usual limit of a stop.</summary>
+    /// <summary>The time for the removal of the unit, also after Ctrl-C. It includes the usual limit of a stop.</summary>
     private static readonly TimeSpan _longestStop = TimeSpan.FromSeconds(100);
 
     private static readonly WaitPolicy _unlimited = new(Attempts: 0, IsNotWaiting: false);
@@ -33,12 +33,18 @@ internal sealed class JobRun(IFleetApi api, AppletContext context, string name)
                 await context.Error.WriteLineAsync($"{name} {run.Outcome}");
             }
 
-            await api.DeleteUnitAsync(name, cancel);
+            await RemoveAsync();
             return run.ExitCode ?? ExitCode.Failure;
+        }
+        catch (UnitWaitException hopeless)
+        {
+            await RemoveAsync();
+            throw new FleetApiException(hopeless.Message, hopeless);
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested)
         {
-            await StopAsync();
+            await context.Error.WriteLineAsync($"Stopping {name}");
+            await RemoveAsync();
             throw;
         }
     }
@@ -69,9 +75,9 @@ internal sealed class JobRun(IFleetApi api, AppletContext context, string name)
         return run;
     }
 
-    private async Task StopAsync()
+    /// <summary>A failure here must not hide the result of the job.</summary>
+    private async Task RemoveAsync()
     {
-        await context.Error.WriteLineAsync($"Stopping {name}");
         using var limit = new CancellationTokenSource(_longestStop, context.Time);
         try
         {

@@ -12,7 +12,7 @@ internal sealed class JobWatch(IFleetApi api, AppletContext context, WaitPolicy 
     /// <summary>Returns the first run that is reached.</summary>
     /// <param name="advice">Tells the user what to do if fleetd does not answer any more.</param>
     /// <exception cref="FleetApiException">The unit is destroyed, or fleetd does not answer any more.</exception>
-    /// <exception cref="UnitWaitException">The number of attempts is exceeded.</exception>
+    /// <exception cref="UnitWaitException">The job cannot begin, or the number of attempts is exceeded.</exception>
     public async Task<UnitRun> WaitAsync(string name, Func<UnitRun, bool> isReached, string advice, CancellationToken cancel)
     {
         var watch = new OperationWatch(context, advice);
@@ -21,7 +21,7 @@ internal sealed class JobWatch(IFleetApi api, AppletContext context, WaitPolicy 
         for (var pause = new PollPause(context.Time); ; await pause.TakeAsync(cancel))
         {
             var reports = await watch.AskAsync(limit => api.Operations.ListRunsAsync(name, limit), cancel);
-            if (reports is not [{ Last: var run }])
+            if (reports is not [{ Last: var run } report])
             {
                 throw new FleetApiException($"somebody has destroyed or replaced {name}");
             }
@@ -31,20 +31,36 @@ internal sealed class JobWatch(IFleetApi api, AppletContext context, WaitPolicy 
                 return run;
             }
 
+            if (run is null && report.Obstacle is { } obstacle)
+            {
+                throw new UnitWaitException($"{name} {obstacle}");
+            }
+
             if (policy.IsOver(pause.Waited))
             {
                 throw new UnitWaitException($"timed out waiting for unit {name} to end");
             }
 
-            if (run is null && pause.Waited >= nextExplanation)
+            if (pause.Waited >= nextExplanation)
             {
                 nextExplanation = pause.Waited + _explanationPeriod;
-                string? reason = (await watch.AskAsync(limit => api.ExplainAsync(name, limit), cancel))?.Describe();
-                if (reason != told)
+                if (await watch.AskAsync(limit => ExplainAsync(name, run, limit), cancel) is { Length: > 0 } reason && reason != told)
                 {
-                    await context.Error.WriteLineAsync($"Still waiting for {name} to begin: {told = reason}");
+                    await context.Error.WriteLineAsync(told = reason);
                 }
             }
         }
+    }
+
+    /// <summary>Returns an empty text for a job that simply works.</summary>
+    private async Task<string> ExplainAsync(string name, UnitRun? run, CancellationToken cancel)
+    {
+        if (run is null)
+        {
+            return $"Still waiting for {name} to begin: {(await api.ExplainAsync(name, cancel))?.Describe()}";
+        }
+
+        int restarts = (await api.FindStatesAsync(name, cancel)).Select(state => state.Restarts).DefaultIfEmpty().Max();
+        return restarts == 0 ? "" : $"Still waiting for {name} to end: it has failed, and Restart= has begun attempt {restarts + 1}";
     }
 }

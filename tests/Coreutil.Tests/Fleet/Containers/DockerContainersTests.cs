@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Api.Server;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Settings;
@@ -186,7 +187,7 @@ public sealed class DockerContainersTests : IAsyncDisposable
 
         await Eventually.IsTrueAsync(() => podman.Follow(_app)["app"].Status == "exited", "the container is not read again");
         await _stop.CancelAsync();
-        await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await running.EndAsync();
     }
 
     [Fact]
@@ -203,7 +204,7 @@ public sealed class DockerContainersTests : IAsyncDisposable
 
         Assert.Equal((1, 0), (_log.Count("Podman does not answer"), _log.Count("Podman answers")));
         await _stop.CancelAsync();
-        await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await running.EndAsync();
     }
 
     private Task UntilAsync(string? status) => Eventually.IsTrueAsync(

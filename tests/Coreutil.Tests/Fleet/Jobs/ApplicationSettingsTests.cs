@@ -21,8 +21,8 @@ public sealed class ApplicationSettingsTests
     [InlineData("a.service", "Once=true\n[Service]\nRestart=always", "the job would never end")]
     [InlineData("a.timer", "Credential=key", "Credential= has no effect in a timer unit")]
     [InlineData("a.socket", "Once=true", "Once= has no effect in a socket unit")]
-    [InlineData("a.timer", "Once=true", "a timer without OnCalendar=")]
-    [InlineData("a.timer", "Once=true\n[Timer]\nOnCalendar=every night", "OnCalendar=every night, because fleet cannot compute")]
+    [InlineData("a.timer", "Once=true\n[Timer]\nOnUnitActiveSec=5", "it would never fire")]
+    [InlineData("a.timer", "Once=true\n[Timer]\nOnCalendar=every night", "OnCalendar=every night, because fleet does not know")]
     public void A_setting_that_cannot_work_is_refused_with_its_line(string name, string lines, string refusal)
     {
         string text = $"[X-Fleet]\n{lines}\n";

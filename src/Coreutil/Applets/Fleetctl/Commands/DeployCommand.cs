@@ -49,16 +49,22 @@ internal static class DeployCommand
             throw new FleetApiException(unreadable is UnitCreationException ? unreadable.Message : unreadable.Reason(), unreadable);
         }
 
-        await CheckJobsAsync(api, context, files, cancel);
+        await CheckFilesAsync(api, context, files, cancel);
         return await new DeployRun(api.Operations, context).RunAsync(request with { Files = [.. files] }, cancel);
     }
 
-    /// <summary>Warns of commands that a reboot or a failover would run again. Refuses settings that this fleetd would ignore.</summary>
-    private static async Task CheckJobsAsync(IFleetApi api, AppletContext context, List<DeployFile> files, CancellationToken cancel)
+    /// <summary>Warns of files that would not work as their author expects. Refuses settings that this fleetd would ignore.</summary>
+    private static async Task CheckFilesAsync(IFleetApi api, AppletContext context, List<DeployFile> files, CancellationToken cancel)
     {
         var units = files.Select(file => (file.Name, Rules: UnitText.ReadRequirements(file.Name, UnitText.Read(file.Text!)))).ToList();
         string? newer = units.Select(unit => unit.Rules.Application.Used).FirstOrDefault(setting => setting is not null);
         await UnitArguments.RefuseOlderFleetdAsync(api, newer, cancel);
+
+        foreach (var socket in files.Where(file => IsAccepting(file, files)))
+        {
+            await context.Error.WriteLineAsync(
+                $"WARNING: {socket.Name} has Accept=yes, but fleet loads no templates: install the template on the hosts, or use Accept=no");
+        }
 
         var commands = units.Where(unit => unit.Rules is { IsOneTime: true, IsGlobal: false, Application.IsJob: false })
             .Select(unit => unit.Name).Except(units.Select(unit => unit.Rules.Triggered)).ToList();
@@ -69,6 +75,11 @@ internal static class DeployCommand
                 $"WARNING: {name} has Type=oneshot, so it runs again after each reboot or failover: add Once=true to [X-Fleet], or a timer");
         }
     }
+
+    /// <summary>True for a socket that would start instances of a template among the files.</summary>
+    private static bool IsAccepting(DeployFile socket, List<DeployFile> files) =>
+        files.Exists(file => file.Name == $"{UnitName.WithoutSuffix(socket.Name)}@.service")
+        && new UnitFile(UnitText.Read(socket.Text!)).Value("Socket", "Accept") is "yes" or "true" or "on" or "1";
 
     private static string[] Expand(string path) => !Directory.Exists(path) ? [Path.Combine(Path.GetDirectoryName(path) ?? "", UnitName.Mangle(path))]
         : Directory.GetFiles(path).Where(file => UnitName.HasType(file) && !Path.GetFileName(file).StartsWith('.')).Order(StringComparer.Ordinal).ToArray() is [_, ..] found ? found
