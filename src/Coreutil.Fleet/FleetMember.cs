@@ -6,6 +6,7 @@ using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Health;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
@@ -47,6 +48,9 @@ internal sealed record MemberGround(IKeysApi Keys, IUnitManager Manager, Machine
 
     /// <summary>Answers a <c>Check=</c> with its failure or null. Null: request the URL.</summary>
     public Func<Uri, string?>? Check { get; init; }
+
+    /// <inheritdoc cref="UnitSupplies.Fetch"/>
+    public Func<IEnumerable<FetchItem>, CancellationToken, Task>? Fetch { get; init; }
 }
 
 /// <summary>One machine of the fleet, on any store: presence, agent and engine.</summary>
@@ -102,7 +106,8 @@ internal sealed class FleetMember
             ManagerLimit = ground.Manager.CredentialsLimit,
         };
         var cache = new FetchCache(Path.GetFullPath(config.FetchDirectory), config.FetchLimit, _time);
-        var files = new UnitFiles(Registry, Units, new(credentials, cache, Registry, _id, _time, _log), open, _time);
+        var supplies = new UnitSupplies(credentials, cache, Registry, _id, _time, _log) { Fetch = ground.Fetch };
+        var files = new UnitFiles(Registry, Units, supplies, open, _time);
         _publisher = new(Registry, Watch, ground.Manager, Units, ground.Containers, health, runs, repairs, _id, config.AgentTtl, _time, _log)
         {
             Promise = _promise,

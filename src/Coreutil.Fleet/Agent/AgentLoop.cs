@@ -484,7 +484,7 @@ public sealed class AgentLoop(
         _refused.OnTried(name);
         await runs.StartAsync(name, unit, cancel);
         _refused.OnStarted(name);
-        if (isAwaited)
+        if (isAwaited || unit.Application.IsJob)
         {
             Wake();
         }

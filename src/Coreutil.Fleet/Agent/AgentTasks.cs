@@ -39,13 +39,18 @@ public static class AgentTasks
 
     /// <summary>
     /// Returns the units that must not start yet, because another unit of the orders is not loaded: the service of a timer, socket or
-    /// path, or a unit that a job needs. The start would fail, and nothing would repeat it.
+    /// path, or a unit that a job needs. The start would fail, and nothing would repeat it. A unit that needs a job waits for the start
+    /// of that job, because the unit manager would skip a job without a permit, and go on.
     /// </summary>
     public static IEnumerable<string> FindEarly(IEnumerable<DesiredUnit> desired, IReadOnlyDictionary<string, LocalUnit> current)
     {
         var missing = desired.Where(unit => unit.TargetState != TargetState.Inactive && !current.ContainsKey(unit.Name))
             .Select(unit => unit.Name).ToHashSet(StringComparer.Ordinal);
-        return current.Where(unit => IsEarly(unit.Value)).Select(unit => unit.Key);
+        var unstartedJobs = desired.Where(IsUnstartedJob).Select(unit => unit.Name).ToHashSet(StringComparer.Ordinal);
+        return current.Where(unit => IsEarly(unit.Value) || unit.Value.Needs.Any(unstartedJobs.Contains)).Select(unit => unit.Key);
+
+        bool IsUnstartedJob(DesiredUnit unit) => unit.TargetState == TargetState.Launched
+            && current.GetValueOrDefault(unit.Name) is { Application.IsJob: true, NeedsStart: true };
 
         bool IsEarly(LocalUnit unit) =>
             (unit.Triggered is { } service && missing.Contains(service)) || (unit.Application.IsJob && unit.Needs.Any(missing.Contains));

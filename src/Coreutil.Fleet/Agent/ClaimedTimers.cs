@@ -19,10 +19,18 @@ internal sealed class ClaimedTimers(
     // Claims that may be in the store although no answer has come. Their services have not been started.
     private readonly Dictionary<string, UnitRun> _unanswered = new(StringComparer.Ordinal);
 
-    public Task StartAsync(string name, LocalUnit unit, CancellationToken cancel)
+    public async Task StartAsync(string name, LocalUnit unit, CancellationToken cancel)
     {
         _known.Remove(name);
-        return units.LaunchAsync(name, cancel);
+
+        // A service that was unloaded in a run has no result, so the wait for it would hold back all later firings.
+        var service = await ends.ReadStateAsync(unit.Triggered!, cancel);
+        if (service.LastStart == StartResult.Pending && service.Activity.IsDown())
+        {
+            open.Remove(name);
+        }
+
+        await units.LaunchAsync(name, cancel);
     }
 
     public async Task ObserveAsync(string name, LocalUnit unit, CancellationToken cancel)
@@ -57,16 +65,8 @@ internal sealed class ClaimedTimers(
     }
 
     /// <summary>Continues the record of another machine, boot or file.</summary>
-    private async Task<RunRecord?> TakeOverAsync(string name, LocalUnit unit, CancellationToken cancel)
-    {
-        if (!await IsMineAsync(name, unit, cancel))
-        {
-            return null;
-        }
-
-        var saved = (await manager.ReadTimerAsync(name, cancel)).Last;
-        return await ChangeAsync(name, unit, found => found.Abandon().WithSaved(saved, machineId).Begin(time.GetUtcNow()), cancel);
-    }
+    private async Task<RunRecord?> TakeOverAsync(string name, LocalUnit unit, CancellationToken cancel) =>
+        await IsMineAsync(name, unit, cancel) ? await ChangeAsync(name, unit, found => found.Abandon(), cancel) : null;
 
     /// <summary>A service that somebody else has started delays the firing.</summary>
     private async Task<bool> CanFireAsync(string name, LocalUnit unit, CancellationToken cancel)
@@ -144,7 +144,10 @@ internal sealed class ClaimedTimers(
 
     private async Task<RunRecord?> ChangeAsync(string name, LocalUnit unit, Func<RunRecord, RunRecord> change, CancellationToken cancel)
     {
-        var record = await registry.ChangeRunsAsync(name, found => WithNext(change(found)), cancel);
+        // The store may have been restored since the last look, so each change begins with what the disk knows.
+        var saved = (await manager.ReadTimerAsync(name, cancel)).Last;
+        var record = await registry.ChangeRunsAsync(
+            name, found => WithNext(change(found.WithSaved(saved, machineId).Begin(time.GetUtcNow()))), cancel);
         if (record is null)
         {
             _known.Remove(name);

@@ -19,6 +19,9 @@ internal sealed class JobRuns(
     private readonly Dictionary<string, UnitRun> _unanswered = new(StringComparer.Ordinal);
     private readonly Dictionary<string, long> _checked = new(StringComparer.Ordinal);
 
+    // The jobs whose start this fleetd has asked for. The previous one may have ended just before it asked.
+    private readonly HashSet<string> _requested = new(StringComparer.Ordinal);
+
     public async Task StartAsync(string name, LocalUnit unit, CancellationToken cancel)
     {
         open.Remove(name);
@@ -34,17 +37,9 @@ internal sealed class JobRuns(
         }
 
         open.Add(name, claim);
+        open.Permit(name);
         _unanswered.Remove(name);
-        try
-        {
-            await units.LaunchAsync(name, cancel);
-        }
-        catch (Exception refusal) when (ExpectedFailure.Is(refusal))
-        {
-            // The start is not repeated, because a request without an answer may have been carried out.
-            await FinishAsync(name, ends.Fail(claim, refusal.Message), cancel);
-            units.SetLaunched(name, isLaunched: true);
-        }
+        await LaunchAsync(name, claim, cancel);
 
         RunRecord Claim(RunRecord found)
         {
@@ -61,7 +56,11 @@ internal sealed class JobRuns(
     {
         if (open.Find(name) is { } run)
         {
-            if (await ends.OfStartAsync(name, run, cancel) is { } ended)
+            if (!_requested.Contains(name) && open.HasPermit(name) && !await ends.HasBegunAsync(name, run, cancel))
+            {
+                await LaunchAsync(name, run, cancel);
+            }
+            else if (await ends.OfStartAsync(name, run, cancel) is { } ended)
             {
                 await FinishAsync(name, ended, cancel);
             }
@@ -80,6 +79,22 @@ internal sealed class JobRuns(
         }
 
         _checked.Remove(name);
+        _requested.Remove(name);
+    }
+
+    private async Task LaunchAsync(string name, UnitRun claim, CancellationToken cancel)
+    {
+        _requested.Add(name);
+        try
+        {
+            await units.LaunchAsync(name, cancel);
+        }
+        catch (Exception refusal) when (ExpectedFailure.Is(refusal))
+        {
+            // The start is not repeated, because a request without an answer may have been carried out.
+            await FinishAsync(name, ends.Fail(claim, refusal.Message), cancel);
+            units.SetLaunched(name, isLaunched: true);
+        }
     }
 
     /// <summary>The end replaces an unknown result too. Another machine writes that while this one is cut off.</summary>

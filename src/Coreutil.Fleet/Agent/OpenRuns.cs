@@ -9,14 +9,20 @@ namespace Coreutil.Fleet.Agent;
 
 /// <summary>
 /// The runs that this machine has claimed in this boot, and whose ends are not in the registry yet. Each is a file, so that the next fleetd
-/// can record the end. The file of a job is also its permit: the unit manager skips a start while it is missing.
+/// can record the end. A job has a second file, its permit: the unit manager skips a start without it, and the run removes it.
 /// </summary>
 /// <param name="boot">The identifier of this boot. Null: ask the kernel.</param>
 public sealed class OpenRuns(string directory, string? boot = null)
 {
     private readonly string _boot = boot ?? BootIdentity.Read();
 
-    public string PathOf(string name) => Path.GetFullPath(Path.Combine(directory, name));
+    public string PermitOf(string name) => $"{PathOf(name)}.permit";
+
+    public bool HasPermit(string name) => File.Exists(PermitOf(name));
+
+    /// <summary>Lets a job begin whose run has been added.</summary>
+    /// <exception cref="IOException">The file cannot be written.</exception>
+    public void Permit(string name) => File.WriteAllBytes(PermitOf(name), []);
 
     public UnitRun? Find(string name)
     {
@@ -34,9 +40,12 @@ public sealed class OpenRuns(string directory, string? boot = null)
 
     public void Remove(string name)
     {
-        if (File.Exists(PathOf(name)))
+        if (Directory.Exists(directory))
         {
+            File.Delete(PermitOf(name));
             File.Delete(PathOf(name));
         }
     }
+
+    private string PathOf(string name) => Path.GetFullPath(Path.Combine(directory, name));
 }

@@ -34,9 +34,11 @@ internal sealed class RunEnds(IUnitManager manager, TimeProvider time)
             return null;
         }
 
-        bool hasRun = (await manager.ReadLastRunAsync(service, cancel)).Began >= run.Started;
-        return hasRun ? await EndAsync(service, run, state, cancel) : Fail(run, NotStarted);
+        return await HasBegunAsync(service, run, cancel) ? await EndAsync(service, run, state, cancel) : Fail(run, NotStarted);
     }
+
+    public async Task<bool> HasBegunAsync(string service, UnitRun run, CancellationToken cancel) =>
+        (await manager.ReadLastRunAsync(service, cancel)).Began >= run.Started;
 
     public async Task<UnitState> ReadStateAsync(string name, CancellationToken cancel) =>
         (await manager.ReadStatesAsync([name], cancel)).GetValueOrDefault(name, UnitState.NotFound);

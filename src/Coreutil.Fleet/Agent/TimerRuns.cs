@@ -74,7 +74,8 @@ internal sealed class TimerRuns(IRegistry registry, IUnitManager manager, LocalU
         var next = (times.Next - record.Next)?.Duration() < _jitter ? record.Next : times.Next;
         if ((run, next) != (record.Last, record.Next))
         {
-            record = await registry.ChangeRunsAsync(name, found => Merge(found, run) with { Next = next }, cancel) ?? record;
+            var since = record.Since ?? time.GetUtcNow();
+            record = await registry.ChangeRunsAsync(name, found => Merge(found.Begin(since), run) with { Next = next }, cancel) ?? record;
         }
 
         _known[name] = (record, time.GetTimestamp());

@@ -45,7 +45,7 @@ public sealed class UnitFiles(IRegistry registry, LocalUnits units, UnitSupplies
     {
         string text = _texts[load.Hash];
         var settings = SettingsOf(load.UnitName, text);
-        return (text, LoadedText.Of(text, settings, supplies.PathsOf(settings, permits.PathOf(load.UnitName))));
+        return (text, LoadedText.Of(text, settings, supplies.PathsOf(settings, permits.PermitOf(load.UnitName))));
     }
 
     /// <summary>Removes what no unit needs any more.</summary>

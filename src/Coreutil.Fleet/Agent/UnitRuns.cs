@@ -23,6 +23,7 @@ internal interface IRunKeeper
 public sealed class UnitRuns
 {
     private readonly Turns _turns = new();
+    private readonly IUnitManager _manager;
     private readonly LocalUnits _units;
     private readonly TaskFailures _failures;
     private readonly IRunKeeper _jobs;
@@ -31,7 +32,7 @@ public sealed class UnitRuns
 
     public UnitRuns(IRegistry registry, IUnitManager manager, LocalUnits units, OpenRuns open, string machineId, TimeProvider time, ILogger log)
     {
-        (_units, _failures) = (units, new(log));
+        (_manager, _units, _failures) = (manager, units, new(log));
         var ends = new RunEnds(manager, time);
         _jobs = new JobRuns(registry, units, open, ends, machineId, time, log);
         _timers = new TimerRuns(registry, manager, units, ends, machineId, time);
@@ -66,6 +67,12 @@ public sealed class UnitRuns
     /// <summary>Records the runs of the unit and of its timers. A failure is logged, and leaves their results unknown.</summary>
     public async Task BeforeStopAsync(string name, CancellationToken cancel)
     {
+        if (_units.Current.GetValueOrDefault(name) is { IsPersistent: true, IsLaunched: true } timer && KeeperOf(name, timer) == _timers)
+        {
+            // The next machine would repeat a firing that came between the record and the stop.
+            await TryAsync(name, () => _manager.StopAsync(name, cancel));
+        }
+
         foreach (string owner in _units.TriggersOf(triggered => triggered == name).Append(name))
         {
             if (_units.Current.GetValueOrDefault(owner) is { } unit && KeeperOf(owner, unit) is { } keeper)

@@ -84,7 +84,7 @@ public sealed class UnitStops(
             units.Interrupt(StartedAgainAfter(name), waitFor: isReplacing ? null : name);
 
             // A socket fails if its service cannot start. It gets another try with the service's next file.
-            units.Interrupt(isReplacing ? Dependents.TriggersOf(name) : []);
+            units.Interrupt(isReplacing ? units.TriggersOf(triggered => triggered == name) : []);
         }
 
         if (watch.IsLive)

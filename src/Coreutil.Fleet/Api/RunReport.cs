@@ -35,7 +35,7 @@ public sealed record RunReport(
 
         if (job.Application.IsJob)
         {
-            return new(job.Name, Once: true, Machine: job.TargetMachine, Last: state.AsSeen(job.OnlyRun));
+            return new(job.Name, Once: true, Machine: job.TargetMachine, Last: state.AsSeen(job, job.OnlyRun));
         }
 
         if (UnitName.Suffix(job.Name) != "timer")
@@ -46,7 +46,7 @@ public sealed record RunReport(
         var runs = job.Runs;
         bool isStarted = job is { TargetState: TargetState.Launched, TargetMachine: not null } && job.LaunchedOn == job.TargetMachine;
         return new(
-            job.Name, job.Application.Schedule is not null, job.Requirements.Triggered, job.TargetMachine, state.AsSeen(runs.Last),
+            job.Name, job.Application.Schedule is not null, job.Requirements.Triggered, job.TargetMachine, state.AsSeen(job, runs.Last),
             isStarted ? runs.Next : null, runs.Skipped, runs.LastSkipped);
     }
 }

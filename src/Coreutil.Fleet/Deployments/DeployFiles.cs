@@ -25,10 +25,12 @@ internal static class DeployFiles
         return pinned;
     }
 
-    /// <summary>Returns the present files of all units that use a secret, with this value of it.</summary>
-    public static Dictionary<string, StoredUnit> WithSecret(SecretVersion version, RegistrySnapshot snapshot) =>
-        UsersOf(version.Name, snapshot).ToDictionary(
-            job => job.Name, job => SecretPins.Apply(job.Name, job.Unit, name => name == version.Name ? version : snapshot.CurrentSecret(name)));
+    /// <summary>Returns the present files of the units that use a secret and lack this value of it, with the value.</summary>
+    public static Dictionary<string, StoredUnit> WithSecret(SecretVersion version, RegistrySnapshot snapshot) => (
+        from job in UsersOf(version.Name, snapshot)
+        let file = SecretPins.Apply(job.Name, job.Unit, name => name == version.Name ? version : snapshot.CurrentSecret(name))
+        where job.Version != JobVersion.Of(file.Hash)
+        select (job.Name, file)).ToDictionary();
 
     public static IEnumerable<Job> UsersOf(string secret, RegistrySnapshot snapshot) =>
         snapshot.Jobs.Values.Where(job => !job.IsExtra && job.Application.Credentials.Contains(secret));

@@ -34,6 +34,7 @@ internal sealed class Latecomers(Deployment deployment, ClusterState state)
         var added =
             from late in NewInstances()
             where late.Job.Unit.Hash != late.Template.To && (_plan.Undoes is null || late.Job.Unit.Hash == late.Template.From)
+            where !NeedsOwnFile(late.Job, late.Template.To)
             select DeployStep.Replacing(late.Job, late.Template.To);
         var open = _unapplied.Select(InstanceOf).ToHashSet();
         return [.. recreated.Concat(added).Concat(MachinesWithOldFile()).Where(step => open.Add(InstanceOf(step)))];
@@ -61,6 +62,10 @@ internal sealed class Latecomers(Deployment deployment, ClusterState state)
     }
 
     private static Instance InstanceOf(DeployStep step) => new(step.Unit, step.Machine);
+
+    /// <summary>The file of a template has no version of a secret whose name has %i.</summary>
+    private bool NeedsOwnFile(Job instance, string hash) =>
+        state.FindFile(hash) is { } file && instance.With(file).Application.MissingSecret is not null;
 
     /// <summary>True if the step replaces a file by another one, and its unit has this one of the two.</summary>
     private bool Has(DeployStep step, string? hash) =>

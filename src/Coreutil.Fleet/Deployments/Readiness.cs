@@ -46,7 +46,8 @@ public static class Readiness
 
         if (job is { TargetState: TargetState.Launched, Application.IsJob: true })
         {
-            return job.OnlyRun is { Result: RunResult.Succeeded } ? null : state.AsSeen(job.OnlyRun)?.Outcome ?? "has not begun yet";
+            var run = state.AsSeen(job, job.OnlyRun);
+            return run?.Result == RunResult.Succeeded ? null : run?.Outcome ?? "has not begun yet";
         }
 
         if (job.TargetState == TargetState.Loaded || HasEndedWell(state, job, published))
@@ -125,7 +126,7 @@ public static class Readiness
         }
 
         var unit = state.StateOf(job, instance.Machine ?? job.TargetMachine)?.State;
-        bool isClaimed = state.AsSeen(job.OnlyRun)?.Result == RunResult.Running;
+        bool isClaimed = state.AsSeen(job, job.OnlyRun)?.Result == RunResult.Running;
         bool isRunning = isClaimed || unit is { Activity: Activity.Activating, SubState: not "auto-restart" };
         return isRunning ? $"{job.Name} has not finished its command" : null;
     }

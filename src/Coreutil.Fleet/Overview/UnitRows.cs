@@ -30,7 +30,7 @@ internal static class UnitRows
             return row with { State = note.IsFinal && row.State == UnitRow.Starting ? UnitRow.Failed : row.State, Detail = note.Text };
         }
 
-        return (row.IsWanted ? cluster.AsSeen(job.OnlyRun) : null) switch
+        return (row.IsWanted ? cluster.AsSeen(job, job.OnlyRun) : null) switch
         {
             null => row,
             { Result: RunResult.Running } run => row with { State = UnitRow.Running, Detail = run.Outcome },

@@ -91,9 +91,14 @@ public sealed record ClusterState(
         return note?.Hash == job.Version.On(machineId ?? "") ? note : null;
     }
 
-    /// <summary>Returns the run as a user should see it. Nobody may be left to record the loss of its machine.</summary>
-    public UnitRun? AsSeen(UnitRun? run) =>
-        run is { Result: RunResult.Running } && !Machines.ContainsKey(run.Machine) ? run.Lose("its machine does not answer") : run;
+    /// <summary>Returns the run as a user should see it. Only a machine that starts the unit records that a run is lost.</summary>
+    public UnitRun? AsSeen(Job job, UnitRun? run) => run switch
+    {
+        not { Result: RunResult.Running } => run,
+        _ when !Machines.ContainsKey(run.Machine) => run.Lose("its machine does not answer"),
+        _ when job.TargetState == TargetState.Launched || (job.TargetMachine, job.LaunchedOn) == (run.Machine, run.Machine) => run,
+        _ => run.Lose($"{job.Name} was stopped"),
+    };
 
     /// <summary>Returns the units that belong on the machine.</summary>
     public ImmutableArray<Job> UnitsOn(MachineState machine) => Placement.UnitsOn(

@@ -7,7 +7,7 @@ namespace Coreutil.Fleet.Supplies;
 /// <summary>The files of one machine that a unit with <see cref="ApplicationSettings"/> refers to.</summary>
 /// <param name="Credentials">The path of each secret, by its name.</param>
 /// <param name="FetchDirectory">Null if the unit fetches nothing.</param>
-/// <param name="Permit">The file that exists while a job may run.</param>
+/// <param name="Permit">The file that lets a job begin.</param>
 public sealed record UnitPaths(IEnumerable<(string Name, string Path)> Credentials, string? FetchDirectory, string Permit)
 {
     /// <summary>The secrets are too large for <c>LoadCredential=</c>, so the unit sees them through mounts of its own.</summary>
@@ -48,6 +48,10 @@ public static partial class LoadedText
             // The condition keeps another unit from starting the job. The type makes the result of the start that of the command.
             options.Add(new("Unit", "ConditionPathExists", Escape(paths.Permit)));
             options.Add(Service("Type", "oneshot"));
+
+            // The run itself uses up the permit, because the next start can come before the agent has seen the end.
+            int afterReset = options.FindLastIndex(option => option is { Section: "Service", Name: "ExecStartPre", Value: "" }) + 1;
+            options.Insert(afterReset, Service("ExecStartPre", $"-+/bin/rm -f {Quote(paths.Permit)}"));
         }
 
         if (settings.Schedule is not null)
@@ -104,6 +108,12 @@ public static partial class LoadedText
     private static UnitOption Service(string name, string value) => new("Service", name, value);
 
     private static string Escape(string path) => path.Replace("%", "%%", StringComparison.Ordinal);
+
+    private static string Quote(string path)
+    {
+        string word = Escape(path).Replace("$", "$$", StringComparison.Ordinal);
+        return $"\"{word.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
+    }
 
     // Two dollar signs stand for one that the unit manager leaves to a shell.
     [GeneratedRegex(@"(?<!\$)\$(\{FETCH_DIRECTORY\}|FETCH_DIRECTORY\b)")]

@@ -26,6 +26,9 @@ public sealed partial class UnitSupplies(
     private readonly Dictionary<string, Supply> _supplies = new(StringComparer.Ordinal);
     private readonly Dictionary<string, (SupplyNote Note, long Stamp)> _told = new(StringComparer.Ordinal);
 
+    /// <summary>Provides the downloads of a unit in a simulation. Null: the cache does that.</summary>
+    internal Func<IEnumerable<FetchItem>, CancellationToken, Task>? Fetch { get; init; }
+
     /// <summary>Returns true if this file of the unit has all that it needs. Otherwise the work begins or continues.</summary>
     /// <param name="onEnd">Called when work that has continued in the background ends, well or not.</param>
     public bool Request(string name, string hash, ApplicationSettings needs, Action onEnd, CancellationToken cancel)
@@ -169,7 +172,7 @@ public sealed partial class UnitSupplies(
             throw new InvalidDataException($"{directory} cannot stand in a unit file: choose a fetch_dir without blanks and quotes");
         }
 
-        await cache.ProvideAsync(needs.Fetches, cancel);
+        await (Fetch?.Invoke(needs.Fetches, cancel) ?? cache.ProvideAsync(needs.Fetches, cancel));
     }
 
     private sealed class Supply(string hash, ApplicationSettings needs, long begun, CancellationTokenSource stop)

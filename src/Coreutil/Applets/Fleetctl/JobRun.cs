@@ -63,7 +63,7 @@ internal sealed class JobRun(IFleetApi api, AppletContext context, string name)
         }
         finally
         {
-            await ended.CancelAsync();
+            ended.Cancel();
             await printing.EndAsync();
         }
 
