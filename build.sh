@@ -372,7 +372,8 @@ simulate() {
       tests=(-method '*.Raft.Simulation.SimulationTests.No_seed_breaks_an_invariant') ;;
     fleet)
       prefix=COREUTIL_FLEETS seeds=${seeds:-500}
-      tests=(-method '*.FleetSimulationTests.No_seed_*' -method '*.OperationsSimulationTests.No_seed_*') ;;
+      tests=(-method '*.FleetSimulationTests.No_seed_*' -method '*.OperationsSimulationTests.No_seed_*'
+        -method '*.ApplicationsSimulationTests.No_seed_*') ;;
     *) fail "simulate has no target '$target'; targets: raft fleet" ;;
   esac
   [[ "$seeds $from" =~ ^[1-9][0-9]{0,8}\ [0-9]{1,9}$ ]] || fail "--seeds and --from need numbers, and at least one seed"

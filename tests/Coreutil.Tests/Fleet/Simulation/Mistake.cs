@@ -51,4 +51,19 @@ internal enum Mistake
 
     /// <summary>A machine overwrites the key of a unit that belongs to another machine.</summary>
     TakeAnAnnouncement,
+
+    /// <summary>A unit that needs a job starts it again.</summary>
+    IgnoreConditions,
+
+    /// <summary>The host fires a timer with <c>Once=true</c> without a claim, and keeps no record of that.</summary>
+    FireWithoutClaim,
+
+    /// <summary>A timer catches up from the last firing on its own host, and not from the last one in the cluster.</summary>
+    KeepOwnStamps,
+
+    /// <summary>A unit gets the first value that its host had of a secret.</summary>
+    KeepOldCredentials,
+
+    /// <summary>The registry forgets the machines that a failing unit has left.</summary>
+    ForgetRepairs,
 }

@@ -12,6 +12,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Tests.Fleet.Simulation;
 
+internal sealed record ProgramRun(string Unit, string Machine, DateTimeOffset Time);
+
 /// <summary>Three simulated machines with 1G of memory each, for tests that script their events. A test fails as soon as a unit runs twice.</summary>
 internal sealed class ScriptedFleet : IDisposable
 {
@@ -19,6 +21,7 @@ internal sealed class ScriptedFleet : IDisposable
     private readonly OneThread _thread = new();
     private readonly SteppedTime _time = new();
     private readonly List<SimulatedMachine> _machines = [];
+    private bool _hasChanged;
 
     public ScriptedFleet()
     {
@@ -32,6 +35,8 @@ internal sealed class ScriptedFleet : IDisposable
                 plan, number, Store, _time, random, _directory, NullLogger.Instance, (machine, unit) => Stops.Add($"{unit}/{machine.Id}"))));
             _machines.ForEach(machine => machine.Start());
         });
+        _machines.ForEach(machine => machine.Host.OnRun = unit => Runs.Add(new(unit.Name, machine.Id, _time.GetUtcNow())));
+        _machines.ForEach(machine => machine.Host.OnChange = () => _hasChanged = true);
         Pass(40);
     }
 
@@ -49,6 +54,14 @@ internal sealed class ScriptedFleet : IDisposable
 
     /// <summary>All stops in their order, as <c>unit/machine</c>.</summary>
     public List<string> Stops { get; } = [];
+
+    /// <summary>All starts of programs in their order.</summary>
+    public List<ProgramRun> Runs { get; } = [];
+
+    /// <summary>True for a test that cuts a machine off for so long that its units start elsewhere too.</summary>
+    public bool AllowsSecondCopies { get; set; }
+
+    public DateTimeOffset Now => _time.GetUtcNow();
 
     /// <summary>The lowest number of running units since the last call of <see cref="Start"/>.</summary>
     public int FewestRunning { get; private set; }
@@ -103,7 +116,7 @@ internal sealed class ScriptedFleet : IDisposable
     public (Task<int> Exit, Screen Screen) Begin(string line, CancellationToken cancel = default)
     {
         var screen = new Screen();
-        var api = new RegistryApi(Store, Paths, _time, _ => Task.FromResult(Registry));
+        var api = new RegistryApi(Store, Paths, _time, _ => Task.FromResult(Registry)) { Key = SimulatedMachine.ClusterKey };
         var parsed = FleetctlApplet.CreateCommand(new(screen.Context with { Time = _time }) { Api = api }).Parse(line);
         var exit = Task.FromResult(0);
         Do(() => exit = ((AsynchronousCommandLineAction)parsed.Action!).InvokeAsync(parsed, cancel));
@@ -118,7 +131,15 @@ internal sealed class ScriptedFleet : IDisposable
         return (exit.GetAwaiter().GetResult(), screen.Output + screen.Error);
     }
 
-    public string Why(string unit) => PlacementReports.Of(Registry, Registry.Jobs[$"{unit}.service"]).Summary;
+    /// <summary>Writes a file for a command line, and returns its path.</summary>
+    public string Write(string name, string text)
+    {
+        string path = Path.Combine(Directory.CreateDirectory(Path.Combine(_directory, "files")).FullName, name);
+        File.WriteAllText(path, text);
+        return path;
+    }
+
+    public string Why(string unit) => PlacementReports.Of(Registry, Registry.Jobs[UnitName.Mangle(unit)]).Summary;
 
     public void Do(Action work) => _thread.Run(work);
 
@@ -148,20 +169,32 @@ internal sealed class ScriptedFleet : IDisposable
     public void Pass(double seconds)
     {
         var end = _time.GetUtcNow().AddSeconds(seconds);
+        _hasChanged = true;
         for (bool isRinging = true; isRinging;)
         {
             _thread.Run(() => isRinging = _time.TryRingNext(end));
-            var running = _machines.SelectMany(machine => machine.Host.Running).ToArray();
-            FewestRunning = Math.Min(FewestRunning, running.Length);
-            FewestServing = Math.Min(FewestServing, _machines.Sum(machine => machine.Host.Units.Count(machine.Host.IsServing)));
-            Assert.Distinct(running.Where(unit => !unit.Text.Contains("Global=", StringComparison.Ordinal)).Select(unit => unit.Name));
-            Assert.All(_machines, machine => Assert.Null(machine.Failure));
+            if (_hasChanged)
+            {
+                CheckHosts();
+            }
         }
+
+        Assert.All(_machines, machine => Assert.Null(machine.Failure));
     }
 
     public void Dispose()
     {
         Do(() => _machines.ForEach(machine => machine.Kill()));
         Directory.Delete(_directory, recursive: true);
+    }
+
+    private void CheckHosts()
+    {
+        _hasChanged = false;
+        var running = _machines.SelectMany(machine => machine.Host.Running).ToArray();
+        FewestRunning = Math.Min(FewestRunning, running.Length);
+        FewestServing = Math.Min(FewestServing, _machines.Sum(machine => machine.Host.Units.Count(machine.Host.IsServing)));
+        var single = running.Where(unit => !AllowsSecondCopies && !unit.Text.Contains("Global=", StringComparison.Ordinal));
+        Assert.Distinct(single.Select(unit => unit.Name));
     }
 }

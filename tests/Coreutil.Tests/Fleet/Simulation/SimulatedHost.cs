@@ -14,9 +14,13 @@ namespace Coreutil.Tests.Fleet.Simulation;
 /// <param name="onStop">Called with the name of a unit before it is stopped.</param>
 internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool isPatient, Mistake mistake, Func<bool> isCutOff, Action<string> onStop) : IUnitManager
 {
+    /// <summary>The start of a unit fails if it gets a secret with this value.</summary>
+    public const string BadValue = "bad";
+
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(2);
     private readonly Dictionary<string, SimulatedUnit> _units = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, DateTimeOffset> _stamps = new(StringComparer.Ordinal);
+    private readonly SimulatedTimers _timers = new(time, mistake);
+    private readonly Dictionary<string, string> _firstValues = new(StringComparer.Ordinal);
     private TaskCompletionSource _changed = new();
 
     /// <summary>The percentage of starts that are refused.</summary>
@@ -30,6 +34,9 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
 
     /// <summary>Called before a unit stops because fleetd has asked for its stop, or for that of a unit that it stops with.</summary>
     public Action<SimulatedUnit>? OnRequestedStop { get; set; }
+
+    /// <summary>Called when the program of a service begins.</summary>
+    public Action<SimulatedUnit>? OnRun { get; set; }
 
     /// <summary>Called after each change of a unit.</summary>
     public Action? OnChange { get; set; }
@@ -184,12 +191,12 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
         Task.FromResult(_units.Where(unit => !unit.Value.IsForgotten).ToImmutableDictionary(unit => unit.Key, unit => FileOf(unit.Value)));
 
     public Task<LastRun> ReadLastRunAsync(string service, CancellationToken cancel) =>
-        Task.FromResult(new LastRun(Began: null, Find(service) is { HasFailed: true } ? 1 : 0));
+        Task.FromResult(new LastRun(Find(service)?.Began, Find(service) is { HasFailed: true } ? 1 : 0));
 
     public Task<TimerTimes> ReadTimerAsync(string timer, CancellationToken cancel) =>
-        Task.FromResult(new TimerTimes(_stamps.TryGetValue(timer, out var stamp) ? stamp : null, Next: null));
+        Task.FromResult(_timers.Read(timer, Find(timer)));
 
-    public void SetLastTrigger(string timer, DateTimeOffset time) => _stamps[timer] = time;
+    public void SetLastTrigger(string timer, DateTimeOffset time) => _timers.SetStamp(timer, time);
 
     public Task<UnitStatusText> ReadStatusAsync(string name, CancellationToken cancel) => throw new NotSupportedException("the simulation reads no status");
 
@@ -246,9 +253,69 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
 
     private void Execute(SimulatedUnit unit)
     {
-        unit.HasFailed = false;
+        if (!unit.Values("ConditionPathExists").All(File.Exists) && mistake != Mistake.IgnoreConditions)
+        {
+            unit.Enter(UnitPhase.Dead);
+            Report(unit, StartResult.Done);
+            return;
+        }
+
+        (unit.HasFailed, unit.Began) = (false, time.GetUtcNow());
         unit.Enter(UnitPhase.Starting);
-        if (unit.ProgramIs("slow"))
+        if (unit.Triggered is { } service ? Find(service) is null : !unit.Prepare())
+        {
+            End(unit, hasFailed: true);
+            Report(unit, StartResult.Failed);
+        }
+        else if (unit.Triggered is not null)
+        {
+            FinishStart(unit);
+            _timers.Start(unit);
+            Arm(unit);
+        }
+        else
+        {
+            RunProgram(unit);
+        }
+    }
+
+    private void Arm(SimulatedUnit timer)
+    {
+        if (_timers.FindPause(timer) is { } pause)
+        {
+            After(pause, timer, () => Fire(timer));
+        }
+    }
+
+    private void Fire(SimulatedUnit timer)
+    {
+        if (Find(timer.Triggered!) is not { } service)
+        {
+            End(timer, hasFailed: true);
+            return;
+        }
+
+        _timers.Fire(timer);
+        Start(service);
+        Arm(timer);
+    }
+
+    private void RunProgram(SimulatedUnit unit)
+    {
+        if (mistake == Mistake.KeepOldCredentials)
+        {
+            foreach (var (name, value) in unit.Credentials.ToArray())
+            {
+                unit.Credentials[name] = _firstValues.TryAdd(name, value) ? value : _firstValues[name];
+            }
+        }
+
+        OnRun?.Invoke(unit);
+        if (unit.ProgramIs("quick") || unit.ProgramIs("long"))
+        {
+            After(unit.ProgramIs("long") ? TimeSpan.FromMinutes(2) : TimeSpan.FromMilliseconds(1), unit, () => FinishStart(unit));
+        }
+        else if (unit.ProgramIs("slow"))
         {
             After(TimeSpan.FromSeconds(random.Next(5, 21)), unit, () => FinishStart(unit));
         }
@@ -264,7 +331,7 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
 
     private void FinishStart(SimulatedUnit unit)
     {
-        bool hasFailed = unit.Program == "/bin/false" || unit.Contains(Poison);
+        bool hasFailed = unit.Program == "/bin/false" || unit.Contains(Poison) || unit.Credentials.ContainsValue(BadValue);
         if (hasFailed || unit.IsOneshot)
         {
             End(unit, hasFailed);
@@ -364,11 +431,15 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
         }
     }
 
-    private UnitState StateOf(SimulatedUnit unit) =>
-        mistake == Mistake.ReportEveryStartAsDone ? unit.State with { LastStart = StartResult.Done } : unit.State;
+    private UnitState StateOf(SimulatedUnit unit)
+    {
+        bool isWaiting = unit is { Phase: UnitPhase.Running, Triggered: { } service } && Find(service) is null or { Phase: UnitPhase.Dead };
+        var state = isWaiting ? unit.State with { SubState = "waiting" } : unit.State;
+        return mistake == Mistake.ReportEveryStartAsDone ? state with { LastStart = StartResult.Done } : state;
+    }
 
     private string FileOf(SimulatedUnit unit) =>
-        mistake == Mistake.MisreadAUnitFile ? $"{unit.Text}\n[Unit]\nDescription=other\n" : unit.Text;
+        mistake == Mistake.MisreadAUnitFile ? $"{unit.Loaded}\n[Unit]\nDescription=other\n" : unit.Loaded;
 
     private async Task WorkAsync(CancellationToken cancel) =>
         await Task.Delay(TimeSpan.FromMilliseconds(random.Next(1, random.Chance(2) ? 2000 : 20)), time, cancel);

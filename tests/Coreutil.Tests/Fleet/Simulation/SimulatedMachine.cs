@@ -3,6 +3,7 @@ using Coreutil.Core.Tasks;
 using Coreutil.Fleet;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Settings;
+using Coreutil.Fleet.Supplies;
 using Coreutil.Tests.Fleet.Registry;
 using Coreutil.Tests.Raft.Simulation;
 using Microsoft.Extensions.Logging;
@@ -39,9 +40,26 @@ internal sealed class SimulatedMachine
         Directory.CreateDirectory(_config.StateDirectory);
         Host = new(time, random, isPatient: random.Chance(50), plan.Mistake, () => Link!.IsCut, unit => onStop(this, unit));
         Link = new(store, new(_config.EtcdKeyPrefix), Id, time, random, plan.Mistake);
+        Downloads = new(time);
     }
 
+    public static SecretKey ClusterKey { get; } = new("the key of the simulated cluster");
+
     public string Id { get; }
+
+    /// <summary>The key of the next fleetd.</summary>
+    public SecretKey? Key { get; set; } = ClusterKey;
+
+    /// <summary>The revision that the next fleetd publishes.</summary>
+    public int Revision { get; set; } = MachineState.CurrentRevision;
+
+    public SimulatedDownloads Downloads { get; }
+
+    /// <summary>The values of the secrets that the machine has in plain files.</summary>
+    public IEnumerable<string> PlainValues => PlainFiles.Select(File.ReadAllText).Order(StringComparer.Ordinal);
+
+    private string[] PlainFiles =>
+        Path.Combine(_config.CredentialsDirectory, Id) is var own && Directory.Exists(own) ? Directory.GetFiles(own) : [];
 
     public SimulatedHost Host { get; }
 
@@ -79,14 +97,28 @@ internal sealed class SimulatedMachine
         (_stopLoops, _stopWatches) = (new(), new());
         string boot = string.Create(CultureInfo.InvariantCulture, $"{Id}-{_boot}");
         var keys = Link.Guarded(_config.AgentTtl, _clock);
+        var state = new MachineState
+        {
+            Id = Id,
+            PublicIp = Id,
+            Memory = 1 << 30,
+            Cpus = 2,
+            IsNative = true,
+            Instance = boot,
+            Version = FleetVersion.Current,
+            Revision = Revision,
+            SecretKeyId = Key?.Id,
+        };
         _fleetd = new(
             _config,
-            () => new MachineState { Id = Id, PublicIp = Id, Memory = 1 << 30, Cpus = 2, IsNative = true, Instance = boot, Version = FleetVersion.Current },
+            () => state,
             new(keys, Host, new(new("unix:///nowhere/docker.sock"), _clock, _log), _clock, _log)
             {
                 Boot = boot,
                 Random = _random,
                 Check = Host.Check,
+                Key = Key,
+                Fetch = Downloads.ProvideAsync,
             });
         _watching = _fleetd.WatchAsync(_stopWatches.Token);
         _parts = _fleetd.Run(_stopLoops.Token);
@@ -124,6 +156,7 @@ internal sealed class SimulatedMachine
     {
         Kill();
         Host.LoseEverything();
+        Array.ForEach(PlainFiles, File.Delete);
         _boot++;
     }
 

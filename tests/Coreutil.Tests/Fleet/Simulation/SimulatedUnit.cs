@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Supplies;
 using Coreutil.Units;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Tests.Fleet.Simulation;
 
@@ -19,20 +21,38 @@ internal enum UnitPhase
 /// <summary>One loaded unit of a <see cref="SimulatedHost"/>. Its text decides how it behaves, as README.md describes.</summary>
 internal sealed class SimulatedUnit
 {
-    public SimulatedUnit(string name, string text)
+    public SimulatedUnit(string name, string loaded)
     {
-        (Name, Text) = (name, text);
+        (Name, Loaded, Text) = (name, loaded, LoadedText.SourceOf(loaded));
         Program = Values("ExecStart").FirstOrDefault()?.Split(' ')[0] ?? "";
         IsOneshot = Values("Type").Contains("oneshot");
         BindsTo = Names("BindsTo");
         Needs = [.. Names("Requires"), .. BindsTo];
         StopsWith = [.. Needs, .. Names("PartOf")];
-        Service = ServiceSettings.Read(setting => Values(setting).LastOrDefault()).Settings;
+        Service = ServiceSettings.Read(setting => SourceValues(setting).LastOrDefault()).Settings;
+        Triggered = UnitName.Suffix(name) is "timer" or "socket" or "path"
+            ? Values("Unit").LastOrDefault(Path.ChangeExtension(name, "service"))
+            : null;
     }
 
     public string Name { get; }
 
+    /// <summary>The file that fleetd has given to the host.</summary>
+    public string Loaded { get; }
+
+    /// <summary>The file in the registry.</summary>
     public string Text { get; }
+
+    /// <summary>The service of a timer, socket or path.</summary>
+    public string? Triggered { get; }
+
+    /// <summary>The values that <c>LoadCredential=</c> has read at the last start, by their names.</summary>
+    public Dictionary<string, string> Credentials { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The last time when the unit left the inactive state.</summary>
+    public DateTimeOffset? Began { get; set; }
+
+    public TimerTimes Times { get; set; }
 
     public string Hash => field ??= UnitText.HashOf(Text);
 
@@ -92,7 +112,28 @@ internal sealed class SimulatedUnit
 
     public bool Contains(string? words) => words is not null && Text.Contains(words, StringComparison.Ordinal);
 
-    public IEnumerable<string> Values(string setting) => ValuesOf(Text, setting).Select(value => XFleetSpecifiers.Expand(value, Name));
+    public IEnumerable<string> Values(string setting) => ValuesOf(Loaded, setting).Select(value => XFleetSpecifiers.Expand(value, Name));
+
+    public IEnumerable<string> SourceValues(string setting) =>
+        ValuesOf(Text, setting).Select(value => XFleetSpecifiers.Expand(value, Name));
+
+    /// <summary>Runs the <c>ExecStartPre=</c> that removes a file, and reads the credentials. Returns false if one is missing.</summary>
+    public bool Prepare()
+    {
+        foreach (string command in Values("ExecStartPre").Where(command => command.Contains("/bin/rm ", StringComparison.Ordinal)))
+        {
+            File.Delete(command.Split(' ')[^1].Trim('"'));
+        }
+
+        string[][] sources = [.. Values("LoadCredential").Select(value => value.Split(':', 2))];
+        if (!sources.All(source => File.Exists(source[1])))
+        {
+            return false;
+        }
+
+        Array.ForEach(sources, source => Credentials[source[0]] = File.ReadAllText(source[1]));
+        return true;
+    }
 
     private ImmutableArray<string> Names(string setting) => [.. Values(setting).SelectMany(value => value.Split(' '))];
 

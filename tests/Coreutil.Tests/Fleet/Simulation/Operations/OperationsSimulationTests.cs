@@ -10,7 +10,6 @@ public sealed class OperationsSimulationTests(ITestOutputHelper output)
 {
     private const int SeedsByDefault = 20;
     private const int SeedsAtMost = 400;
-    private const int StepsShown = 200;
 
     [Fact]
     public void No_seed_lets_an_operation_harm_a_service()
@@ -25,7 +24,7 @@ public sealed class OperationsSimulationTests(ITestOutputHelper output)
             if (OperationsWorld.Run(OperationsWorld.PlanOf(seed)) is [_, ..] found)
             {
                 failures[seed] = found;
-                KeepTrace(seed);
+                SeedReports.Keep($"{seed}", OperationsWorld.PlanOf(seed), () => TraceOf(seed));
             }
         });
 
@@ -33,8 +32,8 @@ public sealed class OperationsSimulationTests(ITestOutputHelper output)
             CultureInfo.InvariantCulture, $"{seeds} seeds from {from} in {watch.Elapsed.TotalSeconds:F1} s, {failures.Count} failed"));
         if (!failures.IsEmpty)
         {
-            var all = failures.OrderBy(seed => seed.Key).SelectMany(seed => seed.Value.Select(failure => $"{seed.Key}: {failure.Message}"));
-            Assert.Fail($"{ReportOf(failures.Keys.Min())}\nall that fail:\n{string.Join('\n', all)}");
+            int first = failures.Keys.Min();
+            Assert.Fail(SeedReports.Describe(OperationsWorld.PlanOf(first), TraceOf(first), failures));
         }
     }
 
@@ -85,22 +84,5 @@ public sealed class OperationsSimulationTests(ITestOutputHelper output)
         var trace = new List<string>();
         OperationsWorld.Run(OperationsWorld.PlanOf(seed), trace);
         return trace;
-    }
-
-    private static void KeepTrace(int seed)
-    {
-        if (Environment.GetEnvironmentVariable("COREUTIL_FLEETS_TRACES") is { Length: > 0 } directory)
-        {
-            string path = Path.Combine(Directory.CreateDirectory(directory).FullName, $"{seed}.txt");
-            File.WriteAllLines(path, TraceOf(seed).Prepend(OperationsWorld.PlanOf(seed).ToString()));
-        }
-    }
-
-    private static string ReportOf(int seed)
-    {
-        var trace = TraceOf(seed);
-        var steps = trace.Take(trace.FindIndex(line => line.Contains(" FAILED ", StringComparison.Ordinal)) + 1).TakeLast(StepsShown);
-        return $"{OperationsWorld.PlanOf(seed)}\nrun it again: ./build.sh simulate --target fleet --seeds 1 --from {seed}\n"
-            + $"the steps before its first failure:\n{string.Join('\n', steps)}";
     }
 }

@@ -54,7 +54,7 @@ internal sealed class SimulatedFleetctl
             Environment = [],
             Time = _cluster.Time,
         };
-        var api = new RegistryApi(_link, _cluster.Paths, _cluster.Time, ReadAsync);
+        var api = new RegistryApi(_link, _cluster.Paths, _cluster.Time, ReadAsync) { Key = SimulatedMachine.ClusterKey };
         var parsed = FleetctlApplet.CreateCommand(new(context) { Api = api }).Parse(arguments);
         try
         {

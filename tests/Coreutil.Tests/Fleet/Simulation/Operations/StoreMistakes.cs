@@ -23,6 +23,7 @@ internal sealed class StoreMistakes(SimulatedCluster cluster)
         switch (cluster.Plan.Mistake)
         {
             case Mistake.LoseAnAnnouncement when isAnnouncement:
+            case Mistake.ForgetRepairs when key.EndsWith("/x-repairs", StringComparison.Ordinal):
                 cluster.Store.Expire(key);
                 break;
             case Mistake.TakeAnAnnouncement when isAnnouncement && value.Contains("m2", StringComparison.Ordinal):

@@ -1,0 +1,214 @@
+using System.Buffers.Text;
+using System.Text;
+using Coreutil.Fleet.Registry;
+using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
+
+namespace Coreutil.Tests.Fleet.Simulation.Applications;
+
+// fleetctl(1), the command secret and the setting Credential=.
+public sealed class SecretTests : IDisposable
+{
+    private readonly ScriptedFleet _fleet = new();
+
+    /// <summary>The values that the running units have read.</summary>
+    private string Values => string.Join(' ', _fleet.Machines.SelectMany(machine => machine.Host.Units).Where(unit => unit.HasProcess)
+        .OrderBy(unit => unit.Name, StringComparer.Ordinal).SelectMany(unit => unit.Credentials.Values));
+
+    public void Dispose() => _fleet.Dispose();
+
+    [Fact]
+    public void A_unit_waits_for_a_missing_secret_and_starts_with_its_first_value()
+    {
+        _fleet.Expect(1, $"deploy {Web("v1")}").Says("the secret pw is not set");
+        _fleet.Type($"start --no-block {Web("v1")}");
+        _fleet.Pass(10);
+        _fleet.Why("web").Says("fleetctl secret set pw");
+        Assert.Empty(_fleet.Runs);
+
+        _fleet.SetSecret("pw", "one");
+        _fleet.Pass(10);
+
+        Assert.Equal("one", Values);
+        Assert.Empty(_fleet.Registry.Deployments);
+    }
+
+    [Fact]
+    public void A_new_value_is_a_deployment_that_stops_one_instance_at_a_time()
+    {
+        StartInstances();
+
+        _fleet.SetSecret("pw", "two");
+        _fleet.Type("start web@4");
+
+        Assert.Equal(("two two two two", DeployPhase.Done, 2), (Values, _fleet.Progress.Phase, _fleet.FewestServing));
+    }
+
+    [Fact]
+    public void The_same_value_stops_nothing()
+    {
+        StartInstances();
+
+        _fleet.SetSecret("pw", "one");
+
+        Assert.Empty(_fleet.Stops);
+    }
+
+    [Fact]
+    public void A_bad_value_is_taken_back_and_reaches_no_new_unit()
+    {
+        StartInstances();
+
+        _fleet.SetSecret("pw", SimulatedHost.BadValue, code: 1).Says("keeps its old value");
+        _fleet.Type("start web@4");
+
+        Assert.Equal(("one one one one", 2), (Values, _fleet.FewestServing));
+    }
+
+    [Fact]
+    public void A_rollback_of_a_secret_brings_back_its_old_value()
+    {
+        StartInstances();
+        _fleet.SetSecret("pw", "two");
+
+        _fleet.Type("rollback");
+        _fleet.Type("start web@4");
+
+        Assert.Equal("one one one one", Values);
+    }
+
+    [Fact]
+    public void A_rollback_of_a_file_keeps_the_present_value()
+    {
+        _fleet.SetSecret("pw", "one");
+        _fleet.Type($"deploy {Web("v1")}");
+        _fleet.Type($"deploy {Web("v2")}");
+        _fleet.SetSecret("pw", "two");
+
+        _fleet.Type("rollback 2");
+
+        Assert.Equal(("web/m1/v1", "two"), (_fleet.Running, Values));
+    }
+
+    [Fact]
+    public void Only_a_secret_that_no_unit_uses_is_removed()
+    {
+        _fleet.SetSecret("pw", "one");
+        _fleet.Type($"deploy {Web("v1")}");
+        _fleet.Expect(1, "secret rm pw").Says("web.service uses the secret pw");
+
+        _fleet.Type("destroy web");
+        _fleet.Type("secret rm pw");
+
+        Assert.Empty(_fleet.Registry.Secrets);
+    }
+
+    [Fact]
+    public void No_write_to_the_store_contains_a_value()
+    {
+        const string Value = "correct horse battery staple";
+        var written = new StringBuilder();
+        _fleet.Store.Happened = happened => written.AppendLine(happened.Node.Value);
+
+        StartInstances();
+        _fleet.SetSecret("pw", Value);
+
+        written.ToString().Says("ealed");
+        Assert.DoesNotContain(Value, written.ToString(), StringComparison.Ordinal);
+        Assert.DoesNotContain(Base64Url.EncodeToString(Encoding.UTF8.GetBytes(Value))[..30], written.ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_plain_value_exists_only_while_a_unit_of_the_machine_needs_it()
+    {
+        _fleet.SetSecret("pw", "one");
+        _fleet.Type($"deploy {Web("v1")}");
+        Assert.Equal("one||", PlainValues());
+
+        _fleet.SetSecret("pw", "two");
+        Assert.Equal("two||", PlainValues());
+
+        _fleet.Type("drain m1");
+        Assert.Equal("|two|", PlainValues());
+
+        _fleet.Type("destroy web");
+        Assert.Equal("||", PlainValues());
+
+        string PlainValues()
+        {
+            _fleet.Pass(8);
+            return string.Join('|', _fleet.Machines.Select(machine => string.Join(' ', machine.PlainValues)));
+        }
+    }
+
+    [Fact]
+    public void A_unit_gets_its_value_again_after_a_reboot_and_is_left_alone_by_a_new_fleetd()
+    {
+        _fleet.SetSecret("pw", "one");
+        _fleet.Type($"deploy {Web("v1")}");
+
+        _fleet.Reboot(_fleet.MachineOf("web"));
+        _fleet.Pass(45);
+        _fleet.RestartFleetd(_fleet.MachineOf("web"));
+        _fleet.Pass(15);
+
+        Assert.Equal(("one", 2), (Values, _fleet.Runs.Count));
+    }
+
+    [Fact]
+    public void A_machine_without_the_key_gets_no_unit_with_a_secret()
+    {
+        _fleet.Machines[0].Key = null;
+        _fleet.RestartFleetd(_fleet.Machines[0]);
+        _fleet.Pass(5);
+
+        StartInstances();
+
+        Assert.Empty(_fleet.Machines[0].Host.Units);
+        _fleet.Type("why web@1").Says("cannot open the secret pw");
+    }
+
+    [Fact]
+    public void Each_instance_gets_the_secret_with_its_name()
+    {
+        _fleet.SetSecret("pw-1", "one");
+        _fleet.SetSecret("pw-2", "two");
+        _fleet.Type($"submit {Template("v1")}");
+        _fleet.Type("start web@1 web@2");
+
+        _fleet.Type($"deploy {Template("v2")}");
+        _fleet.Stops.Clear();
+        _fleet.SetSecret("pw-2", "three");
+
+        Assert.Equal(("web@1/m1/v2 web@2/m2/v2", "one three"), (_fleet.Running, Values));
+        Assert.Equal(["web@2.service/m2"], _fleet.Stops);
+    }
+
+    [Fact]
+    public void An_instance_that_appears_during_a_deployment_keeps_the_secret_with_its_name()
+    {
+        _fleet.SetSecret("pw-1", "one");
+        _fleet.SetSecret("pw-2", "two");
+        _fleet.Type($"submit {Template("v1")}");
+        _fleet.Type("start web@1");
+        var (exit, screen) = _fleet.Begin($"deploy --wait 20s {Template("v2")}", TestContext.Current.CancellationToken);
+        _fleet.Pass(3);
+
+        _fleet.Type("start web@2");
+        _fleet.Until(() => exit.IsCompleted);
+
+        Assert.Equal((DeployPhase.Done, "one two"), (_fleet.Progress.Phase, Values));
+        screen.Error.Says("deploy again");
+    }
+
+    private string Web(string program) => _fleet.Files(("web", Text(program, "Credential=pw")));
+
+    private string Template(string program) => _fleet.Files(("web@", Text(program, "Credential=pw-%i")));
+
+    private void StartInstances()
+    {
+        _fleet.SetSecret("pw", "one");
+        _fleet.Type($"submit {_fleet.Files(("web@", Text("v1", "Credential=pw")))}");
+        _fleet.Type("start web@1 web@2 web@3");
+        _fleet.FewestServing = int.MaxValue;
+    }
+}
