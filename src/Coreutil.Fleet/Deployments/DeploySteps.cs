@@ -79,9 +79,15 @@ public static class DeploySteps
     private static DeployStep Replacing(Job old, Job changed)
     {
         var step = DeployStep.Replacing(old, changed.Unit.Hash);
-        if (!changed.Application.IsJob || old.TargetState != TargetState.Launched)
+        if (!changed.Application.IsJob || UnitName.IsTemplate(old.Name))
         {
             return step;
+        }
+
+        if (old.TargetState != TargetState.Launched)
+        {
+            // A user may start the new file at any time, and a way back would then run the old one again.
+            return step with { RunsOnce = changed.Application.OnceHash != old.Application.OnceHash };
         }
 
         return changed.OnlyRun is null ? step with { RunsOnce = true } : step with { RunsOnce = false, Target = TargetState.Loaded };

@@ -212,6 +212,17 @@ public sealed class JobTests : IDisposable
     }
 
     [Fact]
+    public void A_rollback_does_not_run_the_old_file_of_a_job_that_was_stopped_during_the_deployment()
+    {
+        _fleet.Type($"start {Job("v1")}");
+        Cause($"stop job,deploy {Job("v2")},start job");
+
+        _fleet.Expect(1, "rollback").Says("job.service keeps its file");
+
+        Assert.Equal(2, Runs);
+    }
+
+    [Fact]
     public void A_job_that_fails_ends_the_deployment_before_a_service_is_touched()
     {
         _fleet.Start(Text("v1"), "app");
