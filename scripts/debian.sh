@@ -98,7 +98,7 @@ DEBIAN_FRONTEND=noninteractive LC_ALL=C chroot "$work/root" sh -c 'dpkg --force-
 SCRIPT
 )
 
-# other_apt SUITE ARCHITECTURE COMMAND ARGUMENT …: runs apt-get or apt-cache with lists of its own, so this machine's lists stay as they are.
+# other_apt SUITE ARCHITECTURE COMMAND ARGUMENT …: runs apt-get or apt-cache with lists of its own, so this machine's lists stay.
 other_apt() {
   local state=$cache/apt/$1-$2
   local options=(

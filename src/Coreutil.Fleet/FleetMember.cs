@@ -108,14 +108,15 @@ internal sealed class FleetMember
         var cache = new FetchCache(Path.GetFullPath(config.FetchDirectory), config.FetchLimit, _time);
         var supplies = new UnitSupplies(credentials, cache, Registry, _id, _time, _log) { Fetch = ground.Fetch };
         var files = new UnitFiles(Registry, Units, supplies, open, _time);
-        _publisher = new(Registry, Watch, ground.Manager, Units, ground.Containers, health, runs, repairs, _id, config.AgentTtl, _time, _log)
+        _publisher = new(
+            Registry, Watch, ground.Manager, Units, ground.Containers, health, runs, repairs, _id, config.AgentTtl, _time, _log)
         {
             Promise = _promise,
         };
         var stops = new UnitStops(Watch, ground.Manager, Units, health, _publisher, runs, _time, _log);
         Agent = new(
-            Registry, Watch, ground.Manager, Units, _publisher, new(Registry, _publisher, _promise, _id), stops, files, runs, repairs, known,
-            new(_id, config.Fence ? config.AgentTtl + config.FenceMargin : null), _time, _log);
+            Registry, Watch, ground.Manager, Units, _publisher, new(Registry, _publisher, _promise, _id), stops, files, runs, repairs,
+            known, new(_id, config.Fence ? config.AgentTtl + config.FenceMargin : null), _time, _log);
     }
 
     public EngineMetrics Metrics { get; } = new();

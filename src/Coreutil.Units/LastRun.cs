@@ -1,7 +1,9 @@
 namespace Coreutil.Units;
 
 /// <summary>The last run of a service.</summary>
-/// <param name="Began">The time when the service last left the inactive state. Null if it has not, or if the manager has forgotten it.</param>
+/// <param name="Began">
+/// The time when the service last left the inactive state. Null if it has not, or if the manager has forgotten it.
+/// </param>
 /// <param name="ExitCode">The exit code of the main process as a shell reports it, with 128 added to a signal. 0 if there was none.</param>
 public readonly record struct LastRun(DateTimeOffset? Began, int ExitCode)
 {

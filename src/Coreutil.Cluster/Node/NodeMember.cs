@@ -92,7 +92,9 @@ public sealed class NodeMember(NodeRequest request)
         UnitManager = UnitManagerKind.Embedded,
         StateDirectory = request.DataDirectory,
         SecretKeyFile = Files.SecretKeyFile,
-        FetchDirectory = Environment.IsPrivilegedProcess ? new FleetConfig().FetchDirectory : Path.Combine(request.DataDirectory, "fetched"),
+        FetchDirectory = Environment.IsPrivilegedProcess
+            ? new FleetConfig().FetchDirectory
+            : Path.Combine(request.DataDirectory, "fetched"),
         MachineId = ReadMachineId(),
         LeaveRunning = request.LeavesRunning,
     };

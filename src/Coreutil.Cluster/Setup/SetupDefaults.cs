@@ -3,7 +3,9 @@ using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Cluster.Setup;
 
-/// <summary>Completes the settings that <c>coreutil setup</c> has written, so that an upgrade of the program needs no second setup.</summary>
+/// <summary>
+/// Completes the settings that <c>coreutil setup</c> has written, so that an upgrade of the program needs no second setup.
+/// </summary>
 public static class SetupDefaults
 {
     /// <summary>A fleetd that uses the certificate of a member gets the cluster's key for secrets.</summary>

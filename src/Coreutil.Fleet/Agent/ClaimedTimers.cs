@@ -10,8 +10,8 @@ namespace Coreutil.Fleet.Agent;
 /// record's mark past that firing with compare-and-swap. A machine that is cut off cannot do that, so it starts nothing.
 /// </summary>
 internal sealed class ClaimedTimers(
-    IRegistry registry, IUnitManager manager, LocalUnits units, OpenRuns open, RunEnds ends, string machineId, TimeProvider time, ILogger log)
-    : IRunKeeper
+    IRegistry registry, IUnitManager manager, LocalUnits units, OpenRuns open, RunEnds ends, string machineId, TimeProvider time,
+    ILogger log) : IRunKeeper
 {
     // The records as this machine has last seen them. They only tell when it is worth asking the store.
     private readonly Dictionary<string, RunRecord> _known = new(StringComparer.Ordinal);

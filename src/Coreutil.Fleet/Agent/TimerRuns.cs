@@ -8,7 +8,8 @@ namespace Coreutil.Fleet.Agent;
 /// Records the firings of timers that the unit manager fires. Before a start it gives the unit manager the last one, so that
 /// <c>Persistent=true</c> on the next machine catches up on a missed firing, and repeats none.
 /// </summary>
-internal sealed class TimerRuns(IRegistry registry, IUnitManager manager, LocalUnits units, RunEnds ends, string machineId, TimeProvider time)
+internal sealed class TimerRuns(
+    IRegistry registry, IUnitManager manager, LocalUnits units, RunEnds ends, string machineId, TimeProvider time)
     : IRunKeeper
 {
     /// <summary>The next time can change without a firing, for example when somebody starts the service.</summary>

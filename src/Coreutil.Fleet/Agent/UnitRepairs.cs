@@ -11,7 +11,9 @@ namespace Coreutil.Fleet.Agent;
 /// </summary>
 public sealed class UnitRepairs(TimeProvider time)
 {
-    /// <summary>A unit that was healthy for this time begins anew: its restarts no longer count, and the next one is not held back.</summary>
+    /// <summary>
+    /// A unit that was healthy for this time begins anew: its restarts no longer count, and the next one is not held back.
+    /// </summary>
     private static readonly TimeSpan _recovery = TimeSpan.FromMinutes(10);
 
     private static readonly TimeSpan _longestBackoff = TimeSpan.FromMinutes(5);
@@ -40,7 +42,8 @@ public sealed class UnitRepairs(TimeProvider time)
 
             CountFailures(history, state);
             FollowCheck(history, unit, state);
-            return state with { State = state.State with { Restarts = state.State.Restarts + history.AllRepairs }, Failures = history.Failures };
+            int restarts = state.State.Restarts + history.AllRepairs;
+            return state with { State = state.State with { Restarts = restarts }, Failures = history.Failures };
         }
     }
 
@@ -72,7 +75,9 @@ public sealed class UnitRepairs(TimeProvider time)
         }
     }
 
-    /// <summary>The first restart comes after the unit's own time. Each later one waits twice as long, because restarts have not helped.</summary>
+    /// <summary>
+    /// The first restart comes after the unit's own time. Each later one waits twice as long, because restarts have not helped.
+    /// </summary>
     private static TimeSpan PatienceOf(TimeSpan setting, int repairs)
     {
         double seconds = Math.Min(Math.ScaleB(setting.TotalSeconds, repairs), _longestBackoff.TotalSeconds);

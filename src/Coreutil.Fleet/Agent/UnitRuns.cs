@@ -30,7 +30,8 @@ public sealed class UnitRuns
     private readonly IRunKeeper _timers;
     private readonly IRunKeeper _claimedTimers;
 
-    public UnitRuns(IRegistry registry, IUnitManager manager, LocalUnits units, OpenRuns open, string machineId, TimeProvider time, ILogger log)
+    public UnitRuns(
+        IRegistry registry, IUnitManager manager, LocalUnits units, OpenRuns open, string machineId, TimeProvider time, ILogger log)
     {
         (_manager, _units, _failures) = (manager, units, new(log));
         var ends = new RunEnds(manager, time);

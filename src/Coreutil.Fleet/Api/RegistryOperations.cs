@@ -179,7 +179,8 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
     public async Task<RunReport[]> ListRunsAsync(string? unit, CancellationToken cancel)
     {
         var state = ClusterState.Of(await read(cancel));
-        return [.. state.Jobs.Values.Where(job => unit is null || job.Name == unit).Select(job => RunReport.Of(job, state)).OfType<RunReport>()];
+        var jobs = state.Jobs.Values.Where(job => unit is null || job.Name == unit);
+        return [.. jobs.Select(job => RunReport.Of(job, state)).OfType<RunReport>()];
     }
 
     private static SecretChange? ReadSecretChange(DeployRequest request, RegistrySnapshot snapshot)

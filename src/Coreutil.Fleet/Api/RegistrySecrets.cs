@@ -84,7 +84,9 @@ internal sealed class RegistrySecrets(
         await RegistryCall.RunAsync(registry.ReadSecretAsync(version, cancel)) is { } stored
         && opening.Open(version, stored.Sealed) is { } present && CryptographicOperations.FixedTimeEquals(present, value.Value);
 
-    /// <summary>Gives the first value to the units that wait for it. They need no deployment, because none of them can be running.</summary>
+    /// <summary>
+    /// Gives the first value to the units that wait for it. They need no deployment, because none of them can be running.
+    /// </summary>
     private async Task BeginAsync(SecretVersion version, CancellationToken cancel)
     {
         await registry.SetCurrentSecretAsync(version, cancel);

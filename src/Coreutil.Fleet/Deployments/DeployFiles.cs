@@ -14,7 +14,8 @@ internal static class DeployFiles
         var pinned = files.ToDictionary(file => file.Key, file => SecretPins.Apply(file.Key, file.Value, snapshot.CurrentSecret));
 
         // An instance needs a file of its own if the name of a secret has %i.
-        foreach (var job in snapshot.Jobs.Values.Where(job => !job.IsExtra && !files.ContainsKey(job.Name) && files.ContainsKey(job.Service)))
+        var instances = snapshot.Jobs.Values.Where(job => !job.IsExtra && files.ContainsKey(job.Service));
+        foreach (var job in instances.Where(job => !files.ContainsKey(job.Name)))
         {
             if (SecretPins.Apply(job.Name, files[job.Service], snapshot.CurrentSecret) is var own && own != pinned[job.Service])
             {

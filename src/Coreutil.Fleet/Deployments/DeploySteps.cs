@@ -75,7 +75,9 @@ public static class DeploySteps
         where old.Version.On(id) != changed.Unit.Hash && Placement.FindMismatch(changed, board.Machines[id], []) is null
         select DeployStep.Replacing(old, changed.Unit.Hash) with { From = old.Version.On(id), Machine = id };
 
-    /// <summary>A job that only gets another value of a secret does not run again, so its step is like that of a unit that is loaded.</summary>
+    /// <summary>
+    /// A job that only gets another value of a secret does not run again, so its step is like that of a unit that is loaded.
+    /// </summary>
     private static DeployStep Replacing(Job old, Job changed)
     {
         var step = DeployStep.Replacing(old, changed.Unit.Hash);

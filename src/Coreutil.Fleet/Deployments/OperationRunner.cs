@@ -8,8 +8,9 @@ using Microsoft.Extensions.Logging;
 namespace Coreutil.Fleet.Deployments;
 
 /// <summary>
-/// Carries out the decisions for deployments, moves, drains, restarts and repairs, and measures their waiting times. Only the leading engine calls
-/// it. A call ends with its first change of an operation, because <see cref="StopRule"/> must see that claim before it allows another one.
+/// Carries out the decisions for deployments, moves, drains, restarts and repairs, and measures their waiting times. Only the leading
+/// engine calls it. A call ends with its first change of an operation, because <see cref="StopRule"/> must see that claim before it allows
+/// another one.
 /// </summary>
 internal sealed class OperationRunner(IRegistry registry, TimeProvider time, ILogger log)
 {

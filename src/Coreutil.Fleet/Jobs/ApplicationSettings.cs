@@ -111,7 +111,8 @@ public sealed record ApplicationSettings
 
         public ApplicationSettings Read()
         {
-            var words = Values("Credential").SelectMany(value => value.Split([' ', '\t', '\n', '\\'], StringSplitOptions.RemoveEmptyEntries));
+            var words =
+                Values("Credential").SelectMany(value => value.Split([' ', '\t', '\n', '\\'], StringSplitOptions.RemoveEmptyEntries));
             var credentials = TakeAll("Credential", words.Select(word => word.Trim('"')), ParseName, SecretVersion.FormOfName);
             bool isOnce = TakeLast("Once", ParseFlag, "true or false") == true;
             string type = UnitName.Suffix(unitName);

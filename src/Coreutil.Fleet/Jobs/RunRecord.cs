@@ -14,7 +14,8 @@ public sealed record RunRecord(
     public static RunRecord Empty { get; } = new();
 
     /// <summary>Stands for a value that cannot be read. It has no hash, so it keeps every file of its job from running.</summary>
-    public static RunRecord Damaged { get; } = new(new UnitRun("", default, RunResult.Running).Lose("its record in the registry is damaged"));
+    public static RunRecord Damaged { get; } =
+        new(new UnitRun("", default, RunResult.Running).Lose("its record in the registry is damaged"));
 
     /// <summary>Returns the run of a job's file, or null if that file has not run.</summary>
     public UnitRun? RunOf(string onceHash) => Hash is null || Hash == onceHash ? Last : null;
@@ -25,7 +26,9 @@ public sealed record RunRecord(
     /// <summary>Returns the record of a timer that starts now, unless it has started before.</summary>
     public RunRecord Begin(DateTimeOffset now) => this with { Since = Since ?? now };
 
-    /// <summary>True if a timer's firing at this time is not recorded. A unit manager keeps fewer digits of a time than the record.</summary>
+    /// <summary>
+    /// True if a timer's firing at this time is not recorded. A unit manager keeps fewer digits of a time than the record.
+    /// </summary>
     public bool IsNew(DateTimeOffset firing) => firing - (Mark ?? Since) > TimeSpan.FromMilliseconds(1);
 
     /// <summary>Adds a firing that only the disk of a machine knows, because the store was unreachable or has been restored.</summary>

@@ -22,7 +22,8 @@ public sealed record SecretVersion(string Name, string Id)
     public static string WhyMissing(string name) => $"the secret {name} is not set: run 'fleetctl secret set {name}'";
 
     /// <summary>Reads the form of <see cref="ToString"/>. Returns null for any other text.</summary>
-    public static SecretVersion? Parse(string text) => text.Split(':') is [var name, var id] && IsName(name) && IsName(id) ? new(name, id) : null;
+    public static SecretVersion? Parse(string text) =>
+        text.Split(':') is [var name, var id] && IsName(name) && IsName(id) ? new(name, id) : null;
 
     public override string ToString() => $"{Name}:{Id}";
 }

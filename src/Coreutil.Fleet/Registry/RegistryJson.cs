@@ -198,7 +198,7 @@ internal static class RegistryJson
         Read(text, root => new LeaseHolder(
             Text(root, "MachineID") ?? "",
             root.TryGetProperty("Version", out var version) ? version.GetInt32() : 0,
-            !root.TryGetProperty(NativeMember, out var native) ? RegistryLayout.Original : native.ValueKind == JsonValueKind.True ? RegistryLayout.Native : null)
+            ReadLayout(root))
         {
             IsOlder = !root.TryGetProperty(RevisionMember, out _),
         })
@@ -239,6 +239,16 @@ internal static class RegistryJson
         Leaving = ReadNames(root, "leaving") ?? [],
         Epoch = Text(root, "epoch"),
     });
+
+    private static RegistryLayout? ReadLayout(JsonElement lease)
+    {
+        if (!lease.TryGetProperty(NativeMember, out var native))
+        {
+            return RegistryLayout.Original;
+        }
+
+        return native.ValueKind == JsonValueKind.True ? RegistryLayout.Native : null;
+    }
 
     private static void WriteNames(Utf8JsonWriter json, string member, ImmutableArray<string> names)
     {

@@ -48,8 +48,13 @@ public static partial class LoadedText
             // The condition keeps another unit from starting the job. The type makes the result of the start that of the command.
             options.Add(new("Unit", "ConditionPathExists", Escape(paths.Permit)));
             options.Add(Service("Type", "oneshot"));
+        }
 
-            // The run itself uses up the permit, because the next start can come before the agent has seen the end.
+        // The run itself uses up the permit, because the next start can come before the agent has seen the end. A job with Restart= keeps
+        // it, because the unit manager checks the condition at each attempt.
+        bool hasAttempts = options.FindLast(option => option is { Section: "Service", Name: "Restart" })?.Value is not (null or "" or "no");
+        if (settings.IsJob && !hasAttempts)
+        {
             int afterReset = options.FindLastIndex(option => option is { Section: "Service", Name: "ExecStartPre", Value: "" }) + 1;
             options.Insert(afterReset, Service("ExecStartPre", $"-+/bin/rm -f {Quote(paths.Permit)}"));
         }
@@ -78,7 +83,9 @@ public static partial class LoadedText
         return string.Join('\n', quoted.Select(line => line[Opening.Length..^1]));
     }
 
-    /// <summary>fleet replaces the variable itself, because the unit manager does that neither in the name of a program nor in paths.</summary>
+    /// <summary>
+    /// fleet replaces the variable itself, because the unit manager does that neither in the name of a program nor in paths.
+    /// </summary>
     public static string WithFetchDirectory(string text, string directory) => FetchVariable().Replace(text, _ => directory);
 
     /// <summary>True if the path means the same in each setting, without quotes.</summary>

@@ -72,7 +72,8 @@ public sealed class CalendarSpec
         ];
         CalendarField[] read = [.. fields.Select(field => CalendarField.TryParse(field.Text, field.From, field.To)).OfType<CalendarField>()];
         string[] padded = [.. fields.Select(field => Pad(field.Text))];
-        string canonical = $"{days}{fields[0].Text}-{padded[1]}-{padded[2]} {padded[3]}:{padded[4]}:{padded[5]}{(zone is null ? "" : $" {zone.Id}")}";
+        string canonical =
+            $"{days}{fields[0].Text}-{padded[1]}-{padded[2]} {padded[3]}:{padded[4]}:{padded[5]}{(zone is null ? "" : $" {zone.Id}")}";
         return read.Length == fields.Length ? new(weekdays, read, zone, canonical) : null;
     }
 

@@ -79,10 +79,13 @@ internal sealed class Deploy(Bench bench, string state, Child fleetd)
 
         // The first deployment of each unit creates it, and downloads the program.
         var times = Enumerable.Range(0, bench.Scale.Repeats + 1)
-            .Select(version => (Plain: Time("plain", "/bin", version, ""), Supplied: Time("supplied", "${FETCH_DIRECTORY}", version, supplies)))
+            .Select(version => (
+                Plain: Time("plain", "/bin", version, ""),
+                Supplied: Time("supplied", "${FETCH_DIRECTORY}", version, supplies)))
             .ToArray()[1..];
         bench.Record(_ours, "1 unit: deploy", Statistics.Median(times.Select(time => time.Plain)), "ms");
-        bench.Record(_ours, "1 unit: deploy with a secret and a cached program", Statistics.Median(times.Select(time => time.Supplied)), "ms");
+        bench.Record(
+            _ours, "1 unit: deploy with a secret and a cached program", Statistics.Median(times.Select(time => time.Supplied)), "ms");
 
         double Time(string name, string directory, int version, string rules)
         {

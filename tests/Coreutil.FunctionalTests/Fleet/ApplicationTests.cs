@@ -12,6 +12,7 @@ public abstract class ApplicationTests(StoreKind? store)
 
         await RunReturnsTheOutputAndTheExitCodeAsync(site);
         await AnInterruptStopsARunAsync(site);
+        await TheLastAttemptOfAJobIsItsResultAsync(site);
         await TheLargestSecretArrivesByteForByteAsync(site);
         await ANewValueIsADeploymentWithAWayBackAsync(site);
         await OnlyARestartRepeatsAJobAsync(site);
@@ -43,6 +44,19 @@ public abstract class ApplicationTests(StoreKind? store)
 
         Assert.Equal(130, outcome.ExitCode);
         await site.UntilAsync("test -z \"$(fleetctl list-units --no-legend)\"");
+    }
+
+    private static async Task TheLastAttemptOfAJobIsItsResultAsync(ApplicationSite site)
+    {
+        await site.WriteAsync("retry.service", """
+            [Service]
+            RuntimeDirectory=%N
+            RuntimeDirectoryPreserve=restart
+            Restart=on-failure
+            ExecStart=/bin/sh -c 'cd $RUNTIME_DIRECTORY; test -e tried && echo second || { touch tried; exit 1; }'
+            """);
+
+        Assert.Equal("second\n", await site.RunAsync("fleetctl run retry.service"));
     }
 
     private static async Task TheLargestSecretArrivesByteForByteAsync(ApplicationSite site)
@@ -125,11 +139,14 @@ public abstract class ApplicationTests(StoreKind? store)
         await site.RunAsync("fleetctl deploy --wait 0s claimed.service claimed.timer");
 
         string row = await site.UntilAsync("fleetctl list-timers --fields unit,next,result,skipped | grep failed");
-        Assert.Equal(["claimed.timer", "2060-01-01T00:00:00Z", "failed (3)", "0\n"], row.Split('\t', StringSplitOptions.RemoveEmptyEntries));
+        Assert.Equal(
+            ["claimed.timer", "2060-01-01T00:00:00Z", "failed (3)", "0\n"], row.Split('\t', StringSplitOptions.RemoveEmptyEntries));
         await site.RunAsync("fleetctl destroy claimed.timer claimed.service");
     }
 
-    /// <summary>The only time of the timer passes while it is stopped. It then moves to another machine, and back to the first one.</summary>
+    /// <summary>
+    /// The only time of the timer passes while it is stopped. It then moves to another machine, and back to the first one.
+    /// </summary>
     private static async Task APersistentTimerCatchesUpOnceAsync(ApplicationSite site)
     {
         const string Timer = "[Timer]\nPersistent=true\nAccuracySec=1us\nOnCalendar=2060-01-01 UTC";

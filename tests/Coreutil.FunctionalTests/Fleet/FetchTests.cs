@@ -48,7 +48,8 @@ public sealed class FetchTests : IDisposable
     private async Task<Outcome> DeployAsync(FleetCluster cluster, string version, string sum)
     {
         string fetch = $"Fetch=http://127.0.0.1:{_port}/{version}.tar.gz sha256:{sum}";
-        string unit = await cluster.WriteUnitAsync("app.service", $"[Service]\nExecStart=${{FETCH_DIRECTORY}}/bin/app\n[X-Fleet]\n{fetch}\n");
+        string unit =
+            await cluster.WriteUnitAsync("app.service", $"[Service]\nExecStart=${{FETCH_DIRECTORY}}/bin/app\n[X-Fleet]\n{fetch}\n");
         var outcome = await cluster[0].FleetctlAsync("deploy", "--wait=0s", unit);
         Assert.DoesNotContain("app.service:", outcome.Error, StringComparison.Ordinal);
         return outcome;

@@ -43,7 +43,8 @@ public sealed partial class FleetApiClient : IOperationsApi, ISecretsApi
     public Task<RunReport[]> ListRunsAsync(string? unit, CancellationToken cancel) =>
         CallAsync<RunReport[]>(HttpMethod.Get, unit is null ? "x-runs" : $"x-runs?unitName={Uri.EscapeDataString(unit)}", null, cancel);
 
-    public Task<SecretEntry[]> ListSecretsAsync(CancellationToken cancel) => CallAsync<SecretEntry[]>(HttpMethod.Get, "x-secrets", null, cancel);
+    public Task<SecretEntry[]> ListSecretsAsync(CancellationToken cancel) =>
+        CallAsync<SecretEntry[]>(HttpMethod.Get, "x-secrets", null, cancel);
 
     public Task<SecretReceipt> StoreSecretAsync(string name, SecretValue value, CancellationToken cancel) =>
         CallAsync<SecretReceipt>(HttpMethod.Post, $"x-secrets/{Uri.EscapeDataString(name)}", value, cancel);
@@ -57,7 +58,10 @@ public sealed partial class FleetApiClient : IOperationsApi, ISecretsApi
     private async Task<T> CallAsync<T>(HttpMethod method, string path, object? request, CancellationToken cancel)
         where T : class =>
         await TryCallAsync<T>(method, path, request, cancel)
-        ?? throw new FleetApiException("this fleetd does not offer the command: it is not coreutil's, or it is older") { IsNotOffered = true };
+        ?? throw new FleetApiException("this fleetd does not offer the command: it is not coreutil's, or it is older")
+        {
+            IsNotOffered = true,
+        };
 
     /// <summary>Returns null if this fleetd does not know the path.</summary>
     private async Task<T?> TryCallAsync<T>(HttpMethod method, string path, object? request, CancellationToken cancel)

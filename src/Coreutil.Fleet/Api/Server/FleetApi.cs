@@ -9,8 +9,8 @@ using Microsoft.Extensions.Logging;
 namespace Coreutil.Fleet.Api.Server;
 
 internal sealed record FleetApiParts(
-    IRegistry Registry, ReadHandlers Reads, UnitsHandler Units, LocalUnitHandler Local, PlacementHandler Placement, OverviewHandler Overview, EngineMetrics Metrics,
-    SecretKey? Key);
+    IRegistry Registry, ReadHandlers Reads, UnitsHandler Units, LocalUnitHandler Local, PlacementHandler Placement,
+    OverviewHandler Overview, EngineMetrics Metrics, SecretKey? Key);
 
 /// <summary>
 /// fleet's HTTP API. It selects the handler, refuses requests while the registry is unavailable, and writes failures in the format of upstream fleet.

@@ -198,10 +198,12 @@ internal sealed class FleetctlStyle(string program, string version) : CommandLin
     private static StringBuilder Commands(Command parent)
     {
         var text = new StringBuilder();
-        foreach (var command in parent.Subcommands.Where(command => !command.Hidden).OrderBy(command => command.Name, StringComparer.Ordinal))
+        var shown = parent.Subcommands.Where(command => !command.Hidden);
+        foreach (var command in shown.OrderBy(command => command.Name, StringComparer.Ordinal))
         {
             // Go's tabwriter uses cells of eight characters here, so names of up to seven letters need a second tab.
-            text.Append(CultureInfo.InvariantCulture, $"\t{command.Name}{new string('\t', command.Name.Length < 8 ? 2 : 1)}{command.Description}\n");
+            string gap = command.Name.Length < 8 ? "\t\t" : "\t";
+            text.Append(CultureInfo.InvariantCulture, $"\t{command.Name}{gap}{command.Description}\n");
         }
 
         return text;

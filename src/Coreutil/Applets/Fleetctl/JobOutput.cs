@@ -5,7 +5,9 @@ using Coreutil.Units;
 
 namespace Coreutil.Applets.Fleetctl;
 
-/// <summary>Prints what a job writes, from the journal of its machine. Each line is printed once, however often the journal is read.</summary>
+/// <summary>
+/// Prints what a job writes, from the journal of its machine. Each line is printed once, however often the journal is read.
+/// </summary>
 internal sealed partial class JobOutput(IFleetApi api, AppletContext context, string unit, string machineId)
 {
     /// <summary>A journal may get the last lines of a process after its end is known.</summary>
@@ -14,7 +16,9 @@ internal sealed partial class JobOutput(IFleetApi api, AppletContext context, st
     private readonly List<string> _ofManager = [];
     private int _printed;
 
-    /// <summary>Prints lines until it is cancelled. A failure does not matter, because <see cref="FinishAsync"/> reads the journal again.</summary>
+    /// <summary>
+    /// Prints lines until it is cancelled. A failure does not matter, because <see cref="FinishAsync"/> reads the journal again.
+    /// </summary>
     public async Task FollowAsync(CancellationToken cancel)
     {
         for (; ; await Task.Delay(Observation.Pause, context.Time, cancel))

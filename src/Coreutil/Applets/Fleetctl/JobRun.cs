@@ -14,9 +14,12 @@ internal sealed class JobRun(IFleetApi api, AppletContext context, string name)
 
     private static readonly WaitPolicy _unlimited = new(Attempts: 0, IsNotWaiting: false);
 
-    private string Advice => $"{name} may still be in the cluster: see 'fleetctl logs {name}', and remove it with 'fleetctl destroy {name}'.";
+    private string Advice =>
+        $"{name} may still be in the cluster: see 'fleetctl logs {name}', and remove it with 'fleetctl destroy {name}'.";
 
-    /// <summary>Returns the exit code of the job. If its result is unknown, the unit stays, so that its journal can be read later.</summary>
+    /// <summary>
+    /// Returns the exit code of the job. If its result is unknown, the unit stays, so that its journal can be read later.
+    /// </summary>
     public async Task<int> RunAsync(UnitFile file, CancellationToken cancel)
     {
         try

@@ -25,7 +25,8 @@ public sealed class UnitPutTests
 
     [Fact]
     public void A_template_is_accepted_if_it_should_not_run() =>
-        Assert.Equal(TargetState.Inactive, UnitChange.Judge("a@.service", new(null, "inactive", _options), RegistrySnapshot.Empty, out _)?.Target);
+        Assert.Equal(
+            TargetState.Inactive, UnitChange.Judge("a@.service", new(null, "inactive", _options), RegistrySnapshot.Empty, out _)?.Target);
 
     [Fact]
     public void A_new_unit_is_identified_by_the_hash_of_its_normalised_text()

@@ -42,7 +42,8 @@ public sealed class ApplicationSettingsTests
     [Fact]
     public void Secrets_are_a_list_with_specifiers()
     {
-        var file = new UnitFile(UnitText.Read("[X-Fleet]\nCredential=gone\nCredential=\nCredential=a \"b\"\nCredential=key-%i\nCredential=a\n"));
+        var file =
+            new UnitFile(UnitText.Read("[X-Fleet]\nCredential=gone\nCredential=\nCredential=a \"b\"\nCredential=key-%i\nCredential=a\n"));
 
         Assert.Equal(["a", "b", "key-7"], ApplicationSettings.Read("web@7.service", file).Settings.Credentials);
         Assert.Equal(["a", "b"], ApplicationSettings.Read("web@.service", file).Settings.Credentials);
@@ -58,7 +59,8 @@ public sealed class ApplicationSettingsTests
 
         Assert.Distinct([unit.Hash, first.Hash, second.Hash]);
         Assert.Equal([new("a", "k-2")], SettingsOf(second).Secrets);
-        Assert.Equal((unit.Hash, "a", null), (SettingsOf(second).OnceHash, SettingsOf(unit).MissingSecret, SettingsOf(second).MissingSecret));
+        Assert.Equal(
+            (unit.Hash, "a", null), (SettingsOf(second).OnceHash, SettingsOf(unit).MissingSecret, SettingsOf(second).MissingSecret));
     }
 
     [Theory]
@@ -79,5 +81,6 @@ public sealed class ApplicationSettingsTests
 
     private static StoredUnit Store(string text) => UnitText.FromOptions("a.service", UnitText.Read(text)).Unit!;
 
-    private static ApplicationSettings SettingsOf(StoredUnit unit) => UnitText.ReadRequirements("a.service", UnitText.Read(unit.Text)).Application;
+    private static ApplicationSettings SettingsOf(StoredUnit unit) =>
+        UnitText.ReadRequirements("a.service", UnitText.Read(unit.Text)).Application;
 }

@@ -34,7 +34,7 @@ public sealed class LoadedTextTests
     [Theory]
     [InlineData("ExecStart", "${FETCH_DIRECTORY}/app $FETCH_DIRECTORY/a.js", "/cache/tree/app /cache/tree/a.js")]
     [InlineData("WorkingDirectory", "$FETCH_DIRECTORY", "/cache/tree")]
-    [InlineData("ExecStart", "/bin/sh -c 'ls $$FETCH_DIRECTORY $FETCH_DIRECTORY_2'", "/bin/sh -c 'ls $$FETCH_DIRECTORY $FETCH_DIRECTORY_2'")]
+    [InlineData("ExecStart", "sh -c 'ls $$FETCH_DIRECTORY $FETCH_DIRECTORY_2'", "sh -c 'ls $$FETCH_DIRECTORY $FETCH_DIRECTORY_2'")]
     public void The_directory_of_the_downloads_can_stand_in_any_setting(string name, string value, string expected)
     {
         var file = Parse(Load("a.service", $"[Service]\n{name}={value}\n\n[X-Fleet]\n{_fetch}\n"));

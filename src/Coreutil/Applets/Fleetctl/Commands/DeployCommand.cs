@@ -24,7 +24,8 @@ internal static class DeployCommand
         return command;
     }
 
-    private static async Task<int> RunAsync(IFleetApi api, AppletContext context, string[] paths, DeployRequest request, CancellationToken cancel)
+    private static async Task<int> RunAsync(
+        IFleetApi api, AppletContext context, string[] paths, DeployRequest request, CancellationToken cancel)
     {
         if (paths.Length == 0)
         {
@@ -63,7 +64,7 @@ internal static class DeployCommand
         foreach (var socket in files.Where(file => IsAccepting(file, files)))
         {
             await context.Error.WriteLineAsync(
-                $"WARNING: {socket.Name} has Accept=yes, but fleet loads no templates: install the template on the hosts, or use Accept=no");
+                $"WARNING: {socket.Name} has Accept=yes, but fleet loads no templates: install it on the hosts, or use Accept=no");
         }
 
         var commands = units.Where(unit => unit.Rules is { IsOneTime: true, IsGlobal: false, Application.IsJob: false })
@@ -72,7 +73,7 @@ internal static class DeployCommand
         foreach (string? name in commands.Except(present.Select(unit => XFleetRequirements.Read(unit.Name, unit.File).Triggered)))
         {
             await context.Error.WriteLineAsync(
-                $"WARNING: {name} has Type=oneshot, so it runs again after each reboot or failover: add Once=true to [X-Fleet], or a timer");
+                $"WARNING: {name} has Type=oneshot, so each reboot or failover runs it again: add Once=true to [X-Fleet], or a timer");
         }
     }
 

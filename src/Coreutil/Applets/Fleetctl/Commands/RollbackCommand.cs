@@ -61,7 +61,8 @@ internal static class RollbackCommand
 
         if (deployment.Plan.Secret is { } secret)
         {
-            return await new DeployRun(api.Operations, context).RunAsync(request with { Secret = secret.From, Undoes = deployment.Number }, cancel);
+            var back = request with { Secret = secret.From, Undoes = deployment.Number };
+            return await new DeployRun(api.Operations, context).RunAsync(back, cancel);
         }
 
         var present = (await api.ListUnitsAsync(cancel)).Select(unit => unit.Name).ToHashSet(StringComparer.Ordinal);

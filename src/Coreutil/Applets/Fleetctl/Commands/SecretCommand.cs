@@ -119,7 +119,8 @@ internal static class SecretCommand
         var columns = new Dictionary<string, Func<SecretEntry, string>>
         {
             ["secret"] = secret => secret.Name,
-            ["version"] = secret => request.IsFull ? ListCommand.OrDash(secret.Version) : DeployRun.ShortHash(secret.Version?.Split('-')[^1]),
+            ["version"] = secret =>
+                request.IsFull ? ListCommand.OrDash(secret.Version) : DeployRun.ShortHash(secret.Version?.Split('-')[^1]),
             ["time"] = secret => ListMachinesCommand.TimeText(secret.Time),
             ["units"] = secret =>
                 ListCommand.OrDash(string.Join(',', request.IsFull ? secret.Units : secret.Units.Select(Instance.ServiceOf).Distinct())),
