@@ -111,9 +111,12 @@ internal sealed class SettingRules(SpecifierContext specifiers)
         }
     }
 
-    /// <summary>Returns the rule for an option, or null. An empty value clears the earlier ones and is always valid.</summary>
+    /// <summary>
+    /// Returns the rule for an option, or null. An empty value clears the earlier ones and is always valid, and so is a value that a later
+    /// systemd has added.
+    /// </summary>
     private static Rule? Find(UnitOption option) =>
-        option.Value.Length == 0 || !KnownSettings.HasSection(option.Section) ? null
+        option.Value.Length == 0 || !KnownSettings.HasSection(option.Section) || KnownSettings.IsOfLaterSystemd(option) ? null
         : option.Section == "Service" && _rulesOfServices.TryGetValue(option.Name, out var ofServices) ? ofServices
         : _rules.GetValueOrDefault(option.Name);
 

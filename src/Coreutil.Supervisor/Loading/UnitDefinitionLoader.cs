@@ -91,21 +91,28 @@ public sealed class UnitDefinitionLoader(SpecifierContext specifiers, string? wh
             "target" or "slice" => definition,
             var type => definition with { LoadState = "error", LoadError = $"{sources.Path}: {WhyNot(type)}" },
         };
-        definition = definition with
-        {
-            Ignored =
-            [
-                .. file.Options.Where(option => option.Section == "Unit" || option.Section == OwnSection(name))
-                    .Where(option => !asked.Contains((option.Section, option.Name)) && !_withoutEffect.Contains(option.Name))
-                    .Where(option => !option.Name.StartsWith("X-", StringComparison.Ordinal) && KnownSettings.Problem(option) is null)
-                    .Select(option => option.Name).Distinct(),
-            ],
-        };
+        definition = definition with { Ignored = [.. file.Options.Where(IsIgnored).Select(option => option.Name).Distinct()] };
         return problems.Count == 0
             ? definition
             : definition with { LoadState = "bad-setting", Problems = [.. problems], LoadError = $"{sources.Path}: {string.Join("; ", problems)}" };
 
         UnitSection Section(string section) => new(file, section, name, specifiers, asked);
+
+        bool IsIgnored(UnitOption option)
+        {
+            if (asked.Contains((option.Section, option.Name)) || _withoutEffect.Contains(option.Name))
+            {
+                return false;
+            }
+
+            if (KnownSettings.IsOfLaterSystemd(option))
+            {
+                return KnownSettings.HasSection(option.Section);
+            }
+
+            bool isKnown = !option.Name.StartsWith("X-", StringComparison.Ordinal) && KnownSettings.Problem(option) is null;
+            return isKnown && (option.Section == "Unit" || option.Section == OwnSection(name));
+        }
     }
 
     private string WhyNot(string type) => type switch

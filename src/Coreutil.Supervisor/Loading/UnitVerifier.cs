@@ -80,7 +80,7 @@ public sealed class UnitVerifier(SpecifierContext specifiers)
             return [removal];
         }
 
-        if (IsForOtherMachines && KnownSettings.IsOfLaterSystemd(option))
+        if (KnownSettings.HasSection(option.Section) && KnownSettings.IsOfLaterSystemd(option))
         {
             return [];
         }

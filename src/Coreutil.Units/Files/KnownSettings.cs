@@ -146,9 +146,10 @@ public static class KnownSettings
             return $"unknown section [{option.Section}]{(Spelling.Nearest(option.Section, [.. _sections.Keys, "X-Fleet"]) is { } section ? $", did you mean [{section}]?" : "")}";
         }
 
+        var candidates = names.Concat(_later.Where(later => !later.Contains('=', StringComparison.Ordinal)));
         return HomeOf(option.Name) is { } home
             ? $"{option.Name}= belongs into [{home}], not into [{option.Section}]"
-            : $"unknown setting {option.Name}={(Spelling.Nearest(option.Name, names) is { } name ? $", did you mean {name}=?" : "")}";
+            : $"unknown setting {option.Name}={(Spelling.Nearest(option.Name, candidates) is { } name ? $", did you mean {name}=?" : "")}";
     }
 
     private static string Conditions()

@@ -80,6 +80,15 @@ public sealed class SandboxSettingsTests : IDisposable
         Assert.Equal(isRefused, Load(lines).Problems.Any(problem => problem.Contains("is not carried out by unitd", StringComparison.Ordinal)));
 
     [Fact]
+    public void A_disconnected_tmp_is_private()
+    {
+        var definition = Load("PrivateTmp=disconnected");
+
+        Assert.True(definition.Context.HasPrivateTemporary);
+        Assert.Empty(definition.Ignored);
+    }
+
+    [Fact]
     public void Ignored_settings_are_listed_once()
     {
         var definition = Load("SystemCallFilter=@system-service\nSystemCallFilter=~@mount\nProtectClock=yes\nNice=5\nX-Mine=1\nCPUAccounting=yes\nNoSuchSetting=1");

@@ -45,6 +45,7 @@ public sealed class UnitVerifierTests
     [InlineData("ExecStart=/x\nMemoryLimit=1G", "3:1: newer versions of systemd ignore MemoryLimit=, use MemoryMax=")]
     [InlineData("ExecStart=/x\nCPUShares=512", "3:1: newer versions of systemd ignore CPUShares=, use CPUWeight=")]
     [InlineData("ExecStart=/x\nRestrat=always", "3:1: unknown setting Restrat=, did you mean Restart=?")]
+    [InlineData("ExecStart=/x\nRestartStep=3", "3:1: unknown setting RestartStep=, did you mean RestartSteps=?")]
     [InlineData("ExecStart=/x\nColour=red", "3:1: unknown setting Colour=")]
     [InlineData("ExecStart=/x\n[Unit]\nRestart=always", "4:1: Restart= belongs into [Service], not into [Unit]")]
     [InlineData("ExecStart=/x\nAfter=b.service", "3:1: After= belongs into [Unit], not into [Service]")]
@@ -54,6 +55,24 @@ public sealed class UnitVerifierTests
     [InlineData("[Unit]\nSuccessAction=reboot", "")]
     public void For_another_machine_only_general_problems_are_reported(string lines, string problems) => Assert.Equal(
         problems, string.Join('|', new UnitVerifier(new SpecifierContext { HostName = "h" }) { IsForOtherMachines = true }.Verify("a.service", "a.service", $"[Service]\n{lines}\n")));
+
+    [Theory]
+    [InlineData("RestartSteps=3", "RestartSteps")]
+    [InlineData("PrivatePIDs=yes", "PrivatePIDs")]
+    [InlineData("PrivateUsers=self", "PrivateUsers")]
+    [InlineData("ProtectControlGroups=strict", "ProtectControlGroups")]
+    [InlineData("ProtectHostname=private", "ProtectHostname")]
+    [InlineData("CPUSchedulingPolicy=ext", "CPUSchedulingPolicy")]
+    [InlineData("[Unit]\nFailureAction=soft-reboot", "FailureAction")]
+    [InlineData("[Unit]\nConditionKernelModuleLoaded=loop", "ConditionKernelModuleLoaded")]
+    [InlineData("[Install]\nUpheldBy=a.target", "UpheldBy")]
+    public void A_setting_of_a_later_systemd_is_named_as_ignored_and_is_no_mistake(string lines, string setting)
+    {
+        string text = $"[Service]\nExecStart=/bin/true\n{lines}\n";
+
+        Assert.Empty(_verifier.Verify("a.service", "/a.service", text));
+        Assert.Equal(setting, Assert.Single(_verifier.IgnoredBy("a.service", "/a.service", text)));
+    }
 
     [Fact]
     public void A_name_that_fleet_refuses_is_reported() =>
