@@ -45,7 +45,8 @@ public static class GoNetError
     /// <summary>A server that refuses a TLS handshake closes the connection without a reason.</summary>
     private static string DescribeNoAnswer(Uri endpoint) => endpoint.Scheme switch
     {
-        "https" => "unexpected EOF (if this repeats, the server may need a client certificate that it trusts: see its log)",
+        "https" => "unexpected EOF (if this repeats, the server may need a client certificate that it trusts: see its log. "
+            + "Or the port speaks only gRPC: use a URL of etcd's --listen-client-http-urls)",
         "http" => "unexpected EOF (if this repeats, the port may need https)",
         _ => "unexpected EOF",
     };

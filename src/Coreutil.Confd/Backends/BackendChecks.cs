@@ -96,7 +96,11 @@ internal static class BackendChecks
         }
         else if (SchemeOf(node) is not (null or "http" or "https" or "unix" or "unixs"))
         {
-            throw new ConfdException($"node {NodeAddress.WithoutPassword(node)} has a wrong scheme: begin it with http:// or https://");
+            throw new ConfdException($"{NodeAddress.NameByHost(node)} has a wrong scheme: begin it with http:// or https://");
+        }
+        else if (backend == "consul")
+        {
+            _ = ConsulAddress.Checked(BackendFactory.Endpoint(node, "http"));
         }
     }
 

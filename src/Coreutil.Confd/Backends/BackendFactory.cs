@@ -72,7 +72,8 @@ internal static class BackendFactory
             case "etcdv3":
                 return new EtcdV3Backend(ClientOf(settings, nodes, SchemeOfEtcd(settings), log), time, log.Failed);
             case "consul":
-                var options = OptionsOf(settings, log, [.. nodes.Select(node => Endpoint(node, settings.Scheme))], settings.Username);
+                var endpoints = nodes.Select(node => ConsulAddress.Checked(Endpoint(node, settings.Scheme)));
+                var options = OptionsOf(settings, log, [.. endpoints], settings.Username);
                 return new ConsulBackend(new ConsulNodes(options, new ConsulToken(settings.Environment), time), time, log.Warn);
             case "redis":
                 return new RedisBackend(new RedisNodes(settings, nodes, log.TlsFilesUnusable), settings.Separator, time);
@@ -154,8 +155,8 @@ internal static class BackendFactory
         _ => [],
     };
 
-    private static Uri Endpoint(string node, string scheme) =>
+    public static Uri Endpoint(string node, string scheme) =>
         Uri.TryCreate(node.Contains("://", StringComparison.Ordinal) ? node : $"{scheme}://{node}", UriKind.Absolute, out var uri)
             ? uri
-            : throw new ConfdException($"node {NodeAddress.WithoutPassword(node)} is not a URL");
+            : throw new ConfdException($"{NodeAddress.NameByHost(node)} is not a URL");
 }

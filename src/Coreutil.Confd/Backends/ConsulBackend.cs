@@ -30,7 +30,8 @@ internal sealed class ConsulBackend(ConsulNodes nodes, TimeProvider time, Action
             if (!HasValues(answer, key))
             {
                 // Consul leaves out of a list what the token may not read. The second list covers a right that was granted in between.
-                answer = await IsForbiddenAsync(key.TrimEnd('/'), cancel) ? throw Hidden(key) : await ListAsync(key, cancel);
+                string? refusal = await FindRefusalAsync(key.TrimEnd('/'), cancel);
+                answer = refusal is null ? await ListAsync(key, cancel) : throw Hidden(key, refusal);
             }
 
             pairs.AddRange(answer.Pairs);
@@ -71,10 +72,10 @@ internal sealed class ConsulBackend(ConsulNodes nodes, TimeProvider time, Action
 
     private static string PathOf(string key) => $"/v1/kv/{string.Join('/', key.TrimStart('/').Split('/').Select(Uri.EscapeDataString))}";
 
-    private static ConfdException Hidden(string key)
+    private static ConfdException Hidden(string key, string evidence)
     {
-        string advice = $"set {ConsulToken.Variable} or {ConsulToken.FileVariable} to a token whose policy may read them";
-        return new($"consul: an ACL hides the keys of {key}: {advice}") { MayPass = true };
+        string advice = $"set {ConsulToken.Variable} or {ConsulToken.FileVariable} to a token whose policy may read them by a key_prefix";
+        return new($"consul: an ACL hides the keys of {key}: {advice}. {evidence}") { MayPass = true };
     }
 
     /// <summary>The list for /app also has /apple and folders, and these say nothing about the keys that the resource wants.</summary>
@@ -113,7 +114,7 @@ internal sealed class ConsulBackend(ConsulNodes nodes, TimeProvider time, Action
 
         if (answer.IsFiltered && !HasValues(answer, key))
         {
-            throw Hidden(key);
+            throw Hidden(key, "Consul reports that it has left out keys");
         }
 
         if (answer.IsFiltered && _partlyHidden.TryAdd(key, true))
@@ -125,22 +126,22 @@ internal sealed class ConsulBackend(ConsulNodes nodes, TimeProvider time, Action
     }
 
     /// <summary>
-    /// Consul refuses a request for one name that the token may not read, whether it exists or not. If it treats the key and its folder
-    /// differently, one of them has a rule of its own. A name beside them shows whether that rule grants or denies.
+    /// Consul refuses a request for one name that the token may not read, whether it exists or not. Only a key_prefix covers an arbitrary
+    /// name below the key. The usual key_prefix "app/" leaves out "app" itself, so a refusal of that name counts only if a name beside it
+    /// is readable, which shows a rule that denies the key.
     /// </summary>
-    private async Task<bool> IsForbiddenAsync(string key, CancellationToken cancel)
+    private async Task<string?> FindRefusalAsync(string key, CancellationToken cancel)
     {
-        string beside = key + "-";
-        if (key.Length == 0)
+        string? below = await RefusalOfAsync(key + "/-", cancel);
+        if (below is not null || key.Length == 0)
         {
-            return !await MayReadAsync(beside, cancel);
+            return below;
         }
 
-        bool mayReadKey = await MayReadAsync(key, cancel);
-        bool mayReadFolder = await MayReadAsync(key + "/", cancel);
-        return mayReadKey == mayReadFolder ? !mayReadKey : await MayReadAsync(beside, cancel);
+        string? own = await RefusalOfAsync(key, cancel);
+        return own is not null && await RefusalOfAsync(key + "-", cancel) is null ? own : null;
     }
 
-    private async Task<bool> MayReadAsync(string name, CancellationToken cancel) =>
-        (await nodes.AskAsync(PathOf(name), _patience, cancel)).Refusal is null;
+    private async Task<string?> RefusalOfAsync(string name, CancellationToken cancel) =>
+        (await nodes.AskAsync(PathOf(name), _patience, cancel)).Refusal;
 }

@@ -117,7 +117,8 @@ internal sealed class ConsulNodes(EtcdClientOptions options, ConsulToken token, 
         try
         {
             using var reply = await _clients[number].SendAsync(request, limit.Token);
-            return Read(reply, await reply.Content.ReadAsByteArrayAsync(limit.Token), node);
+            var answer = Read(reply, await reply.Content.ReadAsByteArrayAsync(limit.Token), node);
+            return answer.Refusal is null ? answer : answer with { Refusal = $"{answer.Refusal} from {Show(node)}, asked {token.Origin}" };
         }
         catch (Exception failure) when (failure is HttpRequestException or IOException
             || (failure is OperationCanceledException && !cancel.IsCancellationRequested))

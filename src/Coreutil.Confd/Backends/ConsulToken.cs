@@ -13,6 +13,14 @@ internal sealed class ConsulToken(ImmutableDictionary<string, string> environmen
     private readonly string _token = environment.GetValueOrDefault(Variable) ?? "";
     private readonly string _file = environment.GetValueOrDefault(FileVariable) ?? "";
 
+    /// <summary>Where the token comes from, for a message.</summary>
+    public string Origin => (_file.Length, _token.Trim().Length) switch
+    {
+        (0, 0) => "without a token",
+        (0, _) => $"with the token of {Variable}",
+        _ => $"with the token of {FileVariable} ({_file})",
+    };
+
     /// <summary>Returns the token, which is empty if none is set. The file is read each time, so a renewed token counts at once.</summary>
     public string Read()
     {

@@ -59,13 +59,26 @@ internal sealed class EtcdBackend(IKeysApi keys, TimeProvider time, IDisposable?
     {
         try
         {
-            var listed = await keys.GetAsync(key, new GetOptions(IsRecursive: true, IsSorted: true, IsQuorum: true), cancel);
-            Collect(listed.Node, pairs);
+            Collect(await ListAsync(key, cancel), pairs);
         }
         catch (EtcdException missing) when (mayBeMissing && missing.Error.Code == EtcdErrorCode.KeyNotFound)
         {
             // The key is optional. The template gets no data for it and uses its defaults.
             return;
+        }
+    }
+
+    /// <summary>A role of etcd 3 for /app/* does not cover the key /app. With a last slash, only the keys below it are read.</summary>
+    private async Task<KeyNode> ListAsync(string key, CancellationToken cancel)
+    {
+        var options = new GetOptions(IsRecursive: true, IsSorted: true, IsQuorum: true);
+        try
+        {
+            return (await keys.GetAsync(key, options, cancel)).Node;
+        }
+        catch (EtcdException refused) when (EtcdV3Backend.LacksRight(refused) && !key.EndsWith('/'))
+        {
+            return (await keys.GetAsync(key + "/", options, cancel)).Node;
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.Go;
 using Coreutil.Etcd.Api;
@@ -25,7 +26,7 @@ internal sealed class EtcdV3Backend : IBackend
     {
         try
         {
-            var found = await _gateway.ReadAsync(request.Keys.SelectMany(RangesOf), cancel);
+            var found = await ReadAsync([.. request.Keys.SelectMany(RangesOf)], cancel);
             return [.. found.Select(key => KeyValuePair.Create(GoText.FromBytes(RawText.Encode(key.Key)), GoText.FromBytes(key.Value.Span)))];
         }
         catch (Exception refused) when (refused is EtcdApiException or EtcdUnavailableException or EtcdProtocolException)
@@ -39,5 +40,43 @@ internal sealed class EtcdV3Backend : IBackend
 
     public void Dispose() => _http.Dispose();
 
+    /// <summary>True if etcd 3 has accepted the login, and the user's roles do not cover the request.</summary>
+    public static bool LacksRight(Exception refused) => refused.Message.Contains("etcdserver: permission denied", StringComparison.Ordinal);
+
     private static IEnumerable<KeyRange> RangesOf(string key) => key == "/" ? [KeyRange.Below(key)] : [KeyRange.Only(key), KeyRange.Below(key)];
+
+    /// <summary>A role for /app/* does not cover the key /app, so a refused read is repeated without such single keys.</summary>
+    private async Task<ImmutableArray<StoredKey>> ReadAsync(KeyRange[] ranges, CancellationToken cancel)
+    {
+        try
+        {
+            return await _gateway.ReadAsync(ranges, cancel);
+        }
+        catch (EtcdApiException refused) when (LacksRight(refused))
+        {
+            var needed = new List<KeyRange>();
+            foreach (var range in ranges)
+            {
+                if (range.End is not null || await MayReadAsync(range, cancel))
+                {
+                    needed.Add(range);
+                }
+            }
+
+            return await _gateway.ReadAsync(needed, cancel);
+        }
+    }
+
+    private async Task<bool> MayReadAsync(KeyRange range, CancellationToken cancel)
+    {
+        try
+        {
+            await _gateway.ReadAsync([range], cancel);
+            return true;
+        }
+        catch (EtcdApiException refused) when (LacksRight(refused))
+        {
+            return false;
+        }
+    }
 }

@@ -15,6 +15,9 @@ internal sealed partial record RedisAddress(string Host, int Port, int Database,
     /// <summary>A byte string (<see cref="GoText"/>). Empty for the default user.</summary>
     public string User { get; init; } = "";
 
+    /// <summary>The user, for a message.</summary>
+    public string UserName => User.Length > 0 ? GoText.ToUtf16(User) : "default";
+
     /// <summary>A byte string. Empty for none.</summary>
     public string Password { get; init; } = "";
 
@@ -30,9 +33,13 @@ internal sealed partial record RedisAddress(string Host, int Port, int Database,
         string scheme = parts.Groups["scheme"].Value.ToUpperInvariant();
         int? port = NumberOf(parts.Groups["port"], UsualPort);
         int? database = NumberOf(parts.Groups["database"], 0);
-        if (!parts.Success || scheme is not ("" or "REDIS" or "REDISS") || port is null or > ushort.MaxValue || database is null)
+
+        // The form of StackExchange.Redis. An @ in its password would make the rest of that password the host.
+        bool hasOptions = node.Contains(",password=", StringComparison.OrdinalIgnoreCase);
+        bool isReadable = parts.Success && !hasOptions;
+        if (!isReadable || scheme is not ("" or "REDIS" or "REDISS") || port is null or > ushort.MaxValue || database is null)
         {
-            throw new ConfdException($"node {WithoutSecrets(node)} is not a redis address such as host:6379/0");
+            throw new ConfdException($"{NodeAddress.NameByHost(node)} is not a redis address such as [[user:]password@]host:6379/0");
         }
 
         return new RedisAddress(parts.Groups["host"].Value.Trim('[', ']'), port.Value, database.Value, null)
@@ -50,24 +57,6 @@ internal sealed partial record RedisAddress(string Host, int Port, int Database,
         return Path ?? string.Create(CultureInfo.InvariantCulture, $"{host}:{Port}");
     }
 
-    /// <summary>A faulty URL can also have a password in a query, or in place of the port if the host is missing.</summary>
-    private static string WithoutSecrets(string node)
-    {
-        int query = node.IndexOf('?', StringComparison.Ordinal);
-        if (query < 0 && node.Contains('@', StringComparison.Ordinal))
-        {
-            return NodeAddress.WithoutPassword(node);
-        }
-
-        int scheme = node.IndexOf("://", StringComparison.Ordinal);
-        if (query < 0 && scheme < 0)
-        {
-            return node;
-        }
-
-        return scheme < 0 ? "***" : $"{node[..scheme]}://***";
-    }
-
     private static int? NumberOf(Group digits, int usual)
     {
         if (!digits.Success)
@@ -83,8 +72,8 @@ internal sealed partial record RedisAddress(string Host, int Port, int Database,
 
     /// <summary>The login ends at the last @, because a password may have one. As for redis-cli, a single word is the password.</summary>
     [GeneratedRegex(
-        @"^(?>(?<scheme>[a-zA-Z]+)://|)(?:(?>(?<user>[^:?]*):|)(?<password>[^?]*)@)?"
-        + @"(?<host>\[[^\]@]+\]|[0-9a-fA-F:]+(?=:\d+(?:/|$))|[^:/?@]+)(?::(?<port>\d+))?(?:/(?<database>\d+))?/*$")]
+        @"^(?>(?<scheme>[a-zA-Z]+)://|)(?:(?:(?<user>[^:?]*):)?(?<password>[^?]*)@)?"
+        + @"(?<host>\[[^\]@]+\]|[0-9a-fA-F:]+(?=:\d+(?:/|$))|[\w.-]+)(?::(?<port>\d+))?(?:/(?<database>\d+))?/*$")]
     private static partial Regex Form();
 
     [GeneratedRegex("%[0-9a-fA-F]{2}")]

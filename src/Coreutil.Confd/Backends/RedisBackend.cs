@@ -86,7 +86,8 @@ internal sealed class RedisBackend(RedisNodes nodes, string separator, TimeProvi
 
     private static bool IsFailure(Exception failure) => failure is IOException or RedisException;
 
-    private static string Describe(Exception failure) => failure is OperationCanceledException ? "no answer in time" : failure.Message;
+    private static string Describe(Exception failure) =>
+        failure is OperationCanceledException { InnerException: not RedisException } ? "no answer in time" : failure.Message;
 
     /// <summary>A refusal need not concern the keys, because ACLs limit channels and commands apart from them.</summary>
     private async Task<(RedisConnection? Connection, string? Failure, bool IsRefused)> TrySubscribeAsync(CancellationToken cancel)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Authentication;
 using System.Text;
 using Coreutil.Core.Go;
 using Coreutil.Core.Tls;
@@ -16,7 +17,9 @@ internal sealed class RedisConnection : IDisposable
     private int _end;
     private bool _hasAnswered;
 
-    private RedisConnection(Stream stream) => _stream = stream;
+    private RedisConnection(Stream stream, RedisAddress address) => (_stream, Address) = (stream, address);
+
+    public RedisAddress Address { get; }
 
     /// <summary>Called after each data packet from the server.</summary>
     public Action Heard { get; set; } = () => { };
@@ -25,7 +28,7 @@ internal sealed class RedisConnection : IDisposable
     public static async Task<RedisConnection> ConnectAsync(RedisAddress address, TlsFiles tls, CancellationToken cancel)
     {
         var plain = await OpenAsync(address, cancel);
-        var connection = new RedisConnection(address.UsesTls ? await tls.ConnectAsync(plain, address.Host, cancel) : plain);
+        var connection = new RedisConnection(address.UsesTls ? await SecureAsync(plain, address, tls, cancel) : plain, address);
         try
         {
             await connection.LogInAsync(address, cancel);
@@ -123,6 +126,24 @@ internal sealed class RedisConnection : IDisposable
         }
     }
 
+    /// <summary>A port without TLS takes the handshake for the start of a command, and may wait for its end.</summary>
+    private static async Task<Stream> SecureAsync(Stream plain, RedisAddress address, TlsFiles tls, CancellationToken cancel)
+    {
+        try
+        {
+            return await tls.ConnectAsync(plain, address.Host, cancel);
+        }
+        catch (OperationCanceledException)
+        {
+            var cause = new RedisException($"{address}: no answer to the TLS handshake (if this repeats, the port may not use TLS)");
+            throw new OperationCanceledException(cause.Message, cause, cancel);
+        }
+        catch (Exception failure) when (failure is IOException or AuthenticationException)
+        {
+            throw new IOException($"the TLS handshake failed: {failure.GetBaseException().Message}");
+        }
+    }
+
     private static long Number(string text) =>
         long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number) ? number : throw new RedisException("the answer does not follow redis's protocol");
 
@@ -144,8 +165,7 @@ internal sealed class RedisConnection : IDisposable
         {
             // A server that does not know the command repeats its arguments, and so the password.
             string reason = refusal.Message.Split(", with args")[0];
-            string user = isDefaultUser ? "default" : GoText.ToUtf16(address.User);
-            throw new RedisException($"{address} refuses the login of the user {user}: {reason}");
+            throw new RedisException($"{address} refuses the login of the user {address.UserName}: {reason}");
         }
     }
 

@@ -15,6 +15,19 @@ internal sealed class RedisKeys(RedisConnection connection, string separator)
     /// <param name="cancel">Cancels the reading.</param>
     public async Task<List<KeyValuePair<string, string>>> ReadAsync(string key, CancellationToken cancel)
     {
+        try
+        {
+            return await ReadByTypeAsync(key, cancel);
+        }
+        catch (RedisException refusal) when (refusal.Code == RedisException.NoPermission)
+        {
+            var address = connection.Address;
+            throw new RedisException($"{refusal.Message} (user {address.UserName} at {address}, key {GoText.ToUtf16(key)})", refusal);
+        }
+    }
+
+    private async Task<List<KeyValuePair<string, string>>> ReadByTypeAsync(string key, CancellationToken cancel)
+    {
         string name = NameOf(key);
         switch (await TypeOfAsync(name, cancel))
         {

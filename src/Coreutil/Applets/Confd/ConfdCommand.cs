@@ -40,7 +40,7 @@ internal static class ConfdCommand
             }
 
             CheckKeyring(flags.SecretKeyring(parsed, toml), log);
-            Warn(flags.Warnings(parsed, settings, context), log);
+            Warn(flags.Warnings(parsed, toml, settings, context), log);
             if (flags.AsksForValidation(parsed))
             {
                 return new Validation(settings, toml, log).Run(flags.OfFork.Resource(parsed));

@@ -11,6 +11,8 @@ namespace Coreutil.Applets.Confd;
 /// <summary>The flags of confd 0.6 to 0.16. It combines them with confd.toml and the environment.</summary>
 internal sealed class ConfdFlags
 {
+    private const string UnreadPassword = "-password has no effect without -basic-auth or -username: add -basic-auth to log in to redis";
+
     private readonly Option<string> _backend = Text("backend", "backend to use", "etcd");
     private readonly Option<string[]> _node = List("node", "list of backend nodes", "-n");
     private readonly Option<string> _configDirectory = Text("confdir", "confd conf directory", "/etc/confd");
@@ -27,9 +29,9 @@ internal sealed class ConfdFlags
     private readonly Option<string> _certificate = Text("client-cert", "the client cert");
     private readonly Option<string> _key = Text("client-key", "the client key");
     private readonly Option<string> _authorities = Text("client-ca-keys", "client ca keys");
-    private readonly Option<bool> _basicAuth = Flag("basic-auth", "Use Basic Auth to authenticate (only used with -backend=consul and -backend=etcd)");
+    private readonly Option<bool> _basicAuth = Flag("basic-auth", "Use Basic Auth to authenticate (switches -username and -password on)");
     private readonly Option<string> _username = Text("username", "the username to authenticate as (with -basic-auth, or for redis)");
-    private readonly Option<string> _password = Text("password", "the password to authenticate with (with -basic-auth, or for redis)");
+    private readonly Option<string> _password = Text("password", "the password (with -basic-auth, or with -username for redis)");
     private readonly Option<string[]> _file = List("file", "the YAML file to watch for changes (only used with -backend=file)");
     private readonly Option<string> _filter = Text("filter", "files filter (only used with -backend=file)", "*");
     private readonly Option<string> _scheme = Text("scheme", "the backend URI scheme for nodes retrieved from DNS SRV records (http or https)", "http");
@@ -77,7 +79,7 @@ internal sealed class ConfdFlags
     public bool IsForkForm(ParseResult parsed) => CallWords.BackendOf(WordsOf(parsed)) is not null;
 
     /// <summary>Names the arguments and variables that have no effect in this call.</summary>
-    public IEnumerable<string> Warnings(ParseResult parsed, ConfdSettings settings, AppletContext context)
+    public IEnumerable<string> Warnings(ParseResult parsed, ConfdToml toml, ConfdSettings settings, AppletContext context)
     {
         if (settings.IsForkForm)
         {
@@ -88,9 +90,11 @@ internal sealed class ConfdFlags
         var unread = ForkFlags.Variables(context).Where(set => !set.Flag.StartsWith("client-", StringComparison.Ordinal)
             && !All.Any(option => option.Name == "--" + set.Flag && IsGiven(parsed, option)));
         bool hasUnreadToken = settings.Backend == "consul" && _unused.Any(flag => flag.Name == "--auth-token" && IsGiven(parsed, flag));
+        bool hasUnreadPassword = settings is { Backend: "redis", Password: null } && Pick(parsed, _password, toml.Text("password")) != "";
         return
         [
             .. hasUnreadToken ? [ForkRules.Refusal("auth-token", "-auth-token")] : Array.Empty<string>(),
+            .. hasUnreadPassword ? [UnreadPassword] : Array.Empty<string>(),
             .. WordsOf(parsed).Select(word => $"{CallWords.Describe(word)}, so it has no effect"),
             .. unread.Select(set => ForkRules.NotRead($"the variable {set.Variable}")),
         ];

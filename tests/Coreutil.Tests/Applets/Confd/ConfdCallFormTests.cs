@@ -85,7 +85,7 @@ public sealed class ConfdCallFormTests : IDisposable
     [InlineData("env --config-file @/none", "", "", 1, "/none is missing")]
     [InlineData("-backend env -config-file @/none", "", "", 0, "/none is missing, so only the flags count")]
     [InlineData("redis --username u --scheme https --client-ca-keys ca", "", "", 0, "ca does not exist here")]
-    [InlineData("redis --node redis://u:word@a:x", "", "", 1, "node redis://u:***@a:x is not a redis address")]
+    [InlineData("redis --node redis://u:word@a:x", "", "", 1, "the node with the host a is not a redis address")]
     [InlineData("-backend consul -auth-token t", "", "", 0, "WARNING -auth-token is not supported by this confd: consul takes its token")]
     [InlineData("env", "", "[backend]\nbackend = 'etcd'\nscheme = 'https'\nnodes = ['http://a']", 1, "scheme https has no effect")]
     [InlineData("env", "", "mode = '04755'", 1, "line 5 mode has bits above 0777")]
@@ -95,7 +95,8 @@ public sealed class ConfdCallFormTests : IDisposable
     [InlineData("file", "", "", 1, "backend file needs --file")]
     [InlineData("file --file @/conf.d/a.toml", "", "", 1, "a.toml: yaml: line")]
     [InlineData("file --file @/none", "", "", 0, "/none does not exist here")]
-    [InlineData("etcd --node htp://a", "", "", 1, "node htp://a has a wrong scheme")]
+    [InlineData("etcd --node htp://a", "", "", 1, "the node with the host a has a wrong scheme")]
+    [InlineData("etcd --node htp://u:word@a?token=word", "", "", 1, "the node with the host a has a wrong scheme")]
     [InlineData("env", "", "[backend]\nbackend = 'etcd'\nclient_cert = '/no/cert'", 0, "[backend]: /no/cert does not exist here")]
     [InlineData("-backend env", "", "mode = '0999'", 1, "mode = \"0999\" in line 5 is no octal number")]
     [InlineData("env", "", "mode = 644", 1, "such as mode = \"0644\"")]
@@ -215,7 +216,6 @@ public sealed class ConfdCallFormTests : IDisposable
     [Theory]
     [InlineData("redis --onetime", "redis://:s3cret@")]
     [InlineData("redis --onetime", "u:a/s3cret@")]
-    [InlineData("etcd --validate", "htp://u:s3cret@")]
     public async Task The_log_hides_the_password_of_a_node(string call, string start)
     {
         using var redis = new FakeRedis();

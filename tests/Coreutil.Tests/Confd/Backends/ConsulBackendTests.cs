@@ -116,9 +116,10 @@ public sealed class ConsulBackendTests
         using var backend = Open(server);
         await using var watch = new WatchReader(backend, "/app", _time);
 
+        string asker = status == 403 ? $" from {server.Url.OriginalString}, asked with the token of CONSUL_HTTP_TOKEN" : "";
         foreach (int milliseconds in (int[])[100, 200, 400, 800, 1600, 3200, 5000, 5000])
         {
-            Assert.Equal(BackendChange.Polled(reason), await watch.NextAsync());
+            Assert.Equal(BackendChange.Polled(reason + asker), await watch.NextAsync());
             _ = watch.Next;
             await _time.PassAsync(TimeSpan.FromMilliseconds(milliseconds));
         }

@@ -24,7 +24,10 @@ public sealed class ConsulRightsTests : IDisposable
     [InlineData("/app", "other", "*", "", false)]
     [InlineData("/", "", "*", "", false)]
     [InlineData("/app", "other", "app/*", "token", false)]
-    [InlineData("/app/a", "other", "app/a", "token", false)]
+    [InlineData("/app/a", "other", "app/a*", "token", false)]
+    [InlineData("/app", "app/a", "app/", "", true)]
+    [InlineData("/app", "app/a", "app", "", true)]
+    [InlineData("/app", "app/a", "app app/", "", true)]
     public async Task No_keys_are_an_error_if_an_ACL_may_hide_them(string key, string stored, string rules, string token, bool isHidden)
     {
         var consul = new FakeConsul(Words(stored)) { MayRead = name => Allows(Words(rules), name) };
@@ -40,6 +43,39 @@ public sealed class ConsulRightsTests : IDisposable
         {
             Assert.Empty(await ReadAsync(backend, key));
         }
+    }
+
+    [Theory]
+    [InlineData("OTHER", "without a token")]
+    [InlineData("CONSUL_HTTP_TOKEN", "with the token of CONSUL_HTTP_TOKEN")]
+    [InlineData("CONSUL_HTTP_TOKEN_FILE", "with the token of CONSUL_HTTP_TOKEN_FILE (")]
+    public async Task A_refusal_names_the_node_and_the_origin_of_the_token(string variable, string origin)
+    {
+        await using var server = await LoopbackServer.StartAsync(new FakeConsul { MayRead = _ => false }.AnswerAsync);
+        await File.WriteAllTextAsync(_workshop["token"], "s3cret", TestContext.Current.CancellationToken);
+        using var backend = Open(server, (variable, _workshop["token"]));
+
+        string message = (await Assert.ThrowsAsync<ConfdException>(() => ReadAsync(backend, "/app"))).Message;
+
+        Assert.Contains($"403 (Permission denied) from {server.Url}, asked {origin}", message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("http://127.0.0.1:1/v1/kv/", "has /v1 in its path")]
+    [InlineData("127.0.0.1:1/v1/kv", "has /v1 in its path")]
+    [InlineData("http://u:s3cret@127.0.0.1:1/consul/v1", "has /v1 in its path")]
+    [InlineData("http://127.0.0.1:1?token=s3cret", "has a query")]
+    [InlineData("127.0.0.1:1/?dc=s3cret", "has a query")]
+    [InlineData("127.0.0.1:x?token=s3cret", "is not a URL")]
+    public void A_node_with_the_path_of_the_API_or_a_query_is_refused_by_its_host(string node, string reason)
+    {
+        var settings = _workshop.Settings with { Backend = "consul", Nodes = [node] };
+
+        string message = Assert.Throws<ConfdException>(() => BackendFactory.Open(settings, _workshop, TimeProvider.System)).Message;
+
+        Assert.Contains($"the node with the host 127.0.0.1 {reason}", message, StringComparison.Ordinal);
+        Assert.DoesNotContain("s3cret", message, StringComparison.Ordinal);
+        Assert.Equal(message, Assert.Single(BackendChecks.Validate(settings)).Text);
     }
 
     [Fact]

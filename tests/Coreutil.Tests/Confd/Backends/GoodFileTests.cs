@@ -95,6 +95,29 @@ public sealed class GoodFileTests : IDisposable
     }
 
     [Fact]
+    public async Task A_role_of_etcd_3_for_the_keys_below_a_directory_reads_that_directory()
+    {
+        await using var etcd = await RealEtcd.StartAsync(hasV2: false, "--bcrypt-cost", "4");
+        using var http = etcd.Connect("root", "root");
+        var auth = new GatewayAuth(new Gateway(http));
+        await new GatewayKeys(new Gateway(http), TimeProvider.System).SetAsync("/app/a", "1", new SetOptions(), Cancel);
+        await auth.CreateRoleAsync("reader", Cancel);
+        await auth.GrantAsync(new("reader", ["/app/*"], []), Cancel);
+        await auth.SetUserAsync("reader", "word", Cancel);
+        await auth.GrantRolesAsync("reader", ["reader"], Cancel);
+        await auth.SetUserAsync("root", "root", Cancel);
+        await auth.EnableAsync(Cancel);
+        var reader = _workshop.Settings with { Nodes = [etcd.Url.Authority], Username = "reader", Password = "word", IsOneTime = true };
+
+        foreach (string backend in (string[])["etcd", "etcdv3"])
+        {
+            RunningConfd.Prepare(_workshop, "/app");
+            await using var confd = new RunningConfd(_workshop, reader with { Backend = backend });
+            Assert.Equal((backend, 0, "1"), (backend, await confd.ExitCode.Soon(), _workshop.Read("out")));
+        }
+    }
+
+    [Fact]
     public async Task A_missing_file_or_a_web_page_in_its_place_is_an_error_in_every_mode()
     {
         await AssertKeptAsync(settings => settings with { Backend = "file", Files = [_workshop["keys"]] }, "no such file");

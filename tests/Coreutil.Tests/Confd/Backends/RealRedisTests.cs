@@ -23,6 +23,8 @@ public sealed class RealRedisTests : IDisposable
     [InlineData($"redis --node redis://reader:{EscapedPassword}@NODE/0 --username other --password other")]
     [InlineData($"-backend redis -node redis://reader:{EscapedPassword}@NODE")]
     [InlineData("-backend redis -node redis://:s3cret-of-default@NODE")]
+    [InlineData("-backend redis -node redis://s3cret-of-default@NODE")]
+    [InlineData("-backend redis -node NODE -basic-auth -password s3cret-of-default")]
     [InlineData("redis --node NODE --username open")]
     public async Task A_user_logs_in_by_flags_or_by_the_address(string call)
     {
@@ -37,6 +39,9 @@ public sealed class RealRedisTests : IDisposable
 
     [Theory]
     [InlineData("redis --node NODE", "", "NOAUTH")]
+    [InlineData("-backend redis -node NODE -password s3cret-of-default", "", "-password has no effect without -basic-auth")]
+    [InlineData($"redis --node redis://reader:{EscapedPassword}@NODE", "-mget", "(user reader at 127.0.0.1:")]
+    [InlineData($"redis --node redis://reader:{EscapedPassword}@NODE", "-scan", ", key /app)")]
     [InlineData("redis --node redis://reader:s3cret-but-wrong@NODE", "", "refuses the login of the user reader: WRONGPASS")]
     [InlineData($"redis --node redis://reader:{EscapedPassword}@NODE", "resetkeys ~/other/*", "NOPERM")]
     [InlineData($"redis --node redis://reader:{EscapedPassword}@NODE", "-scan", "NOPERM")]

@@ -65,7 +65,9 @@ public sealed class RedisBackendTests : IDisposable
     [InlineData("a:x")]
     [InlineData("a:1/x")]
     public void Another_address_is_refused(string node) =>
-        Assert.Equal($"node {node} is not a redis address such as host:6379/0", Assert.Throws<ConfdException>(() => RedisAddress.Parse(node)).Message);
+        Assert.Equal(
+            "the node with the host a is not a redis address such as [[user:]password@]host:6379/0",
+            Assert.Throws<ConfdException>(() => RedisAddress.Parse(node)).Message);
 
     [Fact]
     public async Task An_unreachable_node_is_skipped_and_a_refusal_is_reported()

@@ -29,6 +29,7 @@ public sealed class WireTests
     [InlineData("rediss://u%40x:p%3a%FF+%@host", "u@x", "p:\u00ff+%", true)]
     [InlineData("redis://u:a/b@c:d@host/0", "u", "a/b@c:d", false)]
     [InlineData("redis://:\u00e9@host", "", "\u00c3\u00a9", false)]
+    [InlineData("redis://p@host:6379/0", "", "p", false)]
     [InlineData("REDISS://p@host", "", "p", true)]
     public void A_redis_address_may_have_a_login(string node, string user, string password, bool usesTls)
     {
@@ -44,6 +45,11 @@ public sealed class WireTests
     [InlineData("redis://host?password=a@s3cret")]
     [InlineData("host/0?password=s3cret")]
     [InlineData("http://u:s3cret@host")]
+    [InlineData("host:6379,password=s3cret")]
+    [InlineData("host,password=a@s3cret")]
+    [InlineData("host;auth=s3cret")]
+    [InlineData("host:6379 s3cret")]
+    [InlineData("s3cret,1@host:x")]
     public void A_faulty_redis_address_is_refused_without_its_password(string node) =>
         Assert.DoesNotContain("s3cret", Assert.Throws<ConfdException>(() => RedisAddress.Parse(node)).Message, StringComparison.Ordinal);
 
