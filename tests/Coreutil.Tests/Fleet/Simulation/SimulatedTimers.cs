@@ -13,10 +13,8 @@ internal sealed class SimulatedTimers(SteppedTime time, Mistake mistake)
 
     public void SetStamp(string name, DateTimeOffset stamp)
     {
-        if (mistake != Mistake.KeepOwnStamps)
-        {
-            _stamps[name] = stamp;
-        }
+        // A timer rarely returns to a host, so the mistake gives each host a stamp from an earlier stay.
+        _stamps[name] = mistake == Mistake.KeepOwnStamps ? _stamps.GetValueOrDefault(name, stamp - TimeSpan.FromHours(1)) : stamp;
     }
 
     /// <summary>A persistent timer continues at its stamp, and gets one if it has none.</summary>

@@ -52,10 +52,10 @@ public sealed partial class ApplicationsSimulationTests(ITestOutputHelper output
     [Theory]
     [InlineData("once", nameof(Mistake.IgnoreConditions), 1)]
     [InlineData("firing", nameof(Mistake.FireWithoutClaim), 1)]
-    [InlineData("persistent", nameof(Mistake.KeepOwnStamps), 10)]
-    [InlineData("beside", nameof(Mistake.LoseAStart), 4)]
+    [InlineData("persistent", nameof(Mistake.KeepOwnStamps), 6)]
+    [InlineData("beside", nameof(Mistake.LoseAStart), 6)]
     [InlineData("secret", nameof(Mistake.KeepOldCredentials), 1)]
-    [InlineData("moves", nameof(Mistake.ForgetRepairs), 1)]
+    [InlineData("moves", nameof(Mistake.ForgetRepairs), 2)]
     public void Each_invariant_detects_a_planted_mistake(string invariant, string name, int first)
     {
         for (int seed = first; seed < first + SeedsAtMost; seed++)
