@@ -125,7 +125,7 @@ package() {
     need_emulator
     make_sysroot || exit 1
   fi
-  mkdir -p "$out/release"
+  install -d -m 755 "$out/release"
   if [ "$debian_architecture" = arm64 ]; then
     find "$out/release" -type f -name '*arm64*' -delete
   else
