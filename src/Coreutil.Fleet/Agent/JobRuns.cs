@@ -56,7 +56,9 @@ internal sealed class JobRuns(
     {
         if (open.Find(name) is { } run)
         {
-            if (!_requested.Contains(name) && open.HasPermit(name) && !await ends.HasBegunAsync(name, run, cancel))
+            // A job with attempts keeps its permit, so the permit is no proof that it has not run.
+            bool isUnused = !_requested.Contains(name) && !unit.Application.HasAttempts && open.HasPermit(name);
+            if (isUnused && !await ends.HasBegunAsync(name, run, cancel))
             {
                 await LaunchAsync(name, run, cancel);
             }

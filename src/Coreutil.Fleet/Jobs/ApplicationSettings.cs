@@ -30,6 +30,9 @@ public sealed record ApplicationSettings
     /// <summary>The hash of the file without the versions of its secrets, if the unit is a job. Each such file runs once.</summary>
     public string? OnceHash { get; private init; }
 
+    /// <summary>The unit has <c>Restart=</c>, so one run of a job may have several attempts.</summary>
+    public bool HasAttempts { get; private init; }
+
     /// <summary>The schedule of a timer whose firings are claimed in the registry.</summary>
     public TimerSchedule? Schedule { get; private init; }
 
@@ -123,6 +126,7 @@ public sealed record ApplicationSettings
                 Secrets = [.. SecretPins.Read(file).Where(secret => credentials.Contains(secret.Name))],
                 Fetches = TakeAll("Fetch", Values("Fetch").Select(value => value.Replace("\\\n", " ")), FetchItem.Parse, FetchItem.Form),
                 OnceHash = isOnce && type == "service" ? UnitText.HashOf(SecretPins.Remove(file).Serialise()) : null,
+                HasAttempts = file.Value("Service", "Restart") is not (null or "" or "no"),
                 Schedule = isOnce && type == "timer" ? TakeSchedule() : null,
                 CheckRestart = TakeLast("CheckRestartSec", ParseSpan, "a time from 1s to 1h"),
                 MoveAfterRestarts = TakeLast("MoveAfterRestarts", ParseCount, $"a number from 1 to {MostRestarts}"),

@@ -52,8 +52,7 @@ public static partial class LoadedText
 
         // The run itself uses up the permit, because the next start can come before the agent has seen the end. A job with Restart= keeps
         // it, because the unit manager checks the condition at each attempt.
-        bool hasAttempts = options.FindLast(option => option is { Section: "Service", Name: "Restart" })?.Value is not (null or "" or "no");
-        if (settings.IsJob && !hasAttempts)
+        if (settings is { IsJob: true, HasAttempts: false })
         {
             int afterReset = options.FindLastIndex(option => option is { Section: "Service", Name: "ExecStartPre", Value: "" }) + 1;
             options.Insert(afterReset, Service("ExecStartPre", $"-+/bin/rm -f {Quote(paths.Permit)}"));

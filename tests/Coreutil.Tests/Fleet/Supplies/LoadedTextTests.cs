@@ -51,6 +51,16 @@ public sealed class LoadedTextTests
         Assert.Equal(("oneshot", "/state/100%%/a"), (file.Value("Service", "Type"), file.Value("Unit", "ConditionPathExists")));
     }
 
+    [Theory]
+    [InlineData("no", true)]
+    [InlineData("on-failure", false)]
+    public void A_run_uses_up_the_permit_unless_another_attempt_needs_it(string restart, bool isUsedUp)
+    {
+        var file = Parse(Load("a.service", $"[Service]\nRestart={restart}\nExecStart=/bin/true\n\n[X-Fleet]\nOnce=true\n"));
+
+        Assert.Equal(isUsedUp, file.Values("Service", "ExecStartPre").Any());
+    }
+
     [Fact]
     public void A_timer_with_claims_keeps_its_service_and_none_of_its_times()
     {
