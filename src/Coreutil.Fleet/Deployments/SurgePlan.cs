@@ -10,7 +10,6 @@ namespace Coreutil.Fleet.Deployments;
 /// <summary>Names the extra instances of <c>deploy --surge</c>. It refuses one that cannot work, before anything changes.</summary>
 internal static class SurgePlan
 {
-    private const int FirstRevision = 3;
     private const int LowestPort = 1024;
 
     /// <summary>Returns an extra instance for each template whose running instances the steps replace.</summary>
@@ -83,7 +82,7 @@ internal static class SurgePlan
 
     private static string? WhyNotOffered(RegistrySnapshot snapshot, DeployPace pace)
     {
-        if (snapshot.Machines.Values.FirstOrDefault(machine => machine.Revision < FirstRevision) is { } old)
+        if (snapshot.Machines.Values.FirstOrDefault(machine => machine.Revision < ApplicationSettings.Revision) is { } old)
         {
             return $"the fleetd of Machine({old.Id}) is too old for --surge: upgrade it, or deploy without --surge";
         }
