@@ -137,6 +137,13 @@ internal static class FleetJson
         json.WriteString("summary", report.Summary);
         WriteText(json, "failure", report.Failure);
         WriteText(json, "stop", report.Stop);
+        json.WriteStartArray("dependents");
+        foreach (string unit in report.Dependents)
+        {
+            json.WriteStringValue(unit);
+        }
+
+        json.WriteEndArray();
         json.WriteStartArray("machines");
         foreach (var machine in report.Machines)
         {
@@ -166,6 +173,7 @@ internal static class FleetJson
     {
         Failure = Text(root, "failure"),
         Stop = Text(root, "stop"),
+        Dependents = Member(root, "dependents") is { } units ? [.. units.EnumerateArray().Select(unit => unit.GetString() ?? "")] : [],
     };
 
     public static void WriteAbsences(Utf8JsonWriter json, AbsenceReport report)

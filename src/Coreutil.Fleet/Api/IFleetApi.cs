@@ -45,6 +45,9 @@ public sealed record PlacementReport(string UnitName, string? MachineId, string 
     /// </summary>
     public string? Stop { get; init; }
 
+    /// <summary>The other units that stop with this one, because they need it.</summary>
+    public ImmutableArray<string> Dependents { get; init; } = [];
+
     /// <summary>Returns the summary. For a unit without a machine, a line follows for each machine that does not fit.</summary>
     public string Describe() => Summary + string.Concat(
         from machine in Machines

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
@@ -25,7 +26,18 @@ internal static class PlacementReports
             MoveStages.Explain(state, job),
             Drains.Explain(state, job),
         ];
-        return new(job.Name, job.TargetMachine, string.Join("; ", parts.OfType<string>()), machines) { Stop = ExplainStop(state, job) };
+        return new(job.Name, job.TargetMachine, string.Join("; ", parts.OfType<string>()), machines)
+        {
+            Stop = ExplainStop(state, job),
+            Dependents = FindDependents(state, job),
+        };
+    }
+
+    private static ImmutableArray<string> FindDependents(ClusterState state, Job job)
+    {
+        var board = new Board(state);
+        var stops = board.MachinesOf(job).SelectMany(id => board.StopsWith(job, id)).Select(instance => instance.Unit);
+        return [.. stops.Where(unit => unit != job.Name).Distinct().Order(StringComparer.Ordinal)];
     }
 
     /// <summary>Returns what the first machine of the unit waits for that does, or null.</summary>

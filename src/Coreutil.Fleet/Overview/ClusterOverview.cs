@@ -67,9 +67,15 @@ public sealed record OverviewChange(
     bool CanWrite, IEnumerable<MachineRow> OldMachines, IEnumerable<MachineRow> NewMachines, IEnumerable<UnitRow> OldUnits, IEnumerable<UnitRow> NewUnits,
     IReadOnlyDictionary<string, int> Counts, ImmutableArray<ClusterEvent> Events, EtcdHealth? Etcd)
 {
+    /// <inheritdoc cref="ClusterOverview.Deployment"/>
+    public string Deployment { get; init; } = "";
+
     public static OverviewChange Between(ClusterOverview before, ClusterOverview after, bool canWrite) => new(
         canWrite, before.Machines.Except(after.Machines), after.Machines.Except(before.Machines), before.Units.Except(after.Units), after.Units.Except(before.Units),
-        after.Counts, after.Events, after.Etcd);
+        after.Counts, after.Events, after.Etcd)
+    {
+        Deployment = after.Deployment,
+    };
 }
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]

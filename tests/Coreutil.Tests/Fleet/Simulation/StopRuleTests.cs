@@ -159,6 +159,18 @@ public sealed class StopRuleTests : IDisposable
     }
 
     [Fact]
+    public void Why_names_the_units_that_stop_with_a_unit_also_through_another_one()
+    {
+        _fleet.StartOn("m1", Text("v"), "db", "other");
+        _fleet.StartOn("m1", Text("v", "", "\n[Unit]\nRequires=db.service\n"), "w@1");
+        _fleet.StartOn("m1", Text("v", "", Sidekick), "side@1");
+        var registry = _fleet.Registry;
+
+        Assert.Equal(["side@1.service", "w@1.service"], PlacementReports.Of(registry, registry.Jobs["db.service"]).Dependents);
+        Assert.Empty(PlacementReports.Of(registry, registry.Jobs["other.service"]).Dependents);
+    }
+
+    [Fact]
     public void A_drain_says_at_once_that_a_group_would_take_a_whole_service_down()
     {
         _fleet.StartOn("m1", Text("v"), "db");
