@@ -221,6 +221,7 @@ public sealed class FleetDaemon : IAsyncDisposable
             var kept = config with
             {
                 Listen = _opened.Listen,
+                SocketGroup = _opened.SocketGroup,
                 TlsCertFile = _opened.TlsCertFile,
                 TlsKeyFile = _opened.TlsKeyFile,
                 TlsClientCaFile = _opened.TlsClientCaFile,

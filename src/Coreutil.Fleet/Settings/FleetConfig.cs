@@ -74,6 +74,9 @@ public sealed record FleetConfig
     /// <summary>Listening sockets that the service manager passed on (LISTEN_FDS), with their names. They come before <see cref="Listen"/>.</summary>
     public ImmutableArray<(int Descriptor, string Name)> ListenDescriptors { get; init; } = [];
 
+    /// <summary>The group that may use the passed unix sockets, and those of <see cref="Listen"/> that name no group.</summary>
+    public string? SocketGroup { get; init; }
+
     /// <summary>The address where other machines reach this API. Null: the first TCP address of <see cref="Listen"/>.</summary>
     public Uri? AdvertiseApi { get; init; }
 

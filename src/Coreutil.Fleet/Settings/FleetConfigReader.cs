@@ -21,7 +21,7 @@ public static class FleetConfigReader
         "verbosity", "etcd_servers", "etcd_root_socket", "etcd_username", "etcd_password", "etcd_keyfile", "etcd_certfile", "etcd_cafile", "etcd_api", "etcd_key_prefix",
         "etcd_request_timeout", "engine_reconcile_interval", "public_ip", "metadata", "agent_ttl", "units_directory", "systemd_user",
         "token_limit", "disable_engine", "disable_watches", "enable_grpc", "verify_units", "authorized_keys_file",
-        "listen", "advertise_api", "tls_cert_file", "tls_key_file", "tls_client_ca_file",
+        "listen", "socket_group", "advertise_api", "tls_cert_file", "tls_key_file", "tls_client_ca_file",
         "unit_manager", "state_dir", "machine_id", "leave_running", "engine_reschedule_grace", "fence", "fence_margin",
         "docker_endpoint", "memory", "etcd_peers", "secret_key_file", "credentials_dir", "fetch_dir", "fetch_limit",
     ];
@@ -117,6 +117,7 @@ public static class FleetConfigReader
         "disable_watches" => config with { DisableWatches = setting.Boolean() },
         "enable_grpc" or "verify_units" => setting.Boolean() ? config with { IgnoredOptions = config.IgnoredOptions.Add(setting.Option) } : config,
         "authorized_keys_file" => config with { IgnoredOptions = config.IgnoredOptions.Add(setting.Option) },
+        "socket_group" => config with { SocketGroup = setting.Optional() },
         "advertise_api" => config with { AdvertiseApi = setting.Optional() is { } api ? setting.HttpAddress(api) : null },
         "tls_cert_file" => config with { TlsCertFile = setting.Optional() },
         "tls_key_file" => config with { TlsKeyFile = setting.Optional() },

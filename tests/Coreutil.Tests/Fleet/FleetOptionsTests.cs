@@ -33,6 +33,7 @@ public sealed class FleetOptionsTests
         { "verify_units=true", "IgnoredOptions", "verify_units" },
         { "authorized_keys_file=a", "IgnoredOptions", "authorized_keys_file" },
         { "listen=http://127.0.0.1:1", "Listen", "http://127.0.0.1:1/" },
+        { "socket_group=ops", "SocketGroup", "ops" },
         { "advertise_api=http://h:1", "AdvertiseApi", "http://h:1/" },
         { "tls_cert_file=a", "TlsCertFile", "a" },
         { "tls_key_file=a", "TlsKeyFile", "a" },

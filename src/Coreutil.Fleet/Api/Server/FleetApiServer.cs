@@ -62,7 +62,12 @@ internal sealed class FleetApiServer : IAsyncDisposable
             foreach (var address in addresses.Where(address => address.Scheme == "unix"))
             {
                 ListenOptionsText.TryRead(address, out var options);
-                SocketFile.SetRights(address, options);
+                SocketFile.SetRights(address.AbsolutePath, options.Group ?? config.SocketGroup, ModeOf(options, config));
+            }
+
+            foreach (string path in config.SocketGroup is null ? [] : PassedSocket.Of(config).Select(one => one.Path).OfType<string>())
+            {
+                SocketFile.SetRights(path, config.SocketGroup, File.GetUnixFileMode(path) | SocketFile.ForGroup);
             }
 
             return new(server);
@@ -83,6 +88,7 @@ internal sealed class FleetApiServer : IAsyncDisposable
     /// <summary>True if both configurations need the same sockets. A reload can then keep them.</summary>
     public static bool IsSame(FleetConfig one, FleetConfig other) =>
         AddressesOf(one).SequenceEqual(AddressesOf(other)) && one.ListenDescriptors.SequenceEqual(other.ListenDescriptors)
+        && one.SocketGroup == other.SocketGroup
         && (one.TlsCertFile, one.TlsKeyFile, one.TlsClientCaFile) == (other.TlsCertFile, other.TlsKeyFile, other.TlsClientCaFile);
 
     /// <summary>True if the request arrived at a read-only listener.</summary>
@@ -93,6 +99,12 @@ internal sealed class FleetApiServer : IAsyncDisposable
     {
         await _server.StopAsync(new CancellationToken(canceled: true));
         await _server.DisposeAsync();
+    }
+
+    private static UnixFileMode? ModeOf(ListenOptionsText options, FleetConfig config)
+    {
+        bool isShared = options.Group is null && config.SocketGroup is not null;
+        return options.Mode ?? (isShared ? SocketFile.ForGroup : null);
     }
 
     private static Uri[] AddressesOf(FleetConfig config) =>

@@ -12,15 +12,17 @@ internal readonly record struct PassedSocket(int Descriptor, string Name)
     public bool IsReadOnly => Name.Contains("readonly", StringComparison.Ordinal);
 
     /// <summary>Null for a unix socket.</summary>
-    public IPEndPoint? Address
-    {
-        get
-        {
-            using var handle = new SafeSocketHandle(Descriptor, ownsHandle: false);
-            using var socket = new Socket(handle);
-            return socket.LocalEndPoint as IPEndPoint;
-        }
-    }
+    public IPEndPoint? Address => ReadEndPoint() as IPEndPoint;
+
+    /// <summary>The file of a unix socket. Null for any other socket, and for an abstract one.</summary>
+    public string? Path => (ReadEndPoint() as UnixDomainSocketEndPoint)?.ToString() is ['/', ..] path ? path : null;
 
     public static IEnumerable<PassedSocket> Of(FleetConfig config) => config.ListenDescriptors.Select(socket => new PassedSocket(socket.Descriptor, socket.Name));
+
+    private EndPoint? ReadEndPoint()
+    {
+        using var handle = new SafeSocketHandle(Descriptor, ownsHandle: false);
+        using var socket = new Socket(handle);
+        return socket.LocalEndPoint;
+    }
 }

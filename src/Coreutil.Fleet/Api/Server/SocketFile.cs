@@ -10,6 +10,9 @@ namespace Coreutil.Fleet.Api.Server;
 /// <summary>Prepares the file of a unix socket: removes a stale file before listening, and sets the permissions afterwards.</summary>
 internal static class SocketFile
 {
+    /// <summary>The mode of a socket that its owner and its group may use.</summary>
+    public const UnixFileMode ForGroup = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
+
     private const uint SameOwner = uint.MaxValue;
 
     /// <summary>Removes the socket file that a killed process left. It keeps the file if another process answers on it.</summary>
@@ -29,17 +32,16 @@ internal static class SocketFile
     }
 
     /// <exception cref="FleetStartException">The group does not exist, or this process may not assign the file to it.</exception>
-    public static void SetRights(Uri address, ListenOptionsText options)
+    public static void SetRights(string path, string? group, UnixFileMode? mode)
     {
-        if (options.Group is { } group
-            && LibC.ChangeOwner(LibC.WorkingDirectory, address.AbsolutePath, SameOwner, GroupOf(group, address), flags: 0) != 0)
+        if (group is not null && LibC.ChangeOwner(LibC.WorkingDirectory, path, SameOwner, GroupOf(group, path), flags: 0) != 0)
         {
-            throw new FleetStartException($"cannot give {address.AbsolutePath} to the group {group}: {Marshal.GetLastPInvokeErrorMessage()}");
+            throw new FleetStartException($"cannot give {path} to the group {group}: {Marshal.GetLastPInvokeErrorMessage()}");
         }
 
-        if (options.Mode is { } mode)
+        if (mode is not null)
         {
-            File.SetUnixFileMode(address.AbsolutePath, mode);
+            File.SetUnixFileMode(path, mode.Value);
         }
     }
 
@@ -50,10 +52,11 @@ internal static class SocketFile
         return copy >= 0 ? copy : throw new FleetStartException($"cannot use descriptor {descriptor} of the service manager: {Marshal.GetLastPInvokeErrorMessage()}");
     }
 
-    private static uint GroupOf(string name, Uri address)
+    private static uint GroupOf(string name, string path)
     {
         const string Database = "/etc/group";
         return UserDatabase.TryFindId(Database, name)
-            ?? throw new FleetStartException($"listen: {address.OriginalString} names the group {name}, which is not in {Database}");
+            ?? throw new FleetStartException(
+                $"cannot give {path} to the group {name}, which is not in {Database}: add it, or correct listen or socket_group");
     }
 }

@@ -62,6 +62,7 @@ internal sealed class FleetdFlags
         "disable_engine" => "Never take the engine's lease (default: false)",
         "disable_watches" => "List the registry regularly, and do not watch it (default: false)",
         "listen" => "The addresses of the API, separated by commas (default: unix:///var/run/fleet.sock)",
+        "socket_group" => "The group that may use the unix sockets of the API, and thereby is root on all machines",
         "advertise_api" => "The address of this API for other machines (default: the first TCP address of listen)",
         "tls_cert_file" => "The certificate of the API for https",
         "tls_key_file" => "The key of the certificate for https",
