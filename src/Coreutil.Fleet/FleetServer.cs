@@ -30,6 +30,7 @@ public sealed class FleetServer : IAsyncDisposable
     private readonly MachineForwarder _forwarder;
     private readonly FleetApi _api;
     private readonly EventRecorder _events;
+    private readonly HostRecorder _hosts;
 
     // The loops that follow the members of etcd.
     private readonly List<Func<CancellationToken, Task>> _memberLoops = [];
@@ -55,6 +56,7 @@ public sealed class FleetServer : IAsyncDisposable
 
         // EngineLease.IsHeld does not fit here, because it is false during each renewal.
         _events = new(registry, keys, new(config.EtcdKeyPrefix), () => Metrics.Current.LeaderSince > 0, _id, time, log);
+        _hosts = new(registry, keys, new(config.EtcdKeyPrefix), () => Metrics.Current.LeaderSince > 0, time);
         var hosts = new MemberHosts(_http, keys, new(config.EtcdKeyPrefix));
         _memberLoops.Add(cancel => hosts.RunAsync(_member.Registered, ReadMachine, time, cancel));
         if (config.EtcdPeers)
@@ -220,6 +222,7 @@ public sealed class FleetServer : IAsyncDisposable
     {
         using var together = CancellationTokenSource.CreateLinkedTokenSource(stop);
         List<Task> parts = [_watching, .. _member.Run(together.Token), _containers.RunAsync(together.Token), _events.RunAsync(together.Token)];
+        parts.Add(_hosts.RunAsync(together.Token));
         parts.AddRange(_memberLoops.Select(run => run(together.Token)));
 
         // No part ends by itself. The first one that ends has failed, or all parts were cancelled.

@@ -9,9 +9,8 @@ internal static class Absences
 {
     public static AbsenceReport Of(RegistrySnapshot snapshot)
     {
-        var lost = snapshot.LostMachines
-            .Select(id => (Id: id, snapshot.Absent.GetValueOrDefault(id)?.LastSight))
-            .Select(machine => new LostMachine(machine.Id, machine.LastSight?.PublicIp, machine.LastSight?.Time));
+        string[] lost = [.. snapshot.LostMachines];
+        var away = snapshot.Hosts.Keys.Where(id => !snapshot.Machines.ContainsKey(id)).Except(lost);
 
         var homeless = snapshot.Jobs.Values.Where(job => job is { IsGlobal: false, TargetMachine: null } && job.TargetState != TargetState.Inactive).ToArray();
         var reasons = homeless.Length == 0 ? [] : Schedule.Decide(ClusterState.Of(snapshot)).OfType<Decision.Wait>()
@@ -19,9 +18,17 @@ internal static class Absences
         var stuck = snapshot.Jobs.Values
             .Where(job => job is { Requirements.IsSticky: true, TargetMachine: { } id } && !snapshot.Machines.ContainsKey(id) && !snapshot.StatesByUnit.ContainsKey(job.Name))
             .Select(job => new WaitingUnit(job.Name, Schedule.WhyStuck(job.TargetMachine!)));
-        return new([.. lost], [.. homeless.Select(job => new WaitingUnit(job.Name, reasons.GetValueOrDefault(job.Name, Schedule.NotYet))), .. stuck])
+        var waiting = homeless.Select(job => new WaitingUnit(job.Name, reasons.GetValueOrDefault(job.Name, Schedule.NotYet)));
+        return new([.. lost.Select(id => Describe(snapshot, id))], [.. waiting, .. stuck])
         {
             Drained = [.. snapshot.Drained],
+            Away = [.. away.Select(id => Describe(snapshot, id))],
         };
+    }
+
+    private static LostMachine Describe(RegistrySnapshot snapshot, string id)
+    {
+        var (address, name) = snapshot.HostOf(id);
+        return new(id, address.Length > 0 ? address : null, snapshot.Absent.GetValueOrDefault(id)?.LastSight?.Time, name);
     }
 }

@@ -66,6 +66,7 @@ internal static class FleetJson
         }
 
         WriteText(json, "primaryIP", machine.PublicIp);
+        WriteText(json, "x-name", machine.HostName);
         json.WriteEndObject();
     }
 
@@ -179,21 +180,7 @@ internal static class FleetJson
     public static void WriteAbsences(Utf8JsonWriter json, AbsenceReport report)
     {
         json.WriteStartObject();
-        json.WriteStartArray("machines");
-        foreach (var machine in report.Machines)
-        {
-            json.WriteStartObject();
-            json.WriteString("id", machine.Id);
-            WriteText(json, "primaryIP", machine.PrimaryIp);
-            if (machine.LastSeen is { } time)
-            {
-                json.WriteString("lastSeen", time);
-            }
-
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
+        WriteAbsent(json, "machines", report.Machines);
         json.WriteStartArray("units");
         foreach (var unit in report.Units)
         {
@@ -210,18 +197,50 @@ internal static class FleetJson
             JsonSerializer.Serialize(json, report.Drained, OperationsApiJson.Default.ImmutableArrayString);
         }
 
+        if (!report.Away.IsEmpty)
+        {
+            WriteAbsent(json, "away", report.Away);
+        }
+
         json.WriteEndObject();
     }
 
     public static AbsenceReport ReadAbsences(JsonElement root) => new(
-        [.. Items(root, "machines").Select(machine => new LostMachine(
-            Text(machine, "id") ?? "", Text(machine, "primaryIP"), Member(machine, "lastSeen")?.GetDateTimeOffset()))],
+        [.. Items(root, "machines").Select(ReadAbsent)],
         [.. Items(root, "units").Select(unit => new WaitingUnit(Text(unit, "name") ?? "", Text(unit, "reason") ?? ""))])
     {
         Drained = Member(root, "drained")?.Deserialize(OperationsApiJson.Default.ImmutableArrayString) ?? [],
+        Away = [.. Items(root, "away").Select(ReadAbsent)],
     };
 
-    private static JsonElement.ArrayEnumerator Items(JsonElement root, string name) => Member(root, name) is { ValueKind: JsonValueKind.Array } array ? array.EnumerateArray() : default;
+    private static void WriteAbsent(Utf8JsonWriter json, string member, ImmutableArray<LostMachine> machines)
+    {
+        json.WriteStartArray(member);
+        foreach (var machine in machines)
+        {
+            json.WriteStartObject();
+            json.WriteString("id", machine.Id);
+            WriteText(json, "primaryIP", machine.PrimaryIp);
+            WriteText(json, "name", machine.Name);
+            if (machine.LastSeen is { } time)
+            {
+                json.WriteString("lastSeen", time);
+            }
+
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+    }
+
+    private static LostMachine ReadAbsent(JsonElement machine) => new(
+        Text(machine, "id") ?? "",
+        Text(machine, "primaryIP"),
+        Member(machine, "lastSeen")?.GetDateTimeOffset(),
+        ForeignName.Clean(Text(machine, "name")));
+
+    private static JsonElement[] Items(JsonElement root, string name) =>
+        Member(root, name) is { ValueKind: JsonValueKind.Array } array ? [.. array.EnumerateArray()] : [];
 
     /// <exception cref="JsonException">The body is not a unit.</exception>
     public static UnitBody ReadUnit(JsonElement root)

@@ -14,7 +14,11 @@ public sealed record UnitEntry(string Name, string? CurrentState, string Desired
     public UnitFile File => new(Options);
 }
 
-public sealed record MachineEntry(string Id, string? PrimaryIp, ImmutableSortedDictionary<string, string> Metadata);
+public sealed record MachineEntry(string Id, string? PrimaryIp, ImmutableSortedDictionary<string, string> Metadata)
+{
+    /// <summary>The host name. Empty if the machine does not report it.</summary>
+    public string Name { get; init; } = "";
+}
 
 public sealed record UnitStateEntry(string Name, string MachineId, string Hash, string LoadState, string ActiveState, string SubState)
 {
@@ -62,12 +66,16 @@ public sealed record AbsenceReport(ImmutableArray<LostMachine> Machines, Immutab
 {
     /// <summary>The IDs of the machines that take no units.</summary>
     public ImmutableArray<string> Drained { get; init; } = [];
+
+    /// <summary>Machines that have left or were forgotten, while the registry still knows their hosts.</summary>
+    public ImmutableArray<LostMachine> Away { get; init; } = [];
 }
 
 /// <param name="Id">The machine's ID.</param>
 /// <param name="PrimaryIp">Null if it is no longer known.</param>
 /// <param name="LastSeen">Null until an engine has noticed the loss.</param>
-public sealed record LostMachine(string Id, string? PrimaryIp, DateTimeOffset? LastSeen);
+/// <param name="Name">The host name. Empty if it is not known.</param>
+public sealed record LostMachine(string Id, string? PrimaryIp, DateTimeOffset? LastSeen, string Name = "");
 
 public sealed record WaitingUnit(string Name, string Reason);
 

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using Coreutil.Core.Files;
@@ -19,12 +20,15 @@ public static class LocalMachine
         Instance = instance,
         Id = config.MachineId ?? ReadId(),
         PublicIp = config.PublicIp ?? FindAddress(),
+        HostName = ReadHostName(),
         Metadata = config.Metadata,
         Memory = config.Memory ?? ReadMemory(),
         Cpus = Environment.ProcessorCount,
         IsEngineDisabled = config.DisableEngine,
         Version = FleetVersion.Current,
     };
+
+    internal static string ReadHostName() => ForeignName.Clean(Dns.GetHostName());
 
     // The runtime's own figure would be the limit of fleetd's control group.
     private static ulong ReadMemory() =>

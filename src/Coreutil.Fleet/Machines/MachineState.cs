@@ -11,6 +11,9 @@ public sealed record MachineState
 
     public string PublicIp { get; init; } = "";
 
+    /// <summary>Empty if the machine does not report it. Several machines may have the same name.</summary>
+    public string HostName { get; init; } = "";
+
     public ImmutableSortedDictionary<string, string> Metadata { get; init; } = NoMetadata;
 
     /// <summary>The bytes that units can reserve. Zero if the machine does not report them.</summary>

@@ -21,7 +21,9 @@ public sealed record ClusterOverview(ImmutableArray<MachineRow> Machines, Immuta
         UnitRow.States.Select(state => KeyValuePair.Create(state, Units.Count(unit => unit.CountsAs(state)))).Prepend(new("wanted", Units.Count(unit => unit.IsWanted))));
 }
 
-public sealed record MachineRow(string Id, string Ip, string State, int Wanted, int Running, string Metadata, DateTimeOffset? LastSeen)
+/// <param name="Name">The host name.</param>
+public sealed record MachineRow(
+    string Id, string Ip, string State, int Wanted, int Running, string Metadata, DateTimeOffset? LastSeen, string Name = "")
 {
     public const string Up = "up";
     public const string Drained = "drained";

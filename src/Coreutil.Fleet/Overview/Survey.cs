@@ -9,6 +9,8 @@ namespace Coreutil.Fleet.Overview;
 /// <summary>Computes the overview from the registry.</summary>
 internal static class Survey
 {
+    public static ClusterOverview Of(RegistrySnapshot snapshot, EtcdHealth etcd) => WithEtcd(Of(snapshot), etcd, snapshot);
+
     public static ClusterOverview Of(RegistrySnapshot snapshot)
     {
         var rows = RowsOf(snapshot);
@@ -39,14 +41,15 @@ internal static class Survey
     /// Adds the members of etcd, and shows the machine of a member as away if its fleetd is missing. A machine that vanished together with
     /// its member stays lost, because nothing shows that its host still runs.
     /// </summary>
-    public static ClusterOverview WithEtcd(ClusterOverview overview, EtcdHealth etcd)
+    private static ClusterOverview WithEtcd(ClusterOverview overview, EtcdHealth etcd, RegistrySnapshot snapshot)
     {
         var machines = overview.Machines.ToImmutableSortedDictionary(machine => machine.Id, machine => machine, StringComparer.Ordinal);
         foreach (var member in etcd.Members.Where(member => member.Machine.Length > 0))
         {
             if (!machines.TryGetValue(member.Machine, out var machine))
             {
-                machines = machines.Add(member.Machine, new(member.Machine, member.Address, MachineRow.Away, 0, 0, "", null));
+                string name = snapshot.HostOf(member.Machine).Name;
+                machines = machines.Add(member.Machine, new(member.Machine, member.Address, MachineRow.Away, 0, 0, "", null, name));
             }
             else if (machine.State == MachineRow.Lost && member.State == MemberRow.Healthy)
             {
@@ -67,10 +70,14 @@ internal static class Survey
             state = MachineRow.Away;
         }
 
-        var sight = snapshot.Absent.GetValueOrDefault(id)?.LastSight;
-        return snapshot.Machines.TryGetValue(id, out var machine)
-            ? new(id, machine.PublicIp, state, wanted, running, string.Join(',', machine.Metadata.Select(pair => $"{pair.Key}={pair.Value}")), null)
-            : new(id, sight?.PublicIp ?? "", MachineRow.Lost, wanted, running, "", sight?.Time);
+        var (address, name) = snapshot.HostOf(id);
+        if (!snapshot.Machines.TryGetValue(id, out var machine))
+        {
+            return new(id, address, MachineRow.Lost, wanted, running, "", snapshot.Absent.GetValueOrDefault(id)?.LastSight?.Time, name);
+        }
+
+        string metadata = string.Join(',', machine.Metadata.Select(pair => $"{pair.Key}={pair.Value}"));
+        return new(id, address, state, wanted, running, metadata, null, name);
     }
 
     private static IEnumerable<UnitRow> UnitsOf(RegistrySnapshot snapshot, HashSet<string> lost)

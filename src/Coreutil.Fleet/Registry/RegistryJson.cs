@@ -25,6 +25,7 @@ internal static class RegistryJson
     private const string LeavingMember = "x-leaving";
     private const string StartMember = "x-start";
     private const string FailuresMember = "x-failures";
+    private const string HostNameMember = "x-hostname";
     private const string KeyMember = "x-secret-key";
     private const string TextMember = "x-text";
     private static readonly JsonWriterOptions _options = new() { Encoder = GoJsonEncoder.Instance };
@@ -43,6 +44,11 @@ internal static class RegistryJson
         {
             json.WriteString(InstanceMember, machine.Instance);
             json.WriteNumber(RevisionMember, machine.Revision);
+        }
+
+        if (machine.HostName.Length > 0)
+        {
+            json.WriteString(HostNameMember, machine.HostName);
         }
 
         if (machine.SecretKeyId is { } keyId)
@@ -66,6 +72,7 @@ internal static class RegistryJson
     {
         Id = id,
         PublicIp = Text(root, "PublicIP") ?? "",
+        HostName = ForeignName.Clean(Text(root, HostNameMember)),
         Metadata = ReadPairs(root, "Metadata"),
         IsEngineDisabled = root.TryGetProperty("Capabilities", out var capabilities) && capabilities.ValueKind == JsonValueKind.Object
             && capabilities.TryGetProperty("DISABLE_ENGINE", out var disabled) && disabled.ValueKind == JsonValueKind.True,
@@ -174,6 +181,15 @@ internal static class RegistryJson
 
     public static LastSight? ReadLastSight(string text) =>
         Read(text, root => new LastSight(root.GetProperty("lastSeen").GetDateTimeOffset(), Text(root, "publicIP") ?? ""));
+
+    public static string WriteHost(KnownHost host) => Write(json =>
+    {
+        json.WriteString("publicIP", host.PublicIp);
+        json.WriteString("hostName", host.Name);
+    });
+
+    public static KnownHost? ReadHost(string text) =>
+        Read(text, root => new KnownHost(Text(root, "publicIP") ?? "", ForeignName.Clean(Text(root, "hostName"))));
 
     public static string WriteLease(string machineId, int version, RegistryLayout? layout) => Write(json =>
     {

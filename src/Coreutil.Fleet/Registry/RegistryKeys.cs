@@ -61,6 +61,12 @@ public sealed class RegistryKeys(string prefix)
     /// <summary>One slot in the ring of recent events.</summary>
     public string Events(ulong slot) => $"{Root}/x-events/{slot}";
 
+    /// <summary>
+    /// The last address and host name of a machine. It is not in the machine's directory, because an earlier release would show a machine
+    /// with an unknown key there as lost for ever.
+    /// </summary>
+    public string Host(string machineId) => $"{Root}/x-hosts/{machineId}";
+
     public string Members => $"{Root}/x-members";
 
     /// <summary>The ID of the machine on the host of an etcd member. It stays when the machine leaves.</summary>

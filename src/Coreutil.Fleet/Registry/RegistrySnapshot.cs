@@ -16,6 +16,12 @@ public sealed record RegistrySnapshot
     /// <summary>Machines that do not answer but still have keys.</summary>
     public ImmutableSortedDictionary<string, AbsentMachine> Absent { get; init; } = Sorted<AbsentMachine>();
 
+    /// <summary>The last address and host name of each machine, also of those that are absent.</summary>
+    public ImmutableSortedDictionary<string, KnownHost> Hosts { get; init; } = Sorted<KnownHost>();
+
+    /// <summary>The ID of the machine on the host of each etcd member.</summary>
+    public ImmutableSortedDictionary<string, string> MemberMachines { get; init; } = Sorted<string>();
+
     public ImmutableSortedDictionary<string, Job> Jobs { get; init; } = Sorted<Job>();
 
     /// <summary>Jobs with invalid keys, by name, with the fault.</summary>
@@ -78,6 +84,19 @@ public sealed record RegistrySnapshot
 
     /// <summary>Returns the version that a new unit gets, or null if the secret is not set.</summary>
     public SecretVersion? CurrentSecret(string name) => Secrets.GetValueOrDefault(name)?.Current;
+
+    /// <summary>Returns what is known of the host of a present or an absent machine.</summary>
+    public KnownHost HostOf(string id)
+    {
+        if (Machines.TryGetValue(id, out var machine))
+        {
+            return new(machine.PublicIp, machine.HostName);
+        }
+
+        // An engine of an earlier release records only the last sight, so that can be the newer address.
+        var recorded = Hosts.GetValueOrDefault(id) ?? new("", "");
+        return Absent.GetValueOrDefault(id)?.LastSight is { } sight ? recorded with { PublicIp = sight.PublicIp } : recorded;
+    }
 
     public IEnumerable<PublishedState> StatesOf(string unit) => StatesByUnit.TryGetValue(unit, out var states) ? states.Values : [];
 
@@ -144,6 +163,9 @@ public sealed record AbsentMachine(bool IsGone, bool HasNotes, TimeSpan Hold = d
     /// <summary>Null until an engine has noticed the loss.</summary>
     public LastSight? LastSight { get; init; }
 }
+
+/// <summary>The address and the host name of a machine. An unknown text is empty.</summary>
+public sealed record KnownHost(string PublicIp, string Name);
 
 /// <summary>When and where a vanished machine was last seen.</summary>
 public sealed record LastSight(DateTimeOffset Time, string PublicIp);

@@ -128,6 +128,8 @@ internal sealed class RegistryView
 
         var machines = _snapshot.Machines.ToBuilder();
         var absent = _snapshot.Absent.ToBuilder();
+        var hosts = _snapshot.Hosts.ToBuilder();
+        var members = _snapshot.MemberMachines.ToBuilder();
         var jobs = _snapshot.Jobs.ToBuilder();
         var broken = _snapshot.BrokenJobs.ToBuilder();
         var states = _snapshot.StatesByUnit.ToBuilder();
@@ -148,6 +150,12 @@ internal sealed class RegistryView
                     var machine = ReadMachine(branch.Name, leaves);
                     Put(machines, branch.Name, machine);
                     Put(absent, branch.Name, machine is null ? ReadAbsent(branch.Name, leaves) : null);
+                    break;
+                case "x-hosts":
+                    Put(hosts, branch.Name, leaves.TryGetValue("", out var host) ? RegistryJson.ReadHost(host.Value) : null);
+                    break;
+                case "x-members":
+                    Put(members, branch.Name, leaves.GetValueOrDefault("").Value);
                     break;
                 case "job":
                     var (job, fault) = ReadJob(branch.Name, leaves);
@@ -202,6 +210,8 @@ internal sealed class RegistryView
         {
             Machines = machines.ToImmutable(),
             Absent = absent.ToImmutable(),
+            Hosts = hosts.ToImmutable(),
+            MemberMachines = members.ToImmutable(),
             Jobs = jobs.ToImmutable(),
             BrokenJobs = broken.ToImmutable(),
             StatesByUnit = states.ToImmutable(),

@@ -9,6 +9,7 @@ using Coreutil.Core.Net;
 using Coreutil.Core.Tls;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Containers;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units;
@@ -61,8 +62,7 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
     }
 
     public async Task<ImmutableArray<MachineEntry>> ListMachinesAsync(CancellationToken cancel) =>
-        await ListAsync("machines", "machines", machine => new MachineEntry(
-            Text(machine, "id"), machine.TryGetProperty("primaryIP", out var ip) ? ip.GetString() : null, ReadMetadata(machine)), cancel);
+        await ListAsync("machines", "machines", ReadMachine, cancel);
 
     public async Task<ImmutableArray<UnitEntry>> ListUnitsAsync(CancellationToken cancel) => await ListAsync("units", "units", ReadUnit, cancel);
 
@@ -309,6 +309,12 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
 
         throw new FleetApiException($"googleapi: got HTTP response code {code} with body: {System.Text.Encoding.UTF8.GetString(body)}");
     }
+
+    private static MachineEntry ReadMachine(JsonElement machine) =>
+        new(Text(machine, "id"), machine.TryGetProperty("primaryIP", out var ip) ? ip.GetString() : null, ReadMetadata(machine))
+        {
+            Name = ForeignName.Clean(Text(machine, "x-name")),
+        };
 
     private static UnitEntry ReadUnit(JsonElement unit) => new(
         Text(unit, "name"),

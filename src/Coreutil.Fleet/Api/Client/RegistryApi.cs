@@ -66,7 +66,8 @@ public sealed class RegistryApi : IFleetApi, IDisposable
         (await ReadAsync(cancel)).Machines.Values.Select(machine => Version.TryParse(machine.Version.Split('+', '-')[0], out var version) ? version : null).Max();
 
     public async Task<ImmutableArray<MachineEntry>> ListMachinesAsync(CancellationToken cancel) =>
-        [.. (await ReadAsync(cancel)).Machines.Values.Select(machine => new MachineEntry(machine.Id, machine.PublicIp, machine.Metadata))];
+        [.. (await ReadAsync(cancel)).Machines.Values.Select(
+            machine => new MachineEntry(machine.Id, machine.PublicIp, machine.Metadata) { Name = machine.HostName })];
 
     public async Task<ImmutableArray<UnitEntry>> ListUnitsAsync(CancellationToken cancel)
     {
@@ -133,7 +134,7 @@ public sealed class RegistryApi : IFleetApi, IDisposable
     }
 
     public async Task<ClusterOverview?> ReadOverviewAsync(CancellationToken cancel) =>
-        Survey.WithEtcd(Survey.Of(await ReadAsync(cancel)), await _etcd.ReadAsync(cancel));
+        Survey.Of(await ReadAsync(cancel), await _etcd.ReadAsync(cancel));
 
     public async Task<Availability?> ReadAvailabilityAsync(CancellationToken cancel) => Availability.Of(await ReadAsync(cancel));
 

@@ -69,7 +69,7 @@ internal sealed class OverviewHandler(
             if (_known is not { } known || known.Overview.Etcd != health
                 || (known.Version != registry.Version && time.GetElapsedTime(known.Stamp) >= age))
             {
-                _known = known = (registry.Version, Survey.WithEtcd(Survey.Of(registry.Snapshot), health), time.GetTimestamp());
+                _known = known = (registry.Version, Survey.Of(registry.Snapshot, health), time.GetTimestamp());
             }
 
             return (known.Version, known.Overview);

@@ -24,7 +24,7 @@ public sealed class StatusOverviewTests
     public async Task Members_that_need_attention_and_machines_that_are_away_are_named()
     {
         var etcd = EtcdHealth.Of([new("a1", "n1", "10.0.0.1", "", "healthy", ""), new("b2", "n2", "10.0.0.2", "m2", "unhealthy", "full")]);
-        var api = new FakeFleetApi { Overview = Survey.WithEtcd(new([], [], []), etcd) };
+        var api = new FakeFleetApi { Overview = Survey.Of(RegistrySnapshot.Empty, etcd) };
 
         Assert.Equal(0, await StatusOverview.PrintAsync(api, _screen.Context, isJson: false, TestContext.Current.CancellationToken));
         Assert.StartsWith("Machines: 0 up, 0 lost, 1 away\n", _screen.Output, StringComparison.Ordinal);

@@ -99,9 +99,9 @@ public sealed class SurveyTests
     public void The_machine_of_a_member_is_away_without_its_fleetd(string machine, string health, string machines)
     {
         var snapshot = Snapshot(Fleets.Job("a.service", "m9"));
-        var overview = Survey.Of(snapshot with { Machines = snapshot.Machines.RemoveRange(["m2", "m3"]) });
+        snapshot = snapshot with { Machines = snapshot.Machines.RemoveRange(["m2", "m3"]) };
 
-        overview = Survey.WithEtcd(overview, EtcdHealth.Of([new("1", "n", "10.0.0.8", machine, health, "")]));
+        var overview = Survey.Of(snapshot, EtcdHealth.Of([new("1", "n", "10.0.0.8", machine, health, "")]));
 
         Assert.Equal(machines, string.Join(", ", overview.Machines.Select(row => $"{row.Id} {row.State}")));
     }

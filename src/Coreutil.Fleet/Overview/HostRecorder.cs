@@ -1,0 +1,76 @@
+using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Fleet.Overview;
+
+/// <summary>
+/// Copies the address and the host name of each machine into a key without a time to live, while this machine leads. The machine's own
+/// object expires, and no engine sees that if the leader is lost too, or if the registry comes from a backup.
+/// </summary>
+internal sealed class HostRecorder(IRegistry registry, IKeysApi keys, RegistryKeys paths, Func<bool> isLeader, TimeProvider time)
+{
+    /// <summary>How long a record stays after the last other key that names its machine.</summary>
+    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
+
+    private static readonly TimeSpan _pause = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan _patrol = TimeSpan.FromMinutes(1);
+    private Dictionary<string, long> _uselessSince = [];
+
+    public async Task RunAsync(CancellationToken cancel)
+    {
+        for (; ; )
+        {
+            long seen = registry.Version;
+            try
+            {
+                await RecordAsync(cancel);
+            }
+            catch (Exception failure) when (ExpectedFailure.Is(failure))
+            {
+                // The heartbeats log the failures of etcd, and the next pass writes the same records.
+            }
+
+            await Task.Delay(_pause, time, cancel);
+            await registry.WaitForChangeAsync(seen, _patrol, cancel);
+        }
+    }
+
+    public async Task RecordAsync(CancellationToken cancel)
+    {
+        if (!isLeader() || !registry.IsLive || registry.Snapshot is not { Epoch: not null } snapshot)
+        {
+            _uselessSince.Clear();
+            return;
+        }
+
+        foreach (string id in snapshot.Machines.Keys.Where(id => snapshot.Hosts.GetValueOrDefault(id) != snapshot.HostOf(id)))
+        {
+            await keys.SetAsync(paths.Host(id), RegistryJson.WriteHost(snapshot.HostOf(id)), new(), cancel);
+        }
+
+        _uselessSince = FindUseless(snapshot).ToDictionary(id => id, id => _uselessSince.GetValueOrDefault(id, time.GetTimestamp()));
+        foreach (var (id, _) in _uselessSince.Where(useless => time.GetElapsedTime(useless.Value) >= Patience))
+        {
+            await RemoveAsync(id, cancel);
+        }
+    }
+
+    private static IEnumerable<string> FindUseless(RegistrySnapshot snapshot)
+    {
+        string[] absent = [.. snapshot.Hosts.Keys.Where(id => !snapshot.Machines.ContainsKey(id))];
+        return absent.Length == 0 ? [] : absent.Except([.. snapshot.LostMachines, .. snapshot.Drained, .. snapshot.MemberMachines.Values]);
+    }
+
+    private async Task RemoveAsync(string id, CancellationToken cancel)
+    {
+        try
+        {
+            await keys.DeleteAsync(paths.Host(id), new(), cancel);
+        }
+        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
+        {
+            // The mirror does not have the last removal yet.
+        }
+    }
+}
