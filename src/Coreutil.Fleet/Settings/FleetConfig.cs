@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using Coreutil.Etcd.Client;
 
 namespace Coreutil.Fleet.Settings;
@@ -87,6 +88,12 @@ public sealed record FleetConfig
 
     /// <summary>If set, https clients need a certificate from these authorities.</summary>
     public string? TlsClientCaFile { get; init; }
+
+    /// <summary>The address that serves only <c>/metrics</c>, for all daemons of this machine. Null: there is none.</summary>
+    public IPEndPoint? MetricsListen { get; init; }
+
+    /// <summary>The <c>-metrics-file</c> of this machine's confd, which <see cref="MetricsListen"/> serves too.</summary>
+    public string? ConfdMetricsFile { get; init; }
 
     public UnitManagerKind UnitManager { get; init; }
 

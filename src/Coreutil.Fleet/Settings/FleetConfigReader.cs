@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using System.Net;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Go;
 using Coreutil.Core.Net;
@@ -22,6 +23,7 @@ public static class FleetConfigReader
         "etcd_request_timeout", "engine_reconcile_interval", "public_ip", "metadata", "agent_ttl", "units_directory", "systemd_user",
         "token_limit", "disable_engine", "disable_watches", "enable_grpc", "verify_units", "authorized_keys_file",
         "listen", "socket_group", "advertise_api", "tls_cert_file", "tls_key_file", "tls_client_ca_file",
+        "metrics_listen", "confd_metrics_file",
         "unit_manager", "state_dir", "machine_id", "leave_running", "engine_reschedule_grace", "fence", "fence_margin",
         "docker_endpoint", "memory", "etcd_peers", "secret_key_file", "credentials_dir", "fetch_dir", "fetch_limit",
     ];
@@ -126,6 +128,8 @@ public static class FleetConfigReader
         "fence" => config with { Fence = setting.Boolean() },
         "fence_margin" => config with { FenceMargin = setting.Pause() },
         "listen" => config with { Listen = [.. setting.List().Select(setting.ListenAddress)] },
+        "metrics_listen" => config with { MetricsListen = setting.MetricsEndpoint() },
+        "confd_metrics_file" => config with { ConfdMetricsFile = setting.Optional() },
         "unit_manager" => config with
         {
             UnitManager = setting.Value switch
@@ -212,6 +216,18 @@ public static class FleetConfigReader
             Optional() is not { } path ? null
             : UnixUrl.RefusePath(path) is null ? path
             : throw Refuse("the path of a socket, such as /run/etcd-root/etcd.sock");
+
+        public IPEndPoint? MetricsEndpoint()
+        {
+            if (Value.Length == 0)
+            {
+                return null;
+            }
+
+            return MetricsAddress.TryParse(Value, out var endpoint, out string? refusal)
+                ? endpoint
+                : throw new FleetStartException($"{Source}: {refusal}");
+        }
 
         public Uri UnixSocket() =>
             Uri.TryCreate(Value, UriKind.Absolute, out var address) && address.Scheme == "unix" && address.AbsolutePath.Length > 1

@@ -38,6 +38,8 @@ public sealed class FleetOptionsTests
         { "tls_cert_file=a", "TlsCertFile", "a" },
         { "tls_key_file=a", "TlsKeyFile", "a" },
         { "tls_client_ca_file=a", "TlsClientCaFile", "a" },
+        { "metrics_listen=10.0.0.1:9101", "MetricsListen", "10.0.0.1:9101" },
+        { "confd_metrics_file=/a", "ConfdMetricsFile", "/a" },
         { "unit_manager=embedded", "UnitManager", "Embedded" },
         { "state_dir=/a", "StateDirectory", "/a" },
         { "machine_id=a", "MachineId", "a" },

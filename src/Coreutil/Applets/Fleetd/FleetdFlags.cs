@@ -67,6 +67,8 @@ internal sealed class FleetdFlags
         "tls_cert_file" => "The certificate of the API for https",
         "tls_key_file" => "The key of the certificate for https",
         "tls_client_ca_file" => "The authority that the certificates of clients must come from",
+        "metrics_listen" => "The ADDRESS:PORT that serves only /metrics, for all daemons of this machine",
+        "confd_metrics_file" => "The -metrics-file of this machine's confd, which metrics_listen serves too",
         "unit_manager" => "The program that runs units: systemd, embedded or auto (default: auto)",
         "state_dir" => "The directory for files that must survive a restart (default: /var/lib/fleet)",
         "machine_id" => "The ID of this machine in the cluster (default: the text of /etc/machine-id)",
