@@ -125,7 +125,9 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
 
         if (Unapplied.IsEmpty)
         {
-            return _surge.End(DeployPhase.Done);
+            return WhyNotRelease() is { } obstacle
+                ? new RolloutAction.Wait($"without Sticky=true, {obstacle}")
+                : _surge.End(DeployPhase.Done);
         }
 
         if (state.Move is { } move)
@@ -135,6 +137,18 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
 
         var next = new BatchChooser(deployment, state).Choose(Unapplied);
         return Begin(next, [.. Applied, .. next.Batch, .. next.Rest], _progress.Applied + next.Batch.Length);
+    }
+
+    /// <summary>The end of a deployment can move the units that were sticky, so it needs the same permission as a batch.</summary>
+    private string? WhyNotRelease()
+    {
+        if (!_steps.Any(step => step.WasSticky))
+        {
+            return null;
+        }
+
+        var end = new StepForecast(state).End(_steps);
+        return end.Loss ?? new StopRule(state).WhyNot(end.Stops, deployment.Plan.Pace.MaxUnavailable);
     }
 
     private RolloutAction StepBack()

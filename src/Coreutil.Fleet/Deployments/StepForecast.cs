@@ -17,10 +17,13 @@ internal sealed class StepEffect
     /// <summary>The instances that have a machine before the step, and none after it.</summary>
     public List<Instance> Homeless { get; } = [];
 
+    /// <summary>Why the step's unit would not fit the machine that <c>Sticky=true</c> keeps it on, if it has fitted before.</summary>
+    public string? Misfit { get; set; }
+
     /// <summary>The jobs as they were before each change of the forecast, with null for a job that did not exist.</summary>
     public Stack<(string Name, Job? Job)> Before { get; } = [];
 
-    public string? Loss => Homeless is [var first, ..] ? $"{first} would have no machine" : null;
+    public string? Loss => Homeless is [var first, ..] ? $"{first} would have no machine" : Misfit;
 
     /// <summary>Returns the names of the affected units that are healthy now.</summary>
     public ImmutableArray<string> FindHealthy(ClusterState state) =>
@@ -65,7 +68,34 @@ internal sealed class StepForecast(ClusterState state)
         }
         else
         {
-            ChangeScheduled(next with { TargetMachine = present?.TargetMachine }, effect);
+            bool hasFitted = present is not null && FindObstacleAtHome(present) is null;
+            var changed = next with { TargetMachine = present?.TargetMachine };
+            ChangeScheduled(changed, effect);
+            if (hasFitted && changed.Requirements.IsSticky && FindObstacleAtHome(changed) is { } obstacle)
+            {
+                effect.Misfit = $"{changed.Name} {Forecast.StickyMisfit}: {obstacle}";
+            }
+        }
+
+        return effect;
+    }
+
+    /// <summary>
+    /// Ends the deployment. Until then it keeps each unit whose old file was sticky on its machine, so those that do not fit there
+    /// leave only now, and all at once.
+    /// </summary>
+    public StepEffect End(IEnumerable<DeployStep> steps)
+    {
+        var effect = new StepEffect();
+        Job[] released =
+        [
+            .. steps.Where(step => step.WasSticky).Select(step => _jobs.GetValueOrDefault(step.Unit)).OfType<Job>()
+                .Where(job => job.TargetMachine is { } id && _board.Machines.ContainsKey(id)).Select(job => job.With(job.Unit)),
+        ];
+        Array.ForEach(released, job => Change(job.Name, job, effect));
+        foreach (var job in released.Select(job => _jobs[job.Name]).Where(job => job.TargetMachine is not null))
+        {
+            ChangeScheduled(job, effect);
         }
 
         return effect;
@@ -99,6 +129,11 @@ internal sealed class StepForecast(ClusterState state)
 
         return present.IsGlobal && next is not null ? [] : [.. _board.MachinesOf(present)];
     }
+
+    private string? FindObstacleAtHome(Job job) =>
+        job is { TargetState: not TargetState.Inactive, TargetMachine: { } id } && _board.Machines.ContainsKey(id)
+            ? _board.On(id).FindObstacle(job)
+            : null;
 
     private void ChangeGlobal(Job next, StepEffect effect)
     {

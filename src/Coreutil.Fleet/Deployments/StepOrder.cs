@@ -38,7 +38,10 @@ internal sealed class StepOrder(ClusterState state, IReadOnlyDictionary<string, 
             }
         }
 
-        return ([.. _ordered], null);
+        var end = _forecast.End(_ordered);
+        return (end.Loss ?? _rule.WhyNever(end.Stops, maxUnavailable)) is { } obstacle
+            ? ([], $"without Sticky=true, {obstacle}")
+            : ([.. _ordered], null);
     }
 
     private static bool HasCommand(List<DeployStep> steps) => steps.Exists(step => step.RunsOnce);

@@ -5,6 +5,8 @@ namespace Coreutil.Fleet.Scheduling;
 /// <summary>Runs the scheduler on a copy of the cluster, to find out whether new unit files would cost any unit its place.</summary>
 internal static class Forecast
 {
+    public const string StickyMisfit = "has Sticky=true and would not fit its machine";
+
     /// <summary>A unit leaves in one pass and is placed in the next. There it may replace another unit.</summary>
     private const int MostPasses = 8;
 
@@ -24,7 +26,7 @@ internal static class Forecast
                 // A global unit may choose other machines by their metadata.
                 { IsGlobal: true } when Placement.FindMismatch(job, machine, []) is not null => boardAfter.MachinesOf(job).Any() ? null : "would have no machine",
                 { IsGlobal: true } => $"would lose Machine({machine.Id})",
-                { Requirements.IsSticky: true } => "has Sticky=true and would not fit its machine",
+                { Requirements.IsSticky: true } => StickyMisfit,
                 { TargetMachine: null, TargetState: not TargetState.Inactive } => "would have no machine",
                 _ => null,
             }
