@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
@@ -57,25 +56,20 @@ internal static class SurgePlan
     /// </summary>
     public static string ChooseName(string template, IReadOnlyCollection<string> units)
     {
-        string? highest = units.Where(unit => UnitName.Template(unit) == template && NumberOf(unit) is not null).MaxBy(NumberOf);
-        int start = highest is null ? 0 : NumberOf(highest)!.Value;
-        string format = highest is not null && UnitName.Instance(highest) is ['0', ..] padded ? $"D{padded.Length}" : "D";
-        var taken = units.Where(unit => UnitName.Template(unit) == template || NumberOf(unit) >= LowestPort).Select(NumberOf).ToHashSet();
+        string[] own = [.. units.Where(unit => UnitName.Template(unit) == template && InstanceNumber.Of(unit) < int.MaxValue)];
+        string highest = own.MaxBy(InstanceNumber.Of) ?? template;
+        int start = InstanceNumber.Of(highest) ?? 0;
+        var taken = own.Concat(units.Where(unit => InstanceNumber.Of(unit) >= LowestPort)).Select(InstanceNumber.Of).ToHashSet();
         var above = Enumerable.Range(start + 1, (start <= ushort.MaxValue ? ushort.MaxValue : int.MaxValue) - start);
         var below = Enumerable.Range(0, start).Select(distance => start - distance);
         int free = above.Concat(below).First(number => !taken.Contains(number));
-        return $"{UnitName.Prefix(template)}@{free.ToString(format, CultureInfo.InvariantCulture)}.{UnitName.Suffix(template)}";
+        return InstanceNumber.NameOf(template, free, InstanceNumber.PaddingOf(highest));
     }
 
     /// <summary>A second timer or command would do its work twice, and a global unit has no free machine.</summary>
     public static bool CanSurge(Job job) =>
         job is { TargetState: TargetState.Launched, IsGlobal: false, Requirements.IsOneTime: false }
         && UnitName.IsInstance(job.Name) && UnitName.Suffix(job.Name) == "service";
-
-    private static int? NumberOf(string unit) =>
-        int.TryParse(UnitName.Instance(unit), NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number < int.MaxValue
-            ? number
-            : null;
 
     private static StoredUnit FileOf(DeployStep step, IReadOnlyDictionary<string, StoredUnit> files) =>
         files.GetValueOrDefault(step.Unit) ?? files[Instance.ServiceOf(step.Unit)];

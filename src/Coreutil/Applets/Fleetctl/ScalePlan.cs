@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Health;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Units;
@@ -29,23 +29,21 @@ internal sealed record ScalePlan(ImmutableArray<string> Wanted, ImmutableArray<s
 
         // A deployment removes its extra instance, so that one neither counts nor has a free name.
         string[] extras = [.. all.Where(IsExtra).Select(unit => unit.Name)];
-        var instances = all.Where(unit => !extras.Contains(unit.Name)).ToLookup(unit => NumberOf(unit.Name) is not null);
+        var instances = all.Where(unit => !extras.Contains(unit.Name)).ToLookup(IsNumbered);
         string[] ranked =
         [
             .. instances[true].OrderBy(unit => unit.DesiredState != "launched").ThenBy(unit => !working.Contains(unit.Name))
-                .ThenBy(unit => unavailable.Contains(unit.Name)).ThenBy(unit => NumberOf(unit.Name)).Select(unit => unit.Name),
+                .ThenBy(unit => unavailable.Contains(unit.Name)).ThenBy(unit => InstanceNumber.Of(unit.Name)).Select(unit => unit.Name),
         ];
-        long lowest = ranked.Min(NumberOf) ?? 1;
-        var free = Enumerable.Range(0, count + extras.Length).Select(step => NameOf(template, lowest + step)).Except(extras);
-        return new([.. ranked.Union(free).Take(count).OrderBy(NumberOf)], [.. ranked.Skip(count).Reverse()], [.. instances[false].Select(unit => unit.Name)]);
+        long lowest = ranked.Min(InstanceNumber.Of) ?? 1;
+        var free = Enumerable.Range(0, count + extras.Length).Select(step => InstanceNumber.NameOf(template, lowest + step)).Except(extras);
+        var wanted = ranked.Union(free).Take(count).OrderBy(InstanceNumber.Of);
+        return new([.. wanted], [.. ranked.Skip(count).Reverse()], [.. instances[false].Select(unit => unit.Name)]);
     }
 
     private static bool IsExtra(UnitEntry unit) => XFleetRequirements.Read(unit.Name, unit.File).ExtraOf is not null;
 
-    private static string NameOf(string template, long number) =>
-        string.Create(CultureInfo.InvariantCulture, $"{UnitName.Prefix(template)}@{number}.{UnitName.Suffix(template)}");
-
-    /// <summary>Returns null unless the instance is a number without leading zeros.</summary>
-    private static int? NumberOf(string name) =>
-        UnitName.Instance(name) is var text and not ['0', _, ..] && int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number : null;
+    /// <summary>An instance with leading zeros does not count, because <c>app@01</c> and <c>app@1</c> would have the same number.</summary>
+    private static bool IsNumbered(UnitEntry unit) =>
+        InstanceNumber.Of(unit.Name) is not null && InstanceNumber.PaddingOf(unit.Name) is null;
 }
