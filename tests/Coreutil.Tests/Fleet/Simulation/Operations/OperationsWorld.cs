@@ -8,10 +8,8 @@ namespace Coreutil.Tests.Fleet.Simulation.Operations;
 /// A fleet in which operators deploy, roll back, drain, rebalance, scale and restart while faults happen. This class runs the story of
 /// one seed, and tells the checks what happens. README.md lists the invariants.
 /// </summary>
-internal sealed class OperationsWorld
+internal sealed class OperationsWorld : ClusterWorld
 {
-    private static readonly TimeSpan _patrolPause = TimeSpan.FromSeconds(2);
-    private readonly SimulatedCluster _cluster;
     private readonly Outages _outages;
     private readonly Faults _faults;
     private readonly Operator _operator;
@@ -23,21 +21,21 @@ internal sealed class OperationsWorld
     private readonly SurgeCheck _surge;
     private (RegistrySnapshot? Registry, int HostChanges) _checked;
 
-    private OperationsWorld(FleetPlan plan, string directory, List<string>? trace)
+    public OperationsWorld(SimulatedCluster cluster)
+        : base(cluster)
     {
-        _cluster = new(plan, directory, trace);
-        _outages = new(_cluster.Time);
-        _faults = new(_cluster, _outages);
-        _operator = new(_cluster);
-        _instances = new(_cluster);
-        _availability = new(_cluster, _instances, _outages);
-        _outcomes = new(_cluster, _instances, _outages);
-        _announcements = new(_cluster, _outages);
-        _placement = new(_cluster);
-        _surge = new(_cluster, _outages);
-        _cluster.KeyChanged += OnKeyChanged;
-        _cluster.KeyChanged += new StoreMistakes(_cluster).OnEvent;
-        Array.ForEach(_cluster.Machines, machine => machine.Host.OnRequestedStop = unit => OnStop(machine, unit));
+        _outages = new(Cluster.Time);
+        _faults = new(Cluster, _outages);
+        _operator = new(Cluster);
+        _instances = new(Cluster);
+        _availability = new(Cluster, _instances, _outages);
+        _outcomes = new(Cluster, _instances, _outages);
+        _announcements = new(Cluster, _outages);
+        _placement = new(Cluster);
+        _surge = new(Cluster, _outages);
+        Cluster.KeyChanged += OnKeyChanged;
+        Cluster.KeyChanged += new StoreMistakes(Cluster).OnEvent;
+        Array.ForEach(Cluster.Machines, machine => machine.Host.OnRequestedStop = unit => OnStop(machine, unit));
     }
 
     /// <summary>Returns the plan of a seed. Its units are the services.</summary>
@@ -48,59 +46,16 @@ internal sealed class OperationsWorld
         return new(seed, random.Of(2, 3, 3, 3, 4), random.Of(1, 1, 2, 2, 3), random.Chance(25), random.Chance(70), trouble, mistake);
     }
 
-    /// <summary>Runs the simulation. Returns the first violation of each invariant.</summary>
-    /// <param name="until">The simulation ends as soon as this invariant is violated.</param>
-    public static IReadOnlyList<SimulationFailure> Run(FleetPlan plan, List<string>? trace = null, string? until = null)
+    protected override async Task TellAsync()
     {
-        string directory = Path.Combine(Directory.Exists("/dev/shm") ? "/dev/shm" : Path.GetTempPath(), $"fleet-{Guid.NewGuid():N}");
-        try
-        {
-            var thread = new OneThread();
-            OperationsWorld? world = null;
-            thread.Run(() => world = new(plan, directory, trace));
-            world!.Run(thread, until);
-            return world._cluster.Failures;
-        }
-        finally
-        {
-            Directory.Delete(directory, recursive: true);
-        }
-    }
-
-    private void Run(OneThread thread, string? until)
-    {
-        var (story, patrol) = (Task.CompletedTask, Task.CompletedTask);
-        thread.Run(() => (story, patrol) = (TellAsync(), PatrolAsync(until)));
-        var never = _cluster.Time.GetUtcNow().AddDays(1);
-        void Step() => _cluster.Time.TryRingNext(never);
-        for (var step = Step; !story.IsCompleted && !patrol.IsCompleted && thread.Stray is null;)
-        {
-            thread.Run(step);
-            if (!ReferenceEquals(_checked.Registry, _cluster.Registry) || _checked.HostChanges != _cluster.HostChanges)
-            {
-                Update();
-            }
-        }
-
-        if (thread.Stray is { } stray)
-        {
-            _cluster.Fail("replay", stray);
-            return;
-        }
-
-        Task.WhenAny(story, patrol).Unwrap().GetAwaiter().GetResult();
-    }
-
-    private async Task TellAsync()
-    {
-        var random = _cluster.Random;
+        var random = Cluster.Random;
         await StartMachinesAsync();
         await _operator.SetUpAsync();
-        await _cluster.PauseAsync(TimeSpan.FromSeconds(12));
+        await Cluster.PauseAsync(TimeSpan.FromSeconds(12));
 
         // Without outages the checks excuse the least.
         int outageChance = random.Of(0, 12, 25);
-        for (var end = _cluster.Now + _cluster.Plan.Trouble; _cluster.Now < end;)
+        for (var end = Cluster.Now + Cluster.Plan.Trouble; Cluster.Now < end;)
         {
             if (random.Chance(outageChance))
             {
@@ -115,25 +70,40 @@ internal sealed class OperationsWorld
                 _operator.Act();
             }
 
-            await _cluster.PauseAsync(random.Chance(40) ? _cluster.Seconds(0, 4) : _cluster.Seconds(4, 24));
+            await Cluster.PauseAsync(random.Chance(40) ? Cluster.Seconds(0, 4) : Cluster.Seconds(4, 24));
         }
 
         _operator.GoHome();
         await _faults.Over;
-        _cluster.Note("the faults have stopped");
-        if (await new EndCheck(_cluster, _instances, _outages).ComesToRestAsync())
+        Cluster.Note("the faults have stopped");
+        if (await new EndCheck(Cluster, _instances, _outages).ComesToRestAsync())
         {
             await _operator.OperateAfreshAsync();
         }
     }
 
+    protected override void CheckAfterStep()
+    {
+        if (!ReferenceEquals(_checked.Registry, Cluster.Registry) || _checked.HostChanges != Cluster.HostChanges)
+        {
+            Update();
+        }
+    }
+
+    protected override void Patrol()
+    {
+        Update();
+        _announcements.Patrol();
+        base.Patrol();
+    }
+
     private async Task StartMachinesAsync()
     {
-        foreach (var (index, machine) in _cluster.Machines.Index())
+        foreach (var (index, machine) in Cluster.Machines.Index())
         {
             string zone = index % 2 == 0 ? "a" : "b";
-            await _cluster.Store.SetAsync(_cluster.Paths.MachineMetadata(machine.Id, "zone"), zone, new(), CancellationToken.None);
-            if (index > 0 && _cluster.Random.Chance(20))
+            await Cluster.Store.SetAsync(Cluster.Paths.MachineMetadata(machine.Id, "zone"), zone, new(), CancellationToken.None);
+            if (index > 0 && Cluster.Random.Chance(20))
             {
                 _faults.JoinLate(machine);
             }
@@ -143,33 +113,15 @@ internal sealed class OperationsWorld
             }
         }
 
-        while (_cluster.Registry.Epoch is null)
+        while (Cluster.Registry.Epoch is null)
         {
-            await _cluster.PauseAsync(TimeSpan.FromSeconds(1));
-        }
-    }
-
-    /// <summary>Runs the checks that depend on time and not on an event.</summary>
-    private async Task PatrolAsync(string? until)
-    {
-        while (_cluster.Failures.All(failure => failure.Invariant != until))
-        {
-            await _cluster.PauseAsync(_patrolPause);
-            Update();
-            _announcements.Patrol();
-            foreach (var machine in _cluster.Machines)
-            {
-                if ((machine.Failure?.ToString() ?? machine.Host.Fault) is { } fault)
-                {
-                    _cluster.Fail("fault", $"{machine.Id}: {fault}");
-                }
-            }
+            await Cluster.PauseAsync(TimeSpan.FromSeconds(1));
         }
     }
 
     private void Update()
     {
-        _checked = (_cluster.Registry, _cluster.HostChanges);
+        _checked = (Cluster.Registry, Cluster.HostChanges);
         _instances.Update();
         _availability.Update();
         _outcomes.Update();
@@ -180,7 +132,7 @@ internal sealed class OperationsWorld
     private void OnKeyChanged(KeyEvent happened)
     {
         _announcements.OnEvent(happened);
-        var destroyed = happened.IsRemoval ? _instances.All.FirstOrDefault(one => _cluster.Paths.Job(one.Name) == happened.Node.Key) : null;
+        var destroyed = happened.IsRemoval ? _instances.All.FirstOrDefault(one => Cluster.Paths.Job(one.Name) == happened.Node.Key) : null;
         if (destroyed is not null && !_operator.MayDestroyAll(destroyed.Service))
         {
             _availability.OnScaledAway(destroyed);
@@ -224,6 +176,6 @@ internal sealed class OperationsWorld
             _surge.OnStop(instance, unit, machine, horizon);
         }
 
-        instance.OnVoluntaryStop(_cluster.Now);
+        instance.OnVoluntaryStop(Cluster.Now);
     }
 }
