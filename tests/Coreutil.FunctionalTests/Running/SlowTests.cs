@@ -1,0 +1,43 @@
+using Coreutil.FunctionalTests.Cluster;
+using Coreutil.FunctionalTests.Documents;
+using Coreutil.FunctionalTests.Fleet;
+using Coreutil.FunctionalTests.Patroni;
+using Coreutil.FunctionalTests.Releases;
+
+namespace Coreutil.FunctionalTests.Running;
+
+/// <summary>
+/// The tests that <see cref="TestQueue"/> treats specially. The list affects only the duration of a run, because tests that must not meet
+/// also have a lock of their own.
+/// </summary>
+internal static class SlowTests
+{
+    // Each pace has its longest tests first. A line without a method stands for the whole class.
+    private static readonly Line[] _lines =
+    [
+        new(Pace.Long, typeof(ShopTests)),
+        new(Pace.Long, typeof(ExampleTests)),
+        new(Pace.Long, typeof(GuideTests)),
+        new(Pace.Long, typeof(ServiceTests)),
+        new(Pace.Long, typeof(OverviewTests), Turn: nameof(OverviewTests)),
+        new(Pace.Long, typeof(StoryTests), Turn: nameof(NodePorts)),
+        new(Pace.Long, typeof(PatroniTests)),
+        new(Pace.Long, typeof(SetupTests)),
+        new(Pace.Usual, typeof(NodeTests), Turn: nameof(NodePorts)),
+        new(Pace.Usual, typeof(ReleasedStateTests), nameof(ReleasedStateTests.A_node_keeps_its_keys_its_units_and_its_authority),
+            Turn: nameof(NodePorts)),
+        new(Pace.Sleeping, typeof(SystemdFleetTests), nameof(SystemdFleetTests.No_outage_disturbs_a_unit)),
+        new(Pace.Sleeping, typeof(Etcd3ClusterTests)),
+        new(Pace.Sleeping, typeof(StaticStabilityOnBuiltInEtcdTests)),
+        new(Pace.Sleeping, typeof(StaticStabilityOnEtcd3Tests)),
+        new(Pace.Sleeping, typeof(StuckMemberTests)),
+    ];
+
+    public static TestNeeds NeedsOf(string className, string method)
+    {
+        int rank = Array.FindIndex(_lines, line => line.Class.FullName == className && (line.Method is null || line.Method == method));
+        return rank < 0 ? new(Pace.Usual, Rank: _lines.Length) : new(_lines[rank].Pace, rank, _lines[rank].Turn);
+    }
+
+    private sealed record Line(Pace Pace, Type Class, string? Method = null, string? Turn = null);
+}
