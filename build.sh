@@ -44,6 +44,8 @@ Long tests:
       run etcd clusters on simulated networks and disks, one for each seed (default: 10000 seeds from 1)
   simulate --target fleet [--seeds N] [--from S]
       run simulated fleets, and check that no unit runs twice or is lost, and no operation harms a service (default: 500 seeds from 1)
+  simulate --target mistakes
+      plant mistakes in simulated fleets, also those that few seeds reveal, and check that the simulation detects each one
   fuzz [--target etcd] [--operations N]
       send random requests, and compare the answers with upstream etcd (ORIGINALS names a directory with an etcd 2.3)
   fuzz --target template [--seconds N] [--seed S]
@@ -51,7 +53,7 @@ Long tests:
   fuzz --target unitd [--seconds N] [--seed S]
       give unitd random unit files and notifications, and check that it still answers
   soak [--rounds N]
-      kill etcd under load many times, and check that no acknowledged write is lost
+      kill etcd under load many times, and check that no acknowledged write is lost; let 10000 watchers return at once
   upgrade COMMIT
       build COMMIT, and upgrade a running cluster of three machines, a node and a unitd from it to this tree (needs root)
   arm64
@@ -191,7 +193,7 @@ run_all_tests() {
   phase "root of test hosts (background)" make_host_root & local host_root=$!
   # The native compiler takes only the processor time that the unit tests leave. They use their own copy of the assemblies.
   { renice -n 19 -p $BASHPID >/dev/null; phase "publish (background)" publish; } & local publisher=$!
-  COREUTIL_SIMULATE_SEEDS=${COREUTIL_SIMULATE_SEEDS:-8000} phase "unit tests" run_tests Coreutil.Tests
+  phase "unit tests" run_tests Coreutil.Tests
   wait $publisher
   wait $host_root
   phase "functional tests" run_functional_tests
@@ -278,12 +280,14 @@ options() {
   done
 }
 
-# Runs one long functional test. The caller sets its environment variables.
+# run_long CLASS …: runs long functional tests. The caller sets their environment variables.
 run_long() {
+  local class filters=()
+  for class in "$@"; do filters+=(-class "$class"); done
   need_sdk
   publish_if_stale
   dotnet build tests/Coreutil.FunctionalTests -c $configuration -nodeReuse:false -v quiet
-  run_tests Coreutil.FunctionalTests -class "$1" -showLiveOutput
+  run_tests Coreutil.FunctionalTests "${filters[@]}" -showLiveOutput
   long_summary
 }
 
@@ -314,7 +318,7 @@ fuzz() {
 soak() {
   local rounds
   options rounds=100 -- "$@"
-  COREUTIL_CRASH_ROUNDS=$rounds run_long '*EtcdCrashTests'
+  COREUTIL_SOAK=1 COREUTIL_CRASH_ROUNDS=$rounds run_long '*EtcdCrashTests' '*.Etcd.WatchTests'
 }
 
 # The earlier release is built by its own build.sh, once, below the cache directory.
@@ -374,7 +378,12 @@ simulate() {
       prefix=COREUTIL_FLEETS seeds=${seeds:-500}
       tests=(-method '*.FleetSimulationTests.No_seed_*' -method '*.OperationsSimulationTests.No_seed_*'
         -method '*.ApplicationsSimulationTests.No_seed_*') ;;
-    *) fail "simulate has no target '$target'; targets: raft fleet" ;;
+    mistakes)
+      prefix=COREUTIL_FLEETS seeds=1
+      export COREUTIL_FLEETS_RARE=1
+      tests=(-method '*_detects_a_planted_mistake' -method '*_detects_a_rare_mistake' -method '*.FleetSimulationTests.A_planted_*'
+        -method '*.FleetSimulationTests.A_rare_*') ;;
+    *) fail "simulate has no target '$target'; targets: raft fleet mistakes" ;;
   esac
   [[ "$seeds $from" =~ ^[1-9][0-9]{0,8}\ [0-9]{1,9}$ ]] || fail "--seeds and --from need numbers, and at least one seed"
   need_sdk

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Runs the test programs and counts their results. build.sh reads this file, and provides say, fail and $configuration.
+# Runs the test programs and counts their results. build.sh reads this file, and provides say, fail, $out and $configuration.
 
 repeatable_tests=tests/repeatable-tests.txt
 slowest_classes_shown=15
@@ -116,6 +116,7 @@ print_durations() {
   echo "Slowest test classes (the sum of their fixture and tests, which run beside others):"
   LC_ALL=C awk 'NF { seconds[$3] += $2 } END { for (class in seconds) printf "%7d s  %s\n", seconds[class], class }' <<<"$all_results" |
     sort -rn | sed -n "1,${slowest_classes_shown}p"
+  LC_ALL=C sort -k 2,2 -rn <<<"$all_results" | sed '/^$/d' >"${out:?}/test-times.txt"
   echo "Phases:"
   cat "$phases"
   printf '%7d s  in all\n' "$SECONDS"

@@ -61,6 +61,7 @@ public sealed class WatchTests : IDisposable
     [Fact]
     public async Task Writes_continue_while_ten_thousand_watchers_return_with_an_old_index()
     {
+        Assert.SkipWhen(Environment.GetEnvironmentVariable("COREUTIL_SOAK") is null, "./build.sh soak runs this test");
         const int Count = 10_000;
         var (daemon, url) = await Daemon.StartEtcdAsync(_directory["m"], arguments: ["--event-window", "1000000"]);
         await using var owned = daemon;

@@ -69,6 +69,7 @@ public sealed class TestVerbTests : IDisposable
         Assert.All(
             (string[])["format", "lint", "build", "unit tests", "publish", "functional tests", "in all"],
             phase => Assert.Matches($@"\n +\d+ s  {phase}", output));
+        Assert.Contains($"Pass 2.5 {Unit}.Raft Elects\n", _repository.ReadAll("out"), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -9,21 +9,9 @@ namespace Coreutil.Tests.Fleet.Simulation;
 /// </summary>
 public sealed class FleetSimulationTests(ITestOutputHelper output)
 {
-    private const int SeedsByDefault = 6;
+    private const int SeedsByDefault = 2;
     private const int SeedsAtMost = 400;
     private const int StepsShown = 150;
-
-    /// <summary>Each mistake with a seed that reveals it, so that the test is quick. If the fleet has changed, the test also tries the next seeds.</summary>
-    public static TheoryData<string, int> Mistakes => new()
-    {
-        { nameof(Mistake.StartWithoutState), 593 },
-        { nameof(Mistake.TrustOldOrders), 64 },
-        { nameof(Mistake.LetGoBeforeStopped), 1 },
-        { nameof(Mistake.SweepStatesOfLivingMachines), 16 },
-        { nameof(Mistake.ForgetTheHold), 4 },
-        { nameof(Mistake.FenceTooLate), 50 },
-        { nameof(Mistake.LoseAStart), 1 },
-    };
 
     [Theory]
     [InlineData(false)]
@@ -79,11 +67,30 @@ public sealed class FleetSimulationTests(ITestOutputHelper output)
         Assert.Equal(once, twice);
     }
 
+    /// <param name="first">A seed that reveals the mistake at once. After a change of the fleet, a later one may be needed.</param>
     [Theory]
-    [MemberData(nameof(Mistakes))]
-    public void A_planted_mistake_is_detected(string name, int first)
+    [InlineData(nameof(Mistake.LetGoBeforeStopped), 1)]
+    [InlineData(nameof(Mistake.ForgetTheHold), 4)]
+    [InlineData(nameof(Mistake.LoseAStart), 3)]
+    public void A_planted_mistake_is_detected(string name, int first) => AssertDetects(Enum.Parse<Mistake>(name), first);
+
+    [Theory]
+    [InlineData(nameof(Mistake.StartWithoutState), 593)]
+    [InlineData(nameof(Mistake.TrustOldOrders), 64)]
+    [InlineData(nameof(Mistake.SweepStatesOfLivingMachines), 16)]
+    [InlineData(nameof(Mistake.FenceTooLate), 50)]
+    public void A_rare_mistake_is_detected(string name, int first)
     {
-        var mistake = Enum.Parse<Mistake>(name);
+        SkipUnlessRareMistakesAreWanted();
+        AssertDetects(Enum.Parse<Mistake>(name), first);
+    }
+
+    /// <summary>Few seeds reveal such a mistake, so the search for the next one takes minutes after a change of the fleet.</summary>
+    internal static void SkipUnlessRareMistakesAreWanted() =>
+        Assert.SkipWhen(Setting("COREUTIL_FLEETS_RARE", 0) == 0, "./build.sh simulate --target mistakes runs this test");
+
+    private void AssertDetects(Mistake mistake, int first)
+    {
         for (int seed = first; seed < first + SeedsAtMost; seed++)
         {
             // The slow loads of TrustOldOrders can cause a disturbance by themselves, so that one proves nothing.

@@ -23,20 +23,27 @@ public sealed class OperationsSimulationTests(ITestOutputHelper output)
     [Theory]
     [InlineData("available", nameof(Mistake.PassEveryCheck), 11)]
     [InlineData("available", nameof(Mistake.StopTheNeighbours), 3)]
-    [InlineData("scale", nameof(Mistake.PassEveryCheck), 187)]
-    [InlineData("done", nameof(Mistake.PassEveryCheck), 21)]
-    [InlineData("migrated", nameof(Mistake.ReportEveryStartAsDone), 166)]
     [InlineData("restored", nameof(Mistake.EndARestoreEarly), 2)]
-    [InlineData("surge", nameof(Mistake.PassEveryCheck), 366)]
-    [InlineData("extra", nameof(Mistake.EndARestoreEarly), 27)]
     [InlineData("sticky", nameof(Mistake.DrainStickyUnits), 4)]
-    [InlineData("ends", nameof(Mistake.LoseAStart), 5)]
+    [InlineData("ends", nameof(Mistake.LoseAStart), 6)]
     [InlineData("fresh", nameof(Mistake.LoseAStart), 3)]
     [InlineData("withdrawn", nameof(Mistake.StopTheNeighbours), 2)]
     [InlineData("stale", nameof(Mistake.PassEveryCheck), 6)]
     [InlineData("announced", nameof(Mistake.LoseAnAnnouncement), 1)]
     [InlineData("taken", nameof(Mistake.TakeAnAnnouncement), 1)]
-    [InlineData("twice", nameof(Mistake.LetGoBeforeStopped), 12)]
+    [InlineData("twice", nameof(Mistake.LetGoBeforeStopped), 14)]
     public void Each_invariant_detects_a_planted_mistake(string invariant, string name, int first) =>
         _seeds.AssertDetects(invariant, Enum.Parse<Mistake>(name), first, SeedsAtMost);
+
+    [Theory]
+    [InlineData("scale", nameof(Mistake.PassEveryCheck), 187)]
+    [InlineData("done", nameof(Mistake.PassEveryCheck), 21)]
+    [InlineData("migrated", nameof(Mistake.ReportEveryStartAsDone), 166)]
+    [InlineData("surge", nameof(Mistake.PassEveryCheck), 366)]
+    [InlineData("extra", nameof(Mistake.EndARestoreEarly), 27)]
+    public void Each_invariant_detects_a_rare_mistake(string invariant, string name, int first)
+    {
+        FleetSimulationTests.SkipUnlessRareMistakesAreWanted();
+        _seeds.AssertDetects(invariant, Enum.Parse<Mistake>(name), first, SeedsAtMost);
+    }
 }
