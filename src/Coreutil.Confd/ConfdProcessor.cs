@@ -55,7 +55,7 @@ public sealed class ConfdProcessor : IDisposable
             _log.Starting();
             var sources = _settings.Backend == "file" ? _settings.Files : opened.Sources.Select(NodeAddress.WithoutPassword);
             _log.SourcesSet(string.Join(", ", sources));
-            var status = new StatusBoard(_settings.Backend, _settings.StatusFile, _log, _time);
+            var status = new StatusBoard(_settings.Backend, _settings.StatusFile, _log, _time) { MetricsFile = _settings.MetricsFile };
             var batch = new Batch(new ResourceRun(_settings, opened.Backend, _log, _time, _diff), _settings, _log, status, _time);
             if (_settings.IsOneTime)
             {
@@ -118,7 +118,14 @@ public sealed class ConfdProcessor : IDisposable
         var interval = _settings.WatchdogInterval;
         using var watchdog = interval.TotalMilliseconds >= 1 ? new PeriodicTimer(interval, _time) : null;
         _ = FeedAsync(watchdog);
-        await (_settings.IsWatching ? WatchAsync(batch, backend, cancel) : RepeatAsync(batch, cancel));
+        try
+        {
+            await (_settings.IsWatching ? WatchAsync(batch, backend, status, cancel) : RepeatAsync(batch, status, cancel));
+        }
+        finally
+        {
+            status.RemoveMetricsFile();
+        }
     }
 
     /// <summary>Ends with the timer. It sends one notice at a time, because each blocks a thread while the manager reads none.</summary>
@@ -131,23 +138,27 @@ public sealed class ConfdProcessor : IDisposable
     }
 
     /// <summary>Reads conf.d and the templates again in each pass. The pause starts after a pass. A reload request ends it early.</summary>
-    private async Task RepeatAsync(Batch batch, CancellationToken cancel)
+    private async Task RepeatAsync(Batch batch, StatusBoard status, CancellationToken cancel)
     {
         await batch.RunAsync(_catalog.Load(), cancel);
         TellReady();
         while (true)
         {
             await _edits.AskedWithinAsync(_settings.Interval, cancel);
-            await batch.RunAsync(_catalog.Reload(), cancel);
+            var resources = _catalog.Reload();
+            status.Retain(resources);
+            await batch.RunAsync(resources, cancel);
         }
     }
 
-    private async Task WatchAsync(Batch batch, IBackend backend, CancellationToken cancel)
+    private async Task WatchAsync(Batch batch, IBackend backend, StatusBoard status, CancellationToken cancel)
     {
         _edits.Start();
         var resources = _catalog.Load();
         while (true)
         {
+            status.Retain(resources);
+            status.SaveMetrics();
             using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancel);
             var session = new WatchSession(resources, backend, batch, _settings.Wait, _log, _time, TellReady);
             var running = session.RunAsync(stopping.Token, cancel);

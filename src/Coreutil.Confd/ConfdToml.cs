@@ -15,7 +15,8 @@ public sealed class ConfdToml
         "backend", "nodes", "confdir", "interval", "log-level", "noop", "prefix", "scheme", "srv_domain", "srv_record", "sync-only", "watch",
         "client_cakeys", "client_cert", "client_key", "client_insecure", "basic_auth", "username", "password", "auth_token", "auth_type", "app_id",
         "user_id", "role_id", "secret_id", "path", "table", "separator", "file", "filter", "secret_keyring", "keepstagefile", "onetime", "role",
-        "debug", "quiet", "verbose", "wait", "command_timeout", "wait_for_keys", "status_file", "metrics_address", "etcd_api");
+        "debug", "quiet", "verbose", "wait", "command_timeout", "wait_for_keys", "status_file", "metrics_address", "etcd_api",
+        "metrics_file");
 
     /// <summary>The fork's own spellings of some keys. It documents <c>log_format</c> and reads <c>log-format</c>, so both count.</summary>
     private static readonly FrozenDictionary<string, string> _spellingsOfFork = new Dictionary<string, string>

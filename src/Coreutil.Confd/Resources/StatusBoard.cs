@@ -16,11 +16,16 @@ internal sealed class StatusBoard(string backend, string? file, ILogger log, Tim
     private readonly SortedDictionary<string, Tally> _resources = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, Tally> _reloads = new(StringComparer.Ordinal);
 
+    /// <summary>The file of <c>-metrics-file</c>, or null.</summary>
+    public string? MetricsFile { get; init; }
+
     public void Ran(ResourceFile resource, RunOutcome outcome, string? error)
     {
         lock (_gate)
         {
-            Find(_resources, resource.Path, resource.Destination).Count(outcome == RunOutcome.Replaced, error, time.GetUtcNow());
+            var tally = Find(_resources, resource.Path, resource.Destination);
+            tally.ReloadCommand = resource.ReloadCommand;
+            tally.Count(outcome == RunOutcome.Replaced, error, time.GetUtcNow());
         }
     }
 
@@ -32,9 +37,20 @@ internal sealed class StatusBoard(string backend, string? file, ILogger log, Tim
         }
     }
 
-    /// <summary>Writes the status file, if one is configured. A failure is only logged.</summary>
+    /// <summary>Forgets all other resources and commands, because the failure of a removed one would be reported for ever.</summary>
+    public void Retain(IReadOnlyCollection<ResourceFile> resources)
+    {
+        lock (_gate)
+        {
+            RemoveOthers(_resources, resources.Select(resource => resource.Path));
+            RemoveOthers(_reloads, resources.Select(resource => resource.ReloadCommand));
+        }
+    }
+
+    /// <summary>Writes the status file and the metrics file, if they are configured. A failure is only logged.</summary>
     public void Save()
     {
+        SaveMetrics();
         if (file is null)
         {
             return;
@@ -51,6 +67,43 @@ internal sealed class StatusBoard(string backend, string? file, ILogger log, Tim
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             log.Failed($"status file {file}: {failure.Reason()}");
+        }
+    }
+
+    /// <summary>If the write fails, it removes the file, because the old values would pass for current ones.</summary>
+    public void SaveMetrics()
+    {
+        if (MetricsFile is null)
+        {
+            return;
+        }
+
+        lock (_writing)
+        {
+            try
+            {
+                AtomicFile.WriteForThisBoot(MetricsFile, Encoding.UTF8.GetBytes(Metrics(hidesCommands: true)));
+            }
+            catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+            {
+                log.Failed($"metrics file {MetricsFile}: {failure.Reason()}");
+                RemoveMetricsFile();
+            }
+        }
+    }
+
+    public void RemoveMetricsFile()
+    {
+        try
+        {
+            if (File.Exists(MetricsFile))
+            {
+                File.Delete(MetricsFile);
+            }
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            log.Failed($"metrics file {MetricsFile} cannot be removed, so its values are out of date: {failure.Reason()}");
         }
     }
 
@@ -75,16 +128,34 @@ internal sealed class StatusBoard(string backend, string? file, ILogger log, Tim
     }
 
     /// <summary>Returns the results in Prometheus' text format.</summary>
-    public string Metrics()
+    /// <param name="hidesCommands">Reports a reload under each file that it belongs to, because a command may contain a password.</param>
+    public string Metrics(bool hidesCommands = false)
     {
         var text = new PrometheusText();
         lock (_gate)
         {
-            AppendAll(text, "confd_resource", "dest", "updates", _resources.Values.Select(tally => (tally.Destination, tally)));
-            AppendAll(text, "confd_reload", "command", "successes", _reloads.Select(pair => (pair.Key, pair.Value)));
+            AppendAll(text, "resource", "dest", "updates", _resources.Values.ToLookup(tally => tally.Destination));
+            if (hidesCommands)
+            {
+                var reloaded = _resources.Values.Where(tally => _reloads.ContainsKey(tally.ReloadCommand));
+                var byFile = reloaded.ToLookup(tally => tally.Destination, tally => _reloads[tally.ReloadCommand]);
+                AppendAll(text, "reload", "dest", "successes", byFile);
+            }
+            else
+            {
+                AppendAll(text, "reload", "command", "successes", _reloads.ToLookup(pair => pair.Key, pair => pair.Value));
+            }
         }
 
         return text.ToString();
+    }
+
+    private static void RemoveOthers(SortedDictionary<string, Tally> tallies, IEnumerable<string> kept)
+    {
+        foreach (string name in tallies.Keys.Except(kept, StringComparer.Ordinal).ToArray())
+        {
+            tallies.Remove(name);
+        }
     }
 
     private static Tally Find(SortedDictionary<string, Tally> tallies, string name, string destination)
@@ -126,30 +197,31 @@ internal sealed class StatusBoard(string backend, string? file, ILogger log, Tim
         writer.WriteEndArray();
     }
 
-    private static void AppendAll(
-        PrometheusText text, string subject, string label, string updates, IEnumerable<(string Name, Tally Tally)> tallies)
+    /// <summary>Resources with the same destination share their samples, because no two samples may have the same labels.</summary>
+    private static void AppendAll(PrometheusText text, string subject, string label, string updates, ILookup<string, Tally> tallies)
     {
-        var all = tallies.ToArray();
-        Append(text, $"{subject}_runs_total", MetricType.Counter, label, all, tally => tally.Runs);
-        Append(text, $"{subject}_{updates}_total", MetricType.Counter, label, all, tally => tally.Updates);
-        Append(text, $"{subject}_failures_total", MetricType.Counter, label, all, tally => tally.Failures);
-        Append(text, $"{subject}_failing", MetricType.Gauge, label, all, tally => tally.Error is null ? 0 : 1);
-        Append(text, $"{subject}_last_run_seconds", MetricType.Gauge, label, all, tally => tally.LastRun.ToUnixTimeSeconds());
-    }
+        Append("runs_total", MetricType.Counter, $"Runs of the {subject}.", tally => tally.Runs);
+        Append($"{updates}_total", MetricType.Counter, $"Runs of the {subject} that took effect.", tally => tally.Updates);
+        Append("failures_total", MetricType.Counter, $"Runs of the {subject} that failed.", tally => tally.Failures);
+        Append("failing", MetricType.Gauge, "1 if the last run failed, 0 otherwise.", tally => tally.Error is null ? 0 : 1);
+        Append("last_run_seconds", MetricType.Gauge, "Seconds since 1970 of the last run.", tally => tally.LastRun.ToUnixTimeSeconds());
 
-    private static void Append(
-        PrometheusText text, string name, MetricType type, string label, (string Name, Tally Tally)[] tallies, Func<Tally, long> number)
-    {
-        text.Family(name, type);
-        foreach (var (of, tally) in tallies)
+        void Append(string suffix, MetricType type, string help, Func<Tally, long> number)
         {
-            text.Sample(name, number(tally), (label, of));
+            string name = $"confd_{subject}_{suffix}";
+            text.Family(name, type, help);
+            foreach (var same in tallies)
+            {
+                text.Sample(name, type == MetricType.Counter ? same.Distinct().Sum(number) : same.Max(number), (label, same.Key));
+            }
         }
     }
 
     private sealed class Tally
     {
         public string Destination { get; set; } = "";
+
+        public string ReloadCommand { get; set; } = "";
 
         public long Runs { get; private set; }
 

@@ -80,6 +80,9 @@ public sealed record ConfdSettings
     /// <summary>The directory where due reload commands are stored until the next boot. Null: keep them in this process only.</summary>
     public string? RuntimeDirectory { get; init; }
 
+    /// <summary>The file that gets the metrics after each run, for another program to serve.</summary>
+    public string? MetricsFile { get; init; }
+
     /// <summary>The address where /metrics and /status are served, as host:port.</summary>
     public string? MetricsAddress { get; init; }
 

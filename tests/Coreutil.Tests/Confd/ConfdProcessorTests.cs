@@ -215,6 +215,32 @@ public sealed class ConfdProcessorTests : IDisposable
         Assert.Contains("Invalid backend", _workshop.Log);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_metrics_file_forgets_a_removed_resource_and_ends_with_confd(bool isWatching)
+    {
+        File.WriteAllText(_workshop["keys"], "x: 1");
+        _workshop.Resource("a", "{{getv \"/none\"}}");
+        var settings = _workshop.Settings with
+        {
+            Backend = "file",
+            Files = [_workshop["keys"]],
+            IsWatching = isWatching,
+            MetricsFile = _workshop["metrics"],
+        };
+        using var processor = new ConfdProcessor(settings, _workshop, TimeProvider.System);
+        var running = processor.RunAsync(_stopping.Token);
+        await _workshop.UntilAsync("metrics", text => text.Contains($"failing{{dest=\"{_workshop["a"]}\"}} 1", StringComparison.Ordinal));
+
+        File.Delete(_workshop["conf.d/a.toml"]);
+        processor.Reload();
+
+        await _workshop.UntilAsync("metrics", text => text.Length > 0 && !text.Contains("dest=", StringComparison.Ordinal));
+        await _stopping.CancelAsync();
+        Assert.Equal((0, false), (await running, File.Exists(_workshop["metrics"])));
+    }
+
     private async Task<int> RunAsync(ConfdSettings settings, TextWriter? diff = null)
     {
         using var processor = new ConfdProcessor(settings, _workshop, _time, diff);

@@ -45,6 +45,7 @@ internal sealed class ConfdFlags
     private readonly Option<bool> _validate = Flag("validate", "check all resources and templates, report the errors and exit");
     private readonly Option<bool> _diff = Flag("diff", "like -noop, and print the changes; with -onetime exit with 3 if there are any");
     private readonly Option<string> _statusFile = Text("status-file", "write the results of each resource to this JSON file");
+    private readonly Option<string> _metricsFile = Text("metrics-file", "write the metrics to this file, for fleetd or node_exporter");
     private readonly Option<string> _metricsAddress = Text("metrics-address", "serve /metrics and /status at this address:port");
     private readonly Option<bool> _debug = Hidden(Flag("debug", "0.6: log at level debug"));
     private readonly Option<bool> _quiet = Hidden(Flag("quiet", "0.6: log errors only"));
@@ -68,7 +69,8 @@ internal sealed class ConfdFlags
     [
         _backend, _node, _configDirectory, _configFile, _oneTime, _interval, _watch, _dryRun, _prefix, _logLevel, _syncOnly, _keepStageFile, _version,
         _certificate, _key, _authorities, _basicAuth, _username, _password, _file, _filter, _debug, _quiet, _verbose, _secretKeyring,
-        _scheme, _serviceDomain, _serviceRecord, _separator, _etcdApi, _wait, _commandTimeout, _waitForKeys, _validate, _diff, _statusFile, _metricsAddress, .. _unused,
+        _scheme, _serviceDomain, _serviceRecord, _separator, _etcdApi, _wait, _commandTimeout, _waitForKeys, _validate, _diff, _statusFile,
+        _metricsFile, _metricsAddress, .. _unused,
         .. OfFork.All,
     ];
 
@@ -147,6 +149,7 @@ internal sealed class ConfdFlags
             CommandTimeout = Duration("command-timeout", Pick(parsed, _commandTimeout, toml.Text("command_timeout"))),
             WaitForKeys = Duration("wait-for-keys", Pick(parsed, _waitForKeys, toml.Text("wait_for_keys"))) ?? TimeSpan.Zero,
             StatusFile = Filled(Pick(parsed, _statusFile, toml.Text("status_file"))),
+            MetricsFile = Filled(Pick(parsed, _metricsFile, toml.Text("metrics_file"))),
             MetricsAddress = Filled(Pick(parsed, _metricsAddress, toml.Text("metrics_address"))),
             Environment = context.Environment,
         };

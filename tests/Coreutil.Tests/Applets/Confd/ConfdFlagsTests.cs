@@ -24,6 +24,12 @@ public sealed class ConfdFlagsTests : IDisposable
             "", "--backend=b --node=n --node=m --confdir=c --prefix=p --interval=7 --basic-auth=true --username=u --password=w --client-cert=cert --client-key=key --client-ca-keys=ca"
             + " --file=f --file=g --filter=x --separator=s --scheme=h --srv-domain=d --wait=1s:2s --command-timeout=3s --wait-for-keys=4s --status-file=sf --metrics-address=ma --onetime=true")));
 
+    [Theory]
+    [InlineData("", "--metrics-file=m")]
+    [InlineData("metrics_file = \"m\"", "--onetime")]
+    public void The_metrics_file_comes_from_a_flag_or_the_file(string toml, string flags) =>
+        Assert.Equal("m", Read(toml, flags).MetricsFile);
+
     [Fact]
     public void Every_line_of_the_file_sets_its_own_setting() => Assert.Equal(
         Expected,

@@ -83,7 +83,25 @@ public sealed class StatusBoardTests : IDisposable
             confd_reload_last_run_seconds{command="true"} 1767323045
 
             """,
-            _status.Metrics());
+            string.Join('\n', _status.Metrics().Split('\n').Where(line => !line.StartsWith("# HELP ", StringComparison.Ordinal))));
+    }
+
+    [Fact]
+    public void The_metrics_file_has_each_destination_once_and_no_command()
+    {
+        var status = new StatusBoard("env", null, _workshop, _time) { MetricsFile = _workshop["metrics"] };
+        var resource = _workshop.Resource("a", "", "reload_cmd = \"reload --password secret\"") with { Destination = "/a" };
+        status.Ran(resource, RunOutcome.Replaced, null);
+        status.Ran(resource with { Path = "other.toml" }, RunOutcome.InSync, "no such key");
+        status.Reloaded(resource.ReloadCommand, "exit status 1");
+
+        status.Save();
+
+        string[] lines = _workshop.Read("metrics").Split('\n');
+        Assert.Contains("confd_resource_runs_total{dest=\"/a\"} 2", lines);
+        Assert.Contains("confd_resource_failing{dest=\"/a\"} 1", lines);
+        Assert.Contains("confd_reload_failures_total{dest=\"/a\"} 1", lines);
+        Assert.DoesNotContain("secret", _workshop.Read("metrics"), StringComparison.Ordinal);
     }
 
     [Fact]
