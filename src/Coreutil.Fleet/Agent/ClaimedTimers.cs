@@ -125,9 +125,9 @@ internal sealed class ClaimedTimers(
 
         // The times of a new file that lie before its start were never planned.
         int skipped = found.Hash is null || found.Hash == unit.Hash ? firing.Skipped : 0;
-        return found with
+        var claimed = firing.Runs ? found.Then(_unanswered[name]) : found;
+        return claimed with
         {
-            Last = firing.Runs ? _unanswered[name] : found.Last,
             Hash = unit.Hash,
             Mark = firing.Mark,
             Skipped = found.Skipped + skipped,

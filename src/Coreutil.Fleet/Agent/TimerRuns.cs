@@ -86,7 +86,7 @@ internal sealed class TimerRuns(
     private static RunRecord Merge(RunRecord found, UnitRun? run) => run switch
     {
         null => found,
-        _ when found.IsNew(run.Started) => found with { Last = run, Mark = run.Started },
+        _ when found.IsNew(run.Started) => found.Then(run) with { Mark = run.Started },
         _ => found.With(run),
     };
 }

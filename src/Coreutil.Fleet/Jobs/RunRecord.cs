@@ -17,6 +17,16 @@ public sealed record RunRecord(
     public static RunRecord Damaged { get; } =
         new(new UnitRun("", default, RunResult.Running).Lose("its record in the registry is damaged"));
 
+    /// <summary>The end of the last run of a timer that succeeded before <see cref="Last"/>.</summary>
+    public DateTimeOffset? EarlierSuccess { get; init; }
+
+    /// <summary>The end of the last run that succeeded.</summary>
+    [JsonIgnore]
+    public DateTimeOffset? LastSuccess => Last is { Result: RunResult.Succeeded } run ? run.Ended : EarlierSuccess;
+
+    /// <summary>Returns the record with the next run of a timer.</summary>
+    public RunRecord Then(UnitRun next) => this with { Last = next, EarlierSuccess = LastSuccess };
+
     /// <summary>Returns the run of a job's file, or null if that file has not run.</summary>
     public UnitRun? RunOf(string onceHash) => Hash is null || Hash == onceHash ? Last : null;
 
@@ -33,7 +43,7 @@ public sealed record RunRecord(
 
     /// <summary>Adds a firing that only the disk of a machine knows, because the store was unreachable or has been restored.</summary>
     public RunRecord WithSaved(DateTimeOffset? saved, string machineId) => saved is { } time && IsNew(time)
-        ? this with { Mark = time, Last = new UnitRun(machineId, time, RunResult.Running).Lose("the registry has not seen it") }
+        ? Then(new UnitRun(machineId, time, RunResult.Running).Lose("the registry has not seen it")) with { Mark = time }
         : this;
 
     /// <summary>Returns the record after a machine has found a run that nobody can finish.</summary>

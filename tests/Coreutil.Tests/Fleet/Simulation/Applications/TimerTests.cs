@@ -221,6 +221,24 @@ public sealed class TimerTests : IDisposable
         _fleet.Type("list-timers --fields next").Says($":{_fleet.Now.Minute + 1:00}:00");
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData(Once)]
+    public void The_last_success_outlasts_failed_runs_and_a_move(string ofTimer)
+    {
+        Deploy(ofTimer);
+        PassFiring();
+        var success = Record.Last!.Ended;
+        Assert.Equal((RunResult.Succeeded, success), (Record.Last.Result, Record.LastSuccess));
+
+        _fleet.Type($"deploy {_fleet.Files(("tick", ServiceText("false")))}");
+        PassFiring();
+        _fleet.Type("drain m1");
+        PassFiring();
+
+        Assert.Equal((RunResult.Failed, "m2", success), (Record.Last.Result, Record.Last.Machine, Record.LastSuccess));
+    }
+
     private static string ServiceText(string program, string demands = "") => Text(program, demands, "Type=oneshot\n");
 
     private static string TimerText(string demands = "", string settings = "", string calendar = "minutely") =>
