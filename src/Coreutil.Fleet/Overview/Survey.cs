@@ -41,7 +41,7 @@ internal static class Survey
     /// Adds the members of etcd, and shows the machine of a member as away if its fleetd is missing. A machine that vanished together with
     /// its member stays lost, because nothing shows that its host still runs.
     /// </summary>
-    private static ClusterOverview WithEtcd(ClusterOverview overview, EtcdHealth etcd, RegistrySnapshot snapshot)
+    public static ClusterOverview WithEtcd(ClusterOverview overview, EtcdHealth etcd, RegistrySnapshot snapshot)
     {
         var machines = overview.Machines.ToImmutableSortedDictionary(machine => machine.Id, machine => machine, StringComparer.Ordinal);
         foreach (var member in etcd.Members.Where(member => member.Machine.Length > 0))
@@ -84,6 +84,7 @@ internal static class Survey
     {
         var cluster = ClusterState.Of(snapshot);
         var board = new Board(cluster);
+        var started = new StartedUnits(board);
         var globals = snapshot.Machines.Keys.SelectMany(id => board.UnitsOn(id).Where(job => job.IsGlobal).Select(job => (job.Name, Id: id)))
             .ToLookup(place => place.Name, place => place.Id, StringComparer.Ordinal);
         var shown = new HashSet<(string Unit, string Machine)>();
@@ -101,7 +102,7 @@ internal static class Survey
             foreach (string id in places)
             {
                 shown.Add((job.Name, id));
-                var row = UnitOn(snapshot, board, job.Name, id, isWanted, isLaunched: job.IsGlobal || job.LaunchedOn == id);
+                var row = UnitOn(snapshot, started, job.Name, id, isWanted, isLaunched: job.IsGlobal || job.LaunchedOn == id);
                 yield return UnitRows.WithRuns(row, job, cluster);
             }
         }
@@ -109,7 +110,7 @@ internal static class Survey
         // A unit that was moved or destroyed may still run on its old machine.
         foreach (var state in snapshot.States.Where(state => !shown.Contains((state.UnitName, state.MachineId)) && (snapshot.Machines.ContainsKey(state.MachineId) || lost.Contains(state.MachineId))))
         {
-            yield return UnitOn(snapshot, board, state.UnitName, state.MachineId, isWanted: false, isLaunched: false);
+            yield return UnitOn(snapshot, started, state.UnitName, state.MachineId, isWanted: false, isLaunched: false);
         }
 
         foreach (var (name, broken) in snapshot.BrokenJobs)
@@ -118,7 +119,7 @@ internal static class Survey
         }
     }
 
-    private static UnitRow UnitOn(RegistrySnapshot snapshot, Board board, string name, string id, bool isWanted, bool isLaunched)
+    private static UnitRow UnitOn(RegistrySnapshot snapshot, StartedUnits started, string name, string id, bool isWanted, bool isLaunched)
     {
         if (!snapshot.Machines.ContainsKey(id))
         {
@@ -130,6 +131,6 @@ internal static class Survey
             return new(name, id, isWanted, isWanted ? UnitRow.Starting : UnitRow.Stopped, 0, "not loaded");
         }
 
-        return UnitRows.Of(published, isWanted, isLaunched, board.UnitsOn(id));
+        return UnitRows.Of(published, isWanted, isLaunched, started);
     }
 }

@@ -2,7 +2,6 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units;
-using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Overview;
 
@@ -12,10 +11,10 @@ internal static class UnitRows
     /// <param name="published">The state that the machine has published.</param>
     /// <param name="isWanted">The desired state is launched.</param>
     /// <param name="isLaunched">The machine has asked its unit manager for the start.</param>
-    /// <param name="neighbours">All units that belong on the machine.</param>
-    public static UnitRow Of(PublishedState published, bool isWanted, bool isLaunched, IEnumerable<Job> neighbours)
+    /// <param name="started">The units that wanted ones start.</param>
+    public static UnitRow Of(PublishedState published, bool isWanted, bool isLaunched, StartedUnits started)
     {
-        string state = StateOf(published, isWanted, isLaunched, neighbours);
+        string state = StateOf(published, isWanted, isLaunched, started);
         string detail = DetailOf(published, state);
         return new(
             published.UnitName, published.MachineId, isWanted, state, published.State.Restarts,
@@ -39,7 +38,7 @@ internal static class UnitRows
         };
     }
 
-    private static string StateOf(PublishedState published, bool isWanted, bool isLaunched, IEnumerable<Job> neighbours)
+    private static string StateOf(PublishedState published, bool isWanted, bool isLaunched, StartedUnits started)
     {
         var unit = published.State;
         switch (unit.Activity)
@@ -57,7 +56,7 @@ internal static class UnitRows
         if (!isWanted)
         {
             // A unit that ended badly while a user stopped it also stays failed. So the failure counts only while a wanted unit starts it.
-            bool isMissed = isBroken && neighbours.Any(job => job.TargetState == TargetState.Launched && Starts(job, published.UnitName));
+            bool isMissed = isBroken && started.Contains(published.UnitName, published.MachineId);
             return isMissed ? UnitRow.Failed : UnitRow.Stopped;
         }
 
@@ -83,17 +82,5 @@ internal static class UnitRows
         }
 
         return published.Trouble ?? $"{unit.ActiveState} ({unit.SubState})";
-    }
-
-    /// <summary>True if the unit manager starts the named unit for this job: as its dependency, or when the job triggers it.</summary>
-    private static bool Starts(Job job, string name)
-    {
-        if (job.Requirements.Triggered == name)
-        {
-            return true;
-        }
-
-        var file = new UnitFile(UnitText.Read(job.Unit.Text));
-        return Dependents.ReadNames(job.Name, file, "Requires", "Wants", "BindsTo", "OnFailure").Contains(name);
     }
 }
