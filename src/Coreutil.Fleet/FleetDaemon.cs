@@ -1,5 +1,7 @@
+using System.Net;
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Api.Server;
+using Coreutil.Fleet.Metrics;
 using Coreutil.Fleet.Settings;
 using Coreutil.Units;
 using Microsoft.Extensions.Logging;
@@ -22,6 +24,7 @@ public sealed class FleetDaemon : IAsyncDisposable
     // The configuration of the open sockets. After a partly failed reload it differs from _config.
     private FleetConfig _opened;
     private FleetApiServer? _sockets;
+    private MetricsListener? _metrics;
     private TaskCompletionSource<FleetServer> _server = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private TaskCompletionSource _replaced = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _isDisposed;
@@ -45,6 +48,7 @@ public sealed class FleetDaemon : IAsyncDisposable
         {
             TellIgnored(config, log);
             daemon._sockets = await FleetApiServer.StartAsync(config, daemon.AnswerAsync, log, cancel);
+            await daemon.ListenForMetricsAsync(config.MetricsListen, cancel);
             await prepare(cancel);
             daemon._server.SetResult(FleetServer.Start(config, manager, log, time));
             return daemon;
@@ -88,9 +92,10 @@ public sealed class FleetDaemon : IAsyncDisposable
             if (await TryPrepareAsync(KeepBound(config)) is var (server, used))
             {
                 await ReplaceAsync(server, used, cancel);
+                await MoveMetricsAsync(config.MetricsListen);
             }
 
-            return FleetApiServer.IsSame(_opened, config);
+            return FleetApiServer.IsSame(_opened, config) && Equals(_metrics?.Endpoint, config.MetricsListen);
         }
         finally
         {
@@ -115,6 +120,8 @@ public sealed class FleetDaemon : IAsyncDisposable
             await _sockets.DisposeAsync();
             _sockets = null;
         }
+
+        await ListenForMetricsAsync(null, CancellationToken.None);
 
         // A host that shuts down stops its units anyway. They may start elsewhere as soon as they have stopped.
         bool isStaying = _config.LeaveRunning && !await _manager.IsHostStoppingAsync(CancellationToken.None);
@@ -171,6 +178,47 @@ public sealed class FleetDaemon : IAsyncDisposable
     {
         var server = await _server.Task.WaitAsync(http.RequestAborted);
         await server.AnswerAsync(http);
+    }
+
+    private async Task<string> ReadMetricsAsync(TimeSpan patience, CancellationToken cancel)
+    {
+        var server = await _server.Task.WaitAsync(cancel);
+        return await server.ReadMetricsAsync(patience, cancel);
+    }
+
+    /// <summary>Closes the socket for metrics, and opens one at the address unless that is null.</summary>
+    private async Task ListenForMetricsAsync(IPEndPoint? address, CancellationToken cancel)
+    {
+        if (_metrics is not null)
+        {
+            await _metrics.DisposeAsync();
+            _metrics = null;
+        }
+
+        if (address is not null)
+        {
+            _metrics = await MetricsListener.StartAsync(address, ReadMetricsAsync, cancel);
+        }
+    }
+
+    /// <summary>Moves the socket for metrics at a reload. If the new address cannot be used, the old one is opened again.</summary>
+    private async Task MoveMetricsAsync(IPEndPoint? address)
+    {
+        var before = _metrics?.Endpoint;
+        if (Equals(before, address))
+        {
+            return;
+        }
+
+        try
+        {
+            await ListenForMetricsAsync(address, CancellationToken.None);
+        }
+        catch (FleetStartException refused)
+        {
+            _log.ReloadRefused(refused.Message);
+            await ListenForMetricsAsync(before, CancellationToken.None);
+        }
     }
 
     /// <summary>Keeps settings that need a restart: the lock, the unit manager and its units directory.</summary>
@@ -238,6 +286,7 @@ public sealed class FleetDaemon : IAsyncDisposable
             await _sockets.DisposeAsync();
         }
 
+        await ListenForMetricsAsync(null, CancellationToken.None);
         await _lock.DisposeAsync();
         _turn.Dispose();
     }

@@ -8,6 +8,7 @@ using Coreutil.Fleet.Api.Server;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Metrics;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
@@ -29,6 +30,7 @@ public sealed class FleetServer : IAsyncDisposable
     private readonly FleetMember _member;
     private readonly MachineForwarder _forwarder;
     private readonly FleetApi _api;
+    private readonly MachineMetrics _machineMetrics;
     private readonly EventRecorder _events;
     private readonly HostRecorder _hosts;
 
@@ -76,6 +78,7 @@ public sealed class FleetServer : IAsyncDisposable
             Metrics,
             key);
         _api = new(parts, cancel => IsAvailableAsync(config.EtcdRequestTimeout, cancel), log);
+        _machineMetrics = new(Metrics, ReadCurrentAsync, etcd, new(config, _http), time);
 
         MachineState ReadMachine()
         {
@@ -138,6 +141,9 @@ public sealed class FleetServer : IAsyncDisposable
     }
 
     public Task AnswerAsync(HttpContext http) => _api.AnswerAsync(http);
+
+    /// <inheritdoc cref="MetricsReader"/>
+    public Task<string> ReadMetricsAsync(TimeSpan patience, CancellationToken cancel) => _machineMetrics.ReadAsync(patience, cancel);
 
     /// <summary>
     /// Returns when the machine is registered and the store answers, so that the API refuses no request. Returns at the latest after <paramref name="atMost"/>.
@@ -217,6 +223,9 @@ public sealed class FleetServer : IAsyncDisposable
 
     private async Task<bool> IsAvailableAsync(TimeSpan patience, CancellationToken cancel) =>
         _member.Presence.IsRegistered && _member.Watch.IsLive && await _member.Mirror.WaitUntilCurrentAsync(patience * 3, cancel);
+
+    private async Task<RegistrySnapshot?> ReadCurrentAsync() =>
+        !_isStopped && await IsAvailableAsync(MachineMetrics.Patience, CancellationToken.None) ? _member.Registry.Snapshot : null;
 
     private async Task RunAsync(CancellationToken stop)
     {

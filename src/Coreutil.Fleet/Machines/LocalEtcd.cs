@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.NetworkInformation;
+using Coreutil.Core.Net;
 
 namespace Coreutil.Fleet.Machines;
 
@@ -11,12 +12,16 @@ namespace Coreutil.Fleet.Machines;
 /// <param name="socket">The path of the socket. Null: there is none.</param>
 public sealed class LocalEtcd(string? socket)
 {
-    private readonly ImmutableHashSet<IPAddress> _addresses = socket is null ? [] :
+    private ImmutableHashSet<IPAddress> Addresses => field ??=
         [.. NetworkInterface.GetAllNetworkInterfaces().SelectMany(network => network.GetIPProperties().UnicastAddresses).Select(unicast => unicast.Address)];
 
     /// <summary>Returns the address to use instead of <paramref name="server"/>.</summary>
     public Uri Resolve(Uri server) => socket is not null && IsHere(server) && Directory.Exists(Path.GetDirectoryName(socket)) ? new($"unix://{socket}") : server;
 
+    /// <summary>Returns the address to use for the first of the servers that is on this machine, or null if none is.</summary>
+    public Uri? FindAmong(IEnumerable<Uri> servers) =>
+        servers.Where(server => UnixUrl.Is(server) || IsHere(server)).Select(Resolve).FirstOrDefault();
+
     private bool IsHere(Uri server) =>
-        server.Host == "localhost" || (IPAddress.TryParse(server.DnsSafeHost, out var address) && (IPAddress.IsLoopback(address) || _addresses.Contains(address)));
+        server.Host == "localhost" || (IPAddress.TryParse(server.DnsSafeHost, out var address) && (IPAddress.IsLoopback(address) || Addresses.Contains(address)));
 }

@@ -1,5 +1,6 @@
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Engine;
+using Coreutil.Fleet.Metrics;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
 using Coreutil.Fleet.Supplies;

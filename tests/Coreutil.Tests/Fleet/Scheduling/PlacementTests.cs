@@ -1,5 +1,5 @@
-using Coreutil.Fleet.Api.Server;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Metrics;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using static Coreutil.Tests.Fleet.Fleets;

@@ -2,7 +2,7 @@ using Coreutil.Core.Metrics;
 using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Registry;
 
-namespace Coreutil.Fleet.Api.Server;
+namespace Coreutil.Fleet.Metrics;
 
 /// <summary>Writes /metrics in Prometheus' text format. Metrics with the same meaning have upstream fleet's names. The others describe the registry.</summary>
 internal static class MetricsText
@@ -12,6 +12,13 @@ internal static class MetricsText
     public static string Write(EngineMetrics.Numbers engine, RegistrySnapshot snapshot)
     {
         var text = new PrometheusText();
+        WriteEngine(text, engine);
+        WriteCounts(text, snapshot);
+        return text.ToString();
+    }
+
+    public static void WriteEngine(PrometheusText text, EngineMetrics.Numbers engine)
+    {
         text.Gauge(
             "fleet_engine_leader_start_time",
             "Seconds since 1970 at which this engine became the leader, 0 while it is not.",
@@ -23,13 +30,15 @@ internal static class MetricsText
         text.Family("fleet_engine_reconcile_duration_second", MetricType.Summary, "Seconds that those passes took.");
         text.Sample("fleet_engine_reconcile_duration_second_sum", engine.PassSeconds);
         text.Sample("fleet_engine_reconcile_duration_second_count", engine.Passes);
+    }
+
+    public static void WriteCounts(PrometheusText text, RegistrySnapshot snapshot)
+    {
         text.Gauge("fleet_machines", "Machines in the registry.", snapshot.Machines.Count);
         text.Family("fleet_units", MetricType.Gauge, "Units in the registry by their desired state.");
         foreach (var (state, count) in snapshot.Jobs.Values.CountBy(job => job.TargetState).OrderBy(group => group.Key))
         {
             text.Sample("fleet_units", count, ("state", Jobs.TargetStateNames.ToWireName(state)));
         }
-
-        return text.ToString();
     }
 }
