@@ -128,6 +128,7 @@ want_peers() {
   want_patroni
   want_other_headers
   unpack_packages etcd-3.5 trixie amd64 etcd-server etcd-client || true
+  unpack_packages prometheus bookworm "$(dpkg --print-architecture)" prometheus || true
 }
 
 # The first installation of PostgreSQL also creates a database and starts it. This temporary setting prevents that.

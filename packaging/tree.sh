@@ -15,6 +15,7 @@ for name in "${links[@]}"; do ln -sfn coreutil "$usr/bin/$name"; done
 install -D -m 644 -t "$usr/lib/systemd/system" packaging/systemd/*
 ln -sfn etcd.service "$usr/lib/systemd/system/etcd2.service"
 install -D -m 755 -t "$usr/lib/coreutil" packaging/install.sh packaging/stop-services
+install -D -m 644 -t "$usr/lib/coreutil" packaging/prometheus/alerts.yml
 
 for page in man/*.[1-8]; do install -D -m 644 -t "$usr/share/man/man${page##*.}" "$page"; done
 install -D -m 644 -t "$usr/share/doc/coreutil" LICENSE THIRD-PARTY-NOTICES README.md CHANGELOG.md

@@ -23,5 +23,6 @@ public sealed class LocalEtcd(string? socket)
         servers.Where(server => UnixUrl.Is(server) || IsHere(server)).Select(Resolve).FirstOrDefault();
 
     private bool IsHere(Uri server) =>
-        server.Host == "localhost" || (IPAddress.TryParse(server.DnsSafeHost, out var address) && (IPAddress.IsLoopback(address) || Addresses.Contains(address)));
+        server.Host == "localhost"
+        || (IPAddress.TryParse(server.DnsSafeHost, out var address) && (IPAddress.IsLoopback(address) || Addresses.Contains(address)));
 }

@@ -13,7 +13,7 @@ public sealed partial class MetricsPageTests
     {
         var served = await Tour.RunAsync(async tour =>
         {
-            tour.Reserve("store", "store-peer", "absent", "proxy", "fleet", "confd");
+            tour.Reserve("store", "store-peer", "absent", "proxy", "fleet", "machine", "confd");
             await StartProxyAsync(tour);
             await EtcdTour.StartMemberAsync(tour, "store", "--initial-cluster store={store-peer} --snapshot-count 5");
             await VisitFleetAsync(tour);
@@ -31,12 +31,17 @@ public sealed partial class MetricsPageTests
     [Fact]
     public void The_alerts_use_only_metrics_of_the_page()
     {
-        string rules = string.Join('\n', Page.CodeLines(Page.Read("docs/metrics.md")).Select(line => line.Text));
+        string rules = string.Join('\n', Page.CodeLines(Page.Read("docs/metrics.md")).Select(line => line.Text))
+            + Page.Read("packaging/prometheus/alerts.yml");
         string[] used = [.. MetricInRule().Matches(rules).Select(metric => metric.Groups["name"].Value)];
 
         Assert.NotEmpty(used);
         Assert.Empty(used.Except(_page.Rows("metric").Select(row => row.Name)));
     }
+
+    [Fact]
+    public void The_page_lists_exactly_the_packaged_alerts() =>
+        ReferencePage.AssertSame(Metrics.Prometheus.AlertNames, _page.Rows("alert").Select(row => row.Name));
 
     /// <summary>The proxy starts before its member, so that it has to drop a request.</summary>
     private static async Task StartProxyAsync(Tour tour)
@@ -65,11 +70,17 @@ public sealed partial class MetricsPageTests
             agent_ttl=300s
             """);
         tour.Write("a.service", "[Service]\nExecStart=/bin/true\n");
-        await tour.StartAsync("fleetd --config {dir}/fleet.conf");
+        tour.Write("b.timer", "[Timer]\nOnCalendar=daily\n");
+        await tour.StartAsync($"fleetd --config {{dir}}/fleet.conf --metrics-listen {new Uri(tour["machine"]).Authority}");
         await tour.UntilAsync("{fleet}/fleet/v1/machines", "m1");
         const string fleetctl = "--endpoint unix://{dir}/fleet.sock --request-timeout 60";
         await tour.UntilAsync(async () => await tour.RunAsync("fleetctl submit {dir}/a.service", fleetctl) is not null, "no unit");
         await NoteMetricsAsync(tour, "fleetd", "fleet", "fleet_units{");
+        await tour.RunAllAsync(fleetctl, "fleetctl submit {dir}/b.timer\nfleetctl load --no-block {dir}/a.service");
+        string ofApi = await tour.Http.GetStringAsync(new Uri($"{tour["fleet"]}/metrics"));
+        await NoteMetricsAsync(tour, "The cluster", "machine", "fleet_unit_restarts_total{", IsAdded);
+
+        bool IsAdded(string name) => name.StartsWith("fleet_", StringComparison.Ordinal) && !ofApi.Contains(name, StringComparison.Ordinal);
     }
 
     private static async Task VisitConfdAsync(Tour tour)
@@ -97,11 +108,12 @@ public sealed partial class MetricsPageTests
     }
 
     /// <summary>Notes each metric of a server, as soon as the answer has the text that appears last.</summary>
-    private static async Task NoteMetricsAsync(Tour tour, string section, string server, string lastText)
+    private static async Task NoteMetricsAsync(
+        Tour tour, string section, string server, string lastText, Func<string, bool>? isNoted = null)
     {
         await tour.UntilAsync($"{tour[server]}/metrics", lastText);
         string text = await tour.Http.GetStringAsync(new Uri($"{tour[server]}/metrics"));
-        foreach (var family in Family().Matches(text).AsEnumerable())
+        foreach (var family in Family().Matches(text).Where(family => isNoted?.Invoke(family.Groups["name"].Value) ?? true))
         {
             var labels = Label().Matches(family.Groups["samples"].Value).Select(label => label.Groups[1].Value);
             tour.Note(Describe(section, family.Groups["name"].Value, family.Groups["type"].Value, labels.Except(["le"])));

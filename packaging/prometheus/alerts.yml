@@ -1,0 +1,127 @@
+# Alert rules for the addresses of "coreutil setup --metrics", which docs/metrics.md describes. Give each cluster a job of its own.
+# Every machine reports the whole cluster, so the rules aggregate by job, and one fault fires one alert.
+groups:
+  - name: coreutil
+    rules:
+      # The second line finds the jobs of coreutil, whatever their names are.
+      - alert: FleetdDown
+        expr: |
+          up == 0
+          and on (job) max_over_time(fleet_metrics_source_up{source="registry"}[1d])
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} does not answer. See 'journalctl -u fleet' there."
+
+      # A machine without templates runs no confd, so confd counts only where it has run.
+      - alert: DaemonDown
+        expr: |
+          fleet_metrics_source_up{source="etcd"} == 0
+          or (fleet_metrics_source_up{source="confd"} == 0 and max_over_time(fleet_metrics_source_up[1d]) == 1)
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.source }} on {{ $labels.instance }} gives no metrics. See 'journalctl -u {{ $labels.source }}' there."
+
+      # Running units continue, but nothing is placed, and the rules for units and machines have no data.
+      - alert: FleetRegistryUnreachable
+        expr: max by (job) (fleet_metrics_source_up{source="registry"}) == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "No machine can use the registry, so etcd may lack its quorum. See 'etcdctl cluster-health'."
+
+      - alert: FleetMachineLost
+        expr: max by (job, machine, name, address) (fleet_machine_state{state=~"lost|away"})
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The machine {{ $labels.name }} at {{ $labels.address }} is missing from the cluster. See 'fleetctl status'."
+
+      # This includes a job and the service of a timer whose last run has failed.
+      - alert: FleetUnitFailed
+        expr: max by (job, unit) (fleet_unit_state{state="failed"})
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.unit }} has failed. See 'fleetctl journal {{ $labels.unit }}'."
+
+      - alert: FleetUnitNotRunning
+        expr: |
+          max by (job, unit) (fleet_unit_state{state=~"pending|starting|restarting|unready|inactive|lost"})
+          and max by (job, unit) (fleet_unit_wanted) > 0
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.unit }} should run, but does not or is not healthy. See 'fleetctl status'."
+
+      - alert: FleetUnitRestartsOften
+        expr: max by (job, unit) (increase(fleet_unit_restarts_total[15m])) > 3
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.unit }} keeps restarting. See 'fleetctl journal {{ $labels.unit }}'."
+
+      # A failed deployment that has restored the old version needs nobody.
+      - alert: FleetDeploymentHalted
+        expr: max by (job) (fleet_deployment_state{state="halted"}) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "A deployment has failed, and so has the return to the old version. See 'fleetctl history'."
+
+      # A cluster without any backup fires after one day, and a missed daily backup when the last one is two days old.
+      - alert: BackupIsOld
+        expr: time() - max by (job) (max_over_time(fleet_backup_last_success_timestamp_seconds[1h])) > 24 * 3600
+        for: 1d
+        labels:
+          severity: warning
+        annotations:
+          summary: "No machine has made a backup for more than a day. Run 'coreutil setup backup'."
+
+      # The member's own gauge needs no quorum. The report of the others covers a member that nobody scrapes.
+      - alert: EtcdDiskIsFull
+        expr: |
+          etcd_server_disk_full == 1
+          or (max by (job, address) (fleet_etcd_member_alarm{alarm="disk_full"}) == 1 unless on (job) etcd_server_disk_full == 1)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The disk of etcd on {{ or $labels.instance $labels.address }} is full. Make room, and the member continues."
+
+      # A machine that is cut off takes all members for unhealthy, so every machine must agree.
+      # Without a quorum all members are unhealthy, which FleetRegistryUnreachable reports once.
+      - alert: EtcdMemberUnhealthy
+        expr: |
+          max by (job, member, address) (fleet_etcd_member_healthy) == 0
+          unless on (job, member) fleet_etcd_member_alarm == 1
+          unless on (job) max by (job) (fleet_metrics_source_up{source="registry"}) == 0
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The etcd member on {{ $labels.address }} is not healthy. See 'etcdctl cluster-health'."
+
+      # All members raise these alarms together.
+      - alert: EtcdHasAlarm
+        expr: max by (job, alarm) (fleet_etcd_member_alarm{alarm=~"store_full|data_differs"}) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "etcd has the alarm {{ $labels.alarm }}. See 'etcdctl cluster-health'."
+
+      # One bad key breaks the same file on all machines.
+      - alert: ConfdFails
+        expr: count by (job, dest) (confd_resource_failing == 1 or confd_reload_failing == 1)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "confd cannot update or reload {{ $labels.dest }} on {{ $value }} of the machines. See 'journalctl -u confd'."
