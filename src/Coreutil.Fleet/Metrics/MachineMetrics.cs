@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Coreutil.Core.Metrics;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Engine;
@@ -15,7 +16,7 @@ namespace Coreutil.Fleet.Metrics;
 /// <param name="members">The health of etcd's members.</param>
 /// <param name="local">The other sources on this machine.</param>
 /// <param name="time">The clock.</param>
-internal sealed class MachineMetrics(
+internal sealed partial class MachineMetrics(
     EngineMetrics engine, Func<Task<RegistrySnapshot?>> readCurrent, EtcdSurvey members, LocalSources local, TimeProvider time)
 {
     /// <summary>Long enough to learn that a member of etcd is silent, and well below Prometheus' default timeout of ten seconds.</summary>
@@ -77,10 +78,14 @@ internal sealed class MachineMetrics(
 
             if (reading.Failure is { } failure)
             {
-                reasons.Add($"# The source {source} is missing: {failure.ReplaceLineEndings(" ")}\n");
+                reasons.Add($"# The source {source} is missing: {Login().Replace(failure, "").ReplaceLineEndings(" ")}\n");
             }
         }
     }
 
     private static EtcdHealth WithMembers(EtcdHealth health) => health.Members.IsEmpty ? throw new IOException(health.Summary) : health;
+
+    // A failure may quote a URL of etcd_servers with its password, and everybody may read the answer.
+    [GeneratedRegex(@"(?<=://)[^/\s]*@")]
+    private static partial Regex Login();
 }

@@ -107,6 +107,14 @@ public sealed class MachineMetricsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_reason_for_a_missing_source_has_no_password()
+    {
+        _registry = () => throw new IOException("http://fleet:secret@h:2379 is silent");
+
+        Assert.Contains("# The source registry is missing: http://h:2379 is silent", await ReadAsync(Config));
+    }
+
+    [Fact]
     public async Task A_confd_without_its_file_is_missing() =>
         Assert.Contains(Up("confd", 0), await ReadAsync(Config with { ConfdMetricsFile = Path.Combine(_directory, "none") }));
 
