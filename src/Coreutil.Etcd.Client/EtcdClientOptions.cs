@@ -28,6 +28,9 @@ public sealed record EtcdClientOptions
 
     public string? KeyFile { get; init; }
 
+    /// <inheritdoc cref="TlsSettings.Servers"/>
+    public KeyFilter? Servers { get; init; }
+
     /// <summary>Called if these files have changed and cannot be used. The previous certificates then stay in use.</summary>
     public Action<string>? OnUnusableFiles { get; init; }
 

@@ -26,7 +26,7 @@ public static class EtcdTls
         if (hasCertificate || options.CaFile is { Length: > 0 })
         {
             var files = hasCertificate ? new TlsSettings(options.CertFile!, options.KeyFile!, options.CaFile ?? "", false) : new("", "", options.CaFile!, false);
-            handler.UseTls(files, options.OnUnusableFiles ?? (_ => { }));
+            handler.UseTls(files with { Servers = options.Servers }, options.OnUnusableFiles ?? (_ => { }));
         }
 
         return handler;

@@ -27,6 +27,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
     private readonly CancellationTokenSource _draining = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _rulesHold = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly EtcdConfig _config;
     private readonly TimeProvider _time;
     private readonly MemberLog _log;
@@ -43,6 +44,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
     private Task _keepingSize = Task.CompletedTask;
     private Task _watching = Task.CompletedTask;
     private Task _comparing = Task.CompletedTask;
+    private Task _judging = Task.CompletedTask;
 
     private EtcdServer(EtcdConfig config, ILogger logger, TimeProvider time)
     {
@@ -98,6 +100,8 @@ public sealed partial class EtcdServer : IAsyncDisposable
             var (member, ports) = await server.OpenAsync(plan, cancel);
             server._loop = server.RunLoopAsync(member.Loop);
             await member.Loop.Recovered.WaitAsync(cancel);
+            server._judging = config.PeerRules?.RunAsync(new MemberStore(member), server._stopping.Token) ?? Task.CompletedTask;
+            server._rulesHold.SetResult();
             await PeerAddress.CheckAsync(member, config, server._log, cancel);
             server._watching = server.WatchForRemovalAsync(member);
             var announcing = new MemberAnnouncer(member, server._log).RunAsync(server._stopping.Token);
@@ -167,6 +171,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
         await _announcing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _keepingSize.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _comparing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _judging.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _watching;
         await (_member?.Transport.DisposeAsync() ?? ValueTask.CompletedTask);
         await (_snapshots?.StopAsync() ?? Task.CompletedTask);
@@ -260,8 +265,11 @@ public sealed partial class EtcdServer : IAsyncDisposable
             FollowsStoreSize = _config.SnapshotsFollowStoreSize,
         };
         _snapshots = new SnapshotKeeper(_data!.SnapshotPath, policy, snapshot.Position.Index, metrics, _time, _log);
+
+        // The snapshot may name a member that the log removes.
+        var tls = _config.PeerRules is null ? _config.PeerTls : _config.PeerTls with { Ready = _rulesHold.Task };
         var transport = new PeerTransport(
-            id, identity.Cluster, _config.PeerTls, _config.ElectionTimeout, _snapshots.PathOf, metrics, _time, _log, _config.ProtectedKeys);
+            id, identity.Cluster, tls, _config.ElectionTimeout, _snapshots.PathOf, metrics, _time, _log, _config.ProtectedKeys);
         transport.Follow(machine.Members);
         var storage = new LogStorage(log, content.State, _log, _stopping.Token);
         var times = new LoopTimes(_config.HeartbeatInterval, _config.ElectionTimeout);

@@ -45,7 +45,8 @@ internal sealed class MemberPorts
             guard, new(member, auth, _access), new(member.Store, _access), Discovery(ClientHandler.DiscoveryPrefix), keys, members,
             measured, status, new FormatsHandler(member.Store), draining).HandleAsync;
         bool servesPeersAsRoot = config is { HasRootForPeers: true, PeerTls.RequiresClientCertificate: true };
-        Peers = new PeerHandler(member, guard, _access, members, status, streams, servesPeersAsRoot ? Clients : null).HandleAsync;
+        var peers = new PeerHandler(member, guard, _access, members, status, streams, servesPeersAsRoot ? Clients : null);
+        Peers = config.PeerRules is { } rules ? new PeerGate(rules, peers.HandleAsync, Clients).HandleAsync : peers.HandleAsync;
 
         DiscoveryHandler Discovery(string prefix) => new(member.Store, _access, protectedKeys, keys, config.DiscoveryBaseUrl, prefix);
     }

@@ -12,6 +12,15 @@ public sealed record TlsSettings(string CertificateFile, string KeyFile, string 
 {
     public static TlsSettings None { get; } = new("", "", "", false);
 
+    /// <summary>Judges the clients of a server. Null: the authorities decide.</summary>
+    public KeyFilter? Clients { get; init; }
+
+    /// <summary>Judges the servers of a client. Null: the authorities decide.</summary>
+    public KeyFilter? Servers { get; init; }
+
+    /// <summary>A client begins no handshake before this task has ended, because <see cref="Servers"/> is not up to date until then.</summary>
+    public Task Ready { get; init; } = Task.CompletedTask;
+
     public bool IsEmpty => CertificateFile.Length == 0 && KeyFile.Length == 0;
 }
 
@@ -40,9 +49,13 @@ public sealed class TlsFiles
         (_texts, _identity) = Read([], null);
     }
 
+    /// <inheritdoc cref="TlsSettings.Clients"/>
+    public KeyFilter? Clients => _settings.Clients;
+
     /// <summary>The options for a server's next handshake.</summary>
     /// <param name="onRefusal">Called with the reason if the client's certificate is refused.</param>
-    public SslServerAuthenticationOptions ForServer(Action<string> onRefusal)
+    /// <param name="onJudged">Called with the client's key if <see cref="Clients"/> has judged it.</param>
+    public SslServerAuthenticationOptions ForServer(Action<string> onRefusal, Action<ShownKey>? onJudged = null)
     {
         var (own, authorities) = Current();
         var options = new SslServerAuthenticationOptions { ServerCertificateContext = own, ClientCertificateRequired = _settings.RequiresClientCertificate };
@@ -52,6 +65,13 @@ public sealed class TlsFiles
             options.RemoteCertificateValidationCallback = (_, shown, chain, errors) =>
             {
                 string? refusal = authorities.Refuse(shown, chain, errors);
+                if (Clients is not null)
+                {
+                    var key = ShownKey.Of(shown, chain, errors, refusal);
+                    refusal = Clients.RefuseHandshake(key);
+                    onJudged?.Invoke(key);
+                }
+
                 if (refusal is not null)
                 {
                     onRefusal(refusal);
@@ -69,20 +89,39 @@ public sealed class TlsFiles
     public async Task<SslStream> ConnectAsync(Stream plain, string host, CancellationToken cancel)
     {
         var (own, authorities) = Current();
+        var filter = _settings.Servers;
         string? refusal = null;
+        ShownKey? key = null;
         var options = new SslClientAuthenticationOptions
         {
             TargetHost = host,
             ClientCertificateContext = own,
             CertificateChainPolicy = authorities.Policy(),
-            RemoteCertificateValidationCallback = (_, shown, chain, errors) => (refusal = authorities.Refuse(shown, chain, errors)) is null,
+            RemoteCertificateValidationCallback = (_, shown, chain, errors) =>
+            {
+                refusal = authorities.Refuse(shown, chain, errors);
+                if (filter is not null)
+                {
+                    key = ShownKey.Of(shown, chain, errors, refusal) with { CalledHost = host };
+                    refusal = filter.RefuseHandshake(key);
+                }
+
+                return refusal is null;
+            },
+
             // A resumed session would keep the certificates of the first session.
             AllowTlsResume = false,
         };
-        var secure = new SslStream(plain, leaveInnerStreamOpen: false);
+        var secure = new WatchedStream(plain);
         try
         {
+            await _settings.Ready.WaitAsync(cancel);
             await secure.AuthenticateAsClientAsync(options, cancel);
+            if (filter is not null)
+            {
+                secure.WatchBy(filter, key!);
+            }
+
             return secure;
         }
         catch (AuthenticationException) when (refusal is not null)

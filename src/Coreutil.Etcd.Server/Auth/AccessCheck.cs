@@ -15,7 +15,7 @@ internal sealed class AccessCheck(AuthStore store, Passwords passwords, bool has
     /// <param name="key">The path after /v2/keys, as the client sent it.</param>
     public async ValueTask<bool> MayUseKeyAsync(Caller caller, string key, bool isRecursive, bool isWrite)
     {
-        if (!store.IsEnabled || caller.IsLocalRoot)
+        if (!store.IsEnabled || caller.IsLocalRoot || caller.Worker?.IsEntitledTo(key) == true)
         {
             return true;
         }
@@ -36,8 +36,16 @@ internal sealed class AccessCheck(AuthStore store, Passwords passwords, bool has
     /// Only the root role may change members, users, roles and the switch for authentication. While authentication is off, everybody may change them, unless
     /// there are protected keys: a guest could otherwise create the user root or add a member, and then write the protected keys.
     /// </summary>
-    public async ValueTask<bool> MayAdministerAsync(Caller caller, bool isWrite = true) =>
-        caller.IsLocalRoot || (store.IsEnabled ? await HasRoleAsync(caller, role => role.Name == AuthRole.Root) : !isWrite || !hasProtectedKeys);
+    public async ValueTask<bool> MayAdministerAsync(Caller caller, bool isWrite = true)
+    {
+        if (caller.IsLocalRoot)
+        {
+            return true;
+        }
+
+        bool isOpen = !hasProtectedKeys && caller.Worker is null;
+        return store.IsEnabled ? await HasRoleAsync(caller, role => role.Name == AuthRole.Root) : !isWrite || isOpen;
+    }
 
     private async ValueTask<bool> HasRoleAsync(Caller caller, Func<AuthRole, bool> isWanted) =>
         await AuthenticateAsync(caller) is { Roles.IsDefault: false } user && user.Roles.Select(store.Role).OfType<AuthRole>().Any(isWanted);

@@ -11,10 +11,14 @@ internal readonly record struct Caller(string? Authorization, string Address, Ca
     /// <summary>The client needs no password, because <see cref="LocalRoot"/> has marked it.</summary>
     public bool IsLocalRoot { get; init; }
 
+    /// <summary>Null unless the request comes from a worker.</summary>
+    public WorkerCall? Worker { get; init; }
+
     public static Caller Of(HttpContext context) =>
         new(context.Request.Headers.Authorization, AddressOf(context.Connection.RemoteIpAddress), context.RequestAborted)
         {
             IsLocalRoot = context.Features.Get<LocalRoot>() is not null,
+            Worker = context.Features.Get<WorkerCall>(),
         };
 
     internal static string AddressOf(IPAddress? address) => address is { AddressFamily: AddressFamily.InterNetworkV6, IsIPv4MappedToIPv6: false }

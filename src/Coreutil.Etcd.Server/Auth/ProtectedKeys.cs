@@ -17,22 +17,27 @@ internal sealed class ProtectedKeys(ImmutableArray<string> keys, AccessCheck acc
     /// <summary>Returns an error, or null if the command is allowed.</summary>
     public async ValueTask<EtcdError?> RefuseAsync(Caller caller, StoreCommand command)
     {
+        if (caller.Worker?.MayWrite(command) == true)
+        {
+            return null;
+        }
+
         var path = KeyPath.Parse(command.Key);
-        foreach (var key in _protected)
+        foreach (var key in caller.Worker is { } worker ? _protected.Add(worker.Guarded) : _protected)
         {
             bool isBelow = path.IsBelow(key);
             if ((isBelow || CanTakeAlong(command, path, key)) && !await access.MayWriteProtectedAsync(caller, path.Text, command.IsRecursive || !isBelow))
             {
-                return new EtcdError(
-                    EtcdErrorCode.Unauthorized, $"{key.Text} is protected (--protected-keys): write as root over the socket of --root-socket, or as a user with the right to it", 0)
-                {
-                    IsForbidden = true,
-                };
+                return new EtcdError(EtcdErrorCode.Unauthorized, Explain(key, caller), 0) { IsForbidden = true };
             }
         }
 
         return null;
     }
+
+    private static string Explain(KeyPath key, Caller caller) => caller.Worker is null
+        ? $"{key.Text} is protected (--protected-keys): write as root over the socket of --root-socket, or as a user with the right to it"
+        : $"{key.Text} is protected, and a worker may change only its own state there: run the command on a member";
 
     /// <summary>
     /// Whether a command on a directory above also affects the key. The directory may be deleted or expire with its content, or a file may replace it. Creating

@@ -202,7 +202,17 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
         {
             listen.UseHttps(new TlsHandshakeCallbackOptions
             {
-                OnConnection = client => ValueTask.FromResult(tls.ForServer(reason => _refused.Add(client.Connection.RemoteEndPoint, reason))),
+                OnConnection = client => ValueTask.FromResult(
+                    tls.ForServer(reason => _refused.Add(client.Connection.RemoteEndPoint, reason), client.Connection.Features.Set)),
+            });
+        }
+
+        if (tls?.Clients is { } filter)
+        {
+            listen.Use(next => async connection =>
+            {
+                using var watch = connection.Features.Get<ShownKey>() is { } key ? filter.Watch(key, connection.Abort) : null;
+                await next(connection);
             });
         }
 

@@ -68,20 +68,24 @@ public sealed partial class EtcdProxy : IAsyncDisposable
         }
 
         var proxy = new EtcdProxy(config, peerUrls, logger, time);
-        try
-        {
-            await proxy.RefreshAsync(cancel);
-            proxy._refreshing = Task.WhenAll(proxy.KeepRefreshedAsync(), proxy.KeepCheckedAsync().EndAsync());
-            var handler = new ReverseProxy(config, proxy._endpoints, proxy._stuck, proxy._http, new ProxyMetrics(), time, logger);
-            await proxy._listeners.ListenAsync(
-                config.ListenClientUrls, config.InheritedClientSockets, config.ClientTls, "client requests (proxy)", handler.HandleAsync, cancel);
-            return proxy;
-        }
-        catch
-        {
-            await proxy.DisposeAsync();
-            throw;
-        }
+        await proxy.OpenAsync(isRefreshing: true, cancel);
+        return proxy;
+    }
+
+    /// <summary>Starts a proxy that asks no peers, because its owner names the endpoints.</summary>
+    public static async Task<EtcdProxy> StartWithEndpointsAsync(
+        EtcdConfig config, ImmutableArray<string> endpoints, ILogger logger, TimeProvider time, CancellationToken cancel)
+    {
+        var proxy = new EtcdProxy(config, [], logger, time);
+        proxy.ForwardTo(endpoints);
+        await proxy.OpenAsync(isRefreshing: false, cancel);
+        return proxy;
+    }
+
+    public void ForwardTo(ImmutableArray<string> endpoints)
+    {
+        _endpoints.Replace(endpoints);
+        LogEndpoints(_log, string.Join(' ', endpoints));
     }
 
     public async ValueTask DisposeAsync()
@@ -94,6 +98,24 @@ public sealed partial class EtcdProxy : IAsyncDisposable
     }
 
     private static string ClusterFile(EtcdConfig config) => Path.Combine(config.EffectiveDataDirectory, "proxy", "cluster");
+
+    private async Task OpenAsync(bool isRefreshing, CancellationToken cancel)
+    {
+        try
+        {
+            await (isRefreshing ? RefreshAsync(cancel) : Task.CompletedTask);
+            _refreshing = Task.WhenAll(isRefreshing ? KeepRefreshedAsync() : Task.CompletedTask, KeepCheckedAsync().EndAsync());
+            var handler = new ReverseProxy(_config, _endpoints, _stuck, _http, new ProxyMetrics(), _time, _log);
+            await _listeners.ListenAsync(
+                _config.ListenClientUrls, _config.InheritedClientSockets, _config.ClientTls, "client requests (proxy)", handler.HandleAsync,
+                cancel);
+        }
+        catch
+        {
+            await DisposeAsync();
+            throw;
+        }
+    }
 
     private async Task KeepRefreshedAsync()
     {

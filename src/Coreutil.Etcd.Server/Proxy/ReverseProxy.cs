@@ -3,6 +3,7 @@ using System.Net;
 using Coreutil.Core.Metrics;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Api.V2;
+using Coreutil.Etcd.Server.Auth;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Etcd.Server.Sockets;
@@ -223,6 +224,11 @@ internal sealed partial class ReverseProxy(
             {
                 request.Content?.Headers.TryAddWithoutValidation(name, (IEnumerable<string?>)values);
             }
+        }
+
+        if (!Caller.Of(context).IsLocalRoot)
+        {
+            request.Headers.TryAddWithoutValidation(WorkerCall.GuestHeader, "true");
         }
 
         request.Headers.TryAddWithoutValidation("Host", context.Request.Host.Value);

@@ -89,6 +89,9 @@ public sealed record EtcdConfig
     /// <summary>A peer URL that demands a certificate also serves the client API, with the rights of root.</summary>
     public bool HasRootForPeers { get; init; }
 
+    /// <summary>Null: every client that the peer port admits is a member.</summary>
+    public IPeerRules? PeerRules { get; init; }
+
     /// <summary>Runs only a discovery service. The client port answers nothing else, and there are no peers.</summary>
     public bool IsDiscoveryService { get; init; }
 

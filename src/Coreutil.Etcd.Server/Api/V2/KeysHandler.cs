@@ -34,7 +34,7 @@ internal sealed class KeysHandler(
         var (request, refusal, share) = method is "GET" or "HEAD"
             ? Parse(method, key, [], query)
             : await ParseWithBodyAsync(context, key, query);
-        if (request is not null && (access.IsEnabled || !protectedKeys.IsEmpty))
+        if (request is not null && (access.IsEnabled || !protectedKeys.IsEmpty || IsOfWorker(context)))
         {
             refusal = await RefuseAccessAsync(context, key, request);
         }
@@ -137,6 +137,8 @@ internal sealed class KeysHandler(
         var (request, refusal) = KeysRequest.Parse(method, key, FormValues.Parse(body, query.Span), member.Loop.Time.GetUtcNow());
         return new(request, refusal);
     }
+
+    private bool IsOfWorker(HttpContext context) => config.PeerRules is not null && context.Features.Get<WorkerCall>() is not null;
 
     private static Parsed Refused(EtcdErrorCode code, string cause) => new(null, new EtcdError(code, cause, 0));
 
