@@ -90,6 +90,7 @@ internal sealed class ConfdFlags
 
         // Start scripts often pass such a variable on as a flag, and upstream confd reads those of the certificates too.
         var unread = ForkFlags.Variables(context).Where(set => !set.Flag.StartsWith("client-", StringComparison.Ordinal)
+            && !(set.Flag is "username" or "password" && settings.Password is not null)
             && !All.Any(option => option.Name == "--" + set.Flag && IsGiven(parsed, option)));
         bool hasUnreadToken = settings.Backend == "consul" && _unused.Any(flag => flag.Name == "--auth-token" && IsGiven(parsed, flag));
         bool hasUnreadPassword = settings is { Backend: "redis", Password: null } && Pick(parsed, _password, toml.Text("password")) != "";
@@ -116,7 +117,7 @@ internal sealed class ConfdFlags
         bool isForkForm = IsForkForm(parsed);
         string backend = CallWords.BackendOf(WordsOf(parsed)) ?? Pick(parsed, _backend, toml.Text("backend"));
         bool usesBasicAuth = Pick(parsed, _basicAuth, toml.Flag("basic_auth"));
-        string? username = usesBasicAuth || backend == "redis" ? Pick(parsed, _username, toml.Text("username")) : null;
+        string? username = usesBasicAuth || backend == "redis" ? Login(_username, "username", "CONFD_USERNAME") : null;
 
         // Upstream confd ignores a password without -basic-auth, and a redis without a password would refuse it.
         bool logsInToRedis = backend == "redis" && (isForkForm || username is { Length: > 0 });
@@ -136,7 +137,7 @@ internal sealed class ConfdFlags
             IsSyncOnly = Pick(parsed, _syncOnly, toml.Flag("sync-only")),
             KeepsStagedFiles = Pick(parsed, _keepStageFile, toml.Flag("keepstagefile")),
             Username = username,
-            Password = usesBasicAuth || logsInToRedis ? Pick(parsed, _password, toml.Text("password")) : null,
+            Password = usesBasicAuth || logsInToRedis ? Login(_password, "password", "CONFD_PASSWORD") : null,
             ClientCertificate = Filled(Pick(parsed, _certificate, toml.Text("client_cert"))) ?? context.Variable("CONFD_CLIENT_CERT"),
             ClientKey = Filled(Pick(parsed, _key, toml.Text("client_key"))) ?? context.Variable("CONFD_CLIENT_KEY"),
             CertificateAuthorities = Filled(Pick(parsed, _authorities, toml.Text("client_cakeys"))) ?? context.Variable("CONFD_CLIENT_CAKEYS"),
@@ -154,6 +155,12 @@ internal sealed class ConfdFlags
             Environment = context.Environment,
         };
         return isForkForm ? OfFork.Apply(settings, parsed, toml) : settings;
+
+        string Login(Option<string> flag, string key, string variable)
+        {
+            string given = Pick(parsed, flag, toml.Text(key));
+            return given.Length == 0 && usesBasicAuth ? context.Variable(variable) ?? "" : given;
+        }
     }
 
     /// <summary>Returns the name of the log level. confd 0.6 had three switches instead.</summary>

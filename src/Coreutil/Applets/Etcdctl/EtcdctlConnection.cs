@@ -143,7 +143,7 @@ internal sealed class EtcdctlConnection(EtcdctlSession session, ParseResult pars
     private async Task<EtcdClientOptions> SettingsAsync(CancellationToken cancel)
     {
         string? File(Option<string> option, string variable) => parsed.GetValue(option) is { Length: > 0 } path ? path : _context.Variable(variable);
-        string[] user = (parsed.GetValue(_options.Username) ?? "").Split(':', 2);
+        string[] user = (File(_options.Username, "ETCDCTL_USERNAME") ?? "").Split(':', 2);
         string? password = user is [{ Length: > 0 }] ? await session.PasswordAsync("ETCDCTL_PASSWORD", "Password: ", cancel) : user is [_, var given] ? given : null;
         var settings = new EtcdClientOptions
         {
