@@ -1,6 +1,7 @@
 using System.Net;
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Api.Server;
+using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Metrics;
 using Coreutil.Fleet.Settings;
 using Coreutil.Units;
@@ -19,6 +20,7 @@ public sealed class FleetDaemon : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly FileStream _lock;
     private readonly SemaphoreSlim _turn = new(1);
+    private RosterWatch? _roster;
     private FleetConfig _config;
 
     // The configuration of the open sockets. After a partly failed reload it differs from _config.
@@ -31,6 +33,9 @@ public sealed class FleetDaemon : IAsyncDisposable
 
     private FleetDaemon(FleetConfig config, IUnitManager manager, FileStream locked, ILogger log, TimeProvider time) =>
         (_config, _opened, _manager, _lock, _log, _time) = (config, config, manager, locked, log, time);
+
+    /// <summary>True if the daemon has ended because this machine was removed from the cluster.</summary>
+    public bool IsRemoved => _server.Task is { IsCompletedSuccessfully: true, Result.Completion.Exception.InnerException: MachineRemovedException };
 
     /// <summary>Opens the API, then starts all other parts.</summary>
     /// <param name="config">The configuration.</param>
@@ -47,10 +52,11 @@ public sealed class FleetDaemon : IAsyncDisposable
         try
         {
             TellIgnored(config, log);
-            daemon._sockets = await FleetApiServer.StartAsync(config, daemon.AnswerAsync, log, cancel);
+            daemon._roster = ReadRoster(config);
+            daemon._sockets = await FleetApiServer.StartAsync(config, daemon.AnswerAsync, log, cancel, daemon._roster);
             await daemon.ListenForMetricsAsync(config.MetricsListen, cancel);
             await prepare(cancel);
-            daemon._server.SetResult(FleetServer.Start(config, manager, log, time));
+            daemon._server.SetResult(FleetServer.Start(config, manager, log, time, roster: daemon._roster));
             return daemon;
         }
         catch (FleetStartException)
@@ -128,7 +134,8 @@ public sealed class FleetDaemon : IAsyncDisposable
 
         // After an internal error, the service manager starts fleetd again. Until then the units must continue.
         var server = await _server.Task;
-        await server.StopAsync(server.Completion.IsFaulted ? LeaveMode.HandOver : isStaying ? LeaveMode.Keep : LeaveMode.Purge);
+        var mode = server.Completion.IsFaulted ? LeaveMode.HandOver : isStaying ? LeaveMode.Keep : LeaveMode.Purge;
+        await server.StopAsync(IsRemoved ? LeaveMode.Purge : mode);
         await CloseAsync();
     }
 
@@ -136,7 +143,7 @@ public sealed class FleetDaemon : IAsyncDisposable
     {
         try
         {
-            var server = FleetServer.Prepare(config, _manager, _log, _time);
+            var server = FleetServer.Prepare(config, _manager, _log, _time, roster: _roster);
             var used = await ReopenAsync(config);
             if (ReferenceEquals(used, config))
             {
@@ -144,7 +151,7 @@ public sealed class FleetDaemon : IAsyncDisposable
             }
 
             await server.DisposeAsync();
-            return (FleetServer.Prepare(used, _manager, _log, _time), used);
+            return (FleetServer.Prepare(used, _manager, _log, _time, roster: _roster), used);
         }
         catch (FleetStartException refused) when (_sockets is not null)
         {
@@ -221,15 +228,17 @@ public sealed class FleetDaemon : IAsyncDisposable
         }
     }
 
-    /// <summary>Keeps settings that need a restart: the lock, the unit manager and its units directory.</summary>
+    /// <summary>Keeps settings that need a restart: the lock, the roster, the unit manager and its units directory.</summary>
     private FleetConfig KeepBound(FleetConfig config)
     {
         Tell("state_dir", _config.StateDirectory, config.StateDirectory);
         Tell("unit_manager", Word(_config.UnitManager), Word(config.UnitManager));
         Tell("systemd_user", Word(_config.SystemdUser), Word(config.SystemdUser));
         Tell("units_directory", _config.UnitsDirectory, config.UnitsDirectory);
+        Tell("roster_file", _config.RosterFile ?? "", config.RosterFile ?? "");
         return config with
         {
+            RosterFile = _config.RosterFile,
             StateDirectory = _config.StateDirectory,
             UnitManager = _config.UnitManager,
             SystemdUser = _config.SystemdUser,
@@ -259,7 +268,7 @@ public sealed class FleetDaemon : IAsyncDisposable
         _sockets = null;
         try
         {
-            _sockets = await FleetApiServer.StartAsync(config, AnswerAsync, _log, CancellationToken.None);
+            _sockets = await FleetApiServer.StartAsync(config, AnswerAsync, _log, CancellationToken.None, _roster);
             _opened = config;
             return config;
         }
@@ -274,7 +283,7 @@ public sealed class FleetDaemon : IAsyncDisposable
                 TlsKeyFile = _opened.TlsKeyFile,
                 TlsClientCaFile = _opened.TlsClientCaFile,
             };
-            _sockets = await FleetApiServer.StartAsync(kept, AnswerAsync, _log, CancellationToken.None);
+            _sockets = await FleetApiServer.StartAsync(kept, AnswerAsync, _log, CancellationToken.None, _roster);
             return kept;
         }
     }
@@ -307,6 +316,18 @@ public sealed class FleetDaemon : IAsyncDisposable
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             throw new FleetStartException($"cannot use state_dir {directory}: {failure.Reason()}", failure);
+        }
+    }
+
+    private static RosterWatch? ReadRoster(FleetConfig config)
+    {
+        try
+        {
+            return config.RosterFile is { } file ? new(RosterFile.Read(file).Own) : null;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new FleetStartException($"cannot use roster_file {config.RosterFile}: {failure.Reason()}", failure);
         }
     }
 

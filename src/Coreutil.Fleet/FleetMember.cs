@@ -41,8 +41,11 @@ internal sealed record MemberGround(IKeysApi Keys, IUnitManager Manager, Machine
     /// <summary>The identifier of this boot. Null: ask the kernel.</summary>
     public string? Boot { get; init; }
 
-    /// <summary>The key for secrets. Null: the machine has none.</summary>
-    public SecretKey? Key { get; init; }
+    /// <summary>The keys for secrets. Null: the machine has none.</summary>
+    public SecretKeys? SecretKeys { get; init; }
+
+    /// <summary>Gives a worker its secrets. Null: the machine opens them itself.</summary>
+    public ISecretSource? Members { get; init; }
 
     public Random Random { get; init; } = Random.Shared;
 
@@ -101,7 +104,8 @@ internal sealed class FleetMember
         var open = new OpenRuns(Path.Combine(config.StateDirectory, "runs"), boot);
         var runs = new UnitRuns(Registry, ground.Manager, Units, open, _id, _time, _log);
         var repairs = new UnitRepairs(_time);
-        var credentials = new CredentialFiles(Path.GetFullPath(Path.Combine(config.CredentialsDirectory, _id)), ground.Key, Registry)
+        var secrets = ground.Members ?? new StoredSecrets(ground.SecretKeys, Registry);
+        var credentials = new CredentialFiles(Path.GetFullPath(Path.Combine(config.CredentialsDirectory, _id)), secrets)
         {
             ManagerLimit = ground.Manager.CredentialsLimit,
         };

@@ -19,6 +19,9 @@ internal static partial class FleetLog
     [LoggerMessage(37, LogLevel.Critical, "fleetd ends, and its units continue: {Cause}")]
     public static partial void RegistryConflict(this ILogger log, string cause);
 
+    [LoggerMessage(137, LogLevel.Warning, "This machine was removed from the cluster, so fleetd stops its units and ends")]
+    public static partial void MachineRemoved(this ILogger log);
+
     [LoggerMessage(28, LogLevel.Information, "Restarting server components")]
     public static partial void RestartingComponents(this ILogger log);
 

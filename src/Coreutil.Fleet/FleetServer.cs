@@ -7,6 +7,7 @@ using Coreutil.Etcd.Client.Failover;
 using Coreutil.Fleet.Api.Server;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Engine;
+using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Metrics;
 using Coreutil.Fleet.Overview;
@@ -42,25 +43,44 @@ public sealed class FleetServer : IAsyncDisposable
     private Task _watching = Task.CompletedTask;
     private bool _isStopped;
 
-    private FleetServer(FleetConfig config, IUnitManager manager, ILogger log, TimeProvider time, Action<EtcdRequest, Uri>? onRequest)
+    private FleetServer(
+        FleetConfig config, IUnitManager manager, ILogger log, TimeProvider time, Action<EtcdRequest, Uri>? onRequest, RosterWatch? roster)
     {
         (_log, _time) = (log, time);
         string instance = LocalInstance.Read(config.StateDirectory);
-        var key = ReadSecretKey(config);
+        var worker = roster?.Own is { IsWorker: true } own ? own : null;
+        var key = worker is null ? ReadSecretKey(config) : null;
         _id = ReadMachine().Id;
-        _http = Connect(config, log, onRequest);
-        _forwarder = new(config);
+        _http = Connect(config, log, onRequest, roster);
+        EtcdClientOptions tls = new() { Endpoints = [], CaFile = config.TlsClientCaFile, CertFile = config.TlsCertFile, KeyFile = config.TlsKeyFile };
+        _forwarder = new(tls with { Servers = roster?.Machines });
         _containers = new(config.DockerEndpoint, time, log);
         var home = new RegistryHome(_http, new(config.EtcdKeyPrefix), config.EtcdApi, time);
         var keys = new GuardedKeys(home.Keys(isMember: true), _http.Choice, config.AgentTtl, time);
-        _member = new(config, ReadMachine, new(keys, manager, _containers, time, log) { Key = key });
+        var paths = new RegistryKeys(config.EtcdKeyPrefix);
+        var shared = roster is not null && config.TlsKeyFile is { } keyFile ? new SharedKeys(keys, paths, new(File.ReadAllText(keyFile)), time) : null;
+        var secretKeys = key is null ? null : new SecretKeys(key, shared);
+        _member = new(config, ReadMachine, new(keys, manager, _containers, time, log)
+        {
+            SecretKeys = secretKeys,
+            Members = worker is null ? null : new MemberSecrets(roster!, tls),
+        });
         var registry = _member.Registry;
 
         // EngineLease.IsHeld does not fit here, because it is false during each renewal.
         _events = new(registry, keys, new(config.EtcdKeyPrefix), () => Metrics.Current.LeaderSince > 0, _id, time, log);
         _hosts = new(registry, keys, new(config.EtcdKeyPrefix), () => Metrics.Current.LeaderSince > 0, time);
         var hosts = new MemberHosts(_http, keys, new(config.EtcdKeyPrefix));
-        _memberLoops.Add(cancel => hosts.RunAsync(_member.Registered, ReadMachine, time, cancel));
+        if (worker is null)
+        {
+            _memberLoops.Add(cancel => hosts.RunAsync(_member.Registered, ReadMachine, time, cancel));
+        }
+
+        if (roster is not null)
+        {
+            _memberLoops.Add(cancel => roster.RunAsync(keys, _http, paths, time, cancel));
+        }
+
         if (config.EtcdPeers)
         {
             var fallback = new PeerFallback(_http, spares => log.SparesChanged(spares.IsEmpty ? "none" : string.Join(", ", spares)));
@@ -76,14 +96,15 @@ public sealed class FleetServer : IAsyncDisposable
             new(registry, _member.Agent.LastFailureOf, _id),
             new(registry, etcd, async cancel => !_isStopped && await IsAvailableAsync(config.EtcdRequestTimeout, cancel), time),
             Metrics,
-            key);
+            secretKeys,
+            new(registry, new StoredSecrets(secretKeys, registry), keys, paths));
         _api = new(parts, cancel => IsAvailableAsync(config.EtcdRequestTimeout, cancel), log);
         _machineMetrics = new(Metrics, ReadCurrentAsync, etcd, new(config, _http), time);
 
         MachineState ReadMachine()
         {
             var machine = LocalMachine.Read(config, instance);
-            return machine with { ApiAddress = AdvertisedAddress.Of(config, machine.PublicIp), SecretKeyId = key?.Id };
+            return machine with { ApiAddress = AdvertisedAddress.Of(config, machine.PublicIp), SecretKeyId = key?.Id ?? worker?.SecretKeyId };
         }
     }
 
@@ -98,14 +119,16 @@ public sealed class FleetServer : IAsyncDisposable
     /// <param name="log">The log.</param>
     /// <param name="time">The clock.</param>
     /// <param name="onRequest">Called for every request to the store.</param>
+    /// <param name="roster">Null if the configuration has no <c>roster_file</c>.</param>
     /// <exception cref="FleetStartException">The configuration cannot be used.</exception>
     public static FleetServer Prepare(
-        FleetConfig config, IUnitManager manager, ILogger log, TimeProvider time, Action<EtcdRequest, Uri>? onRequest = null)
+        FleetConfig config, IUnitManager manager, ILogger log, TimeProvider time, Action<EtcdRequest, Uri>? onRequest = null,
+        RosterWatch? roster = null)
     {
         try
         {
             Directory.CreateDirectory(config.StateDirectory);
-            var server = new FleetServer(config, manager, log, time, onRequest);
+            var server = new FleetServer(config, manager, log, time, onRequest, roster);
             var now = time.GetUtcNow();
             foreach (string warning in server._http.CertificateWarnings(now).Concat(CertificateCheck.OfServer(config.TlsCertFile, [], now)))
             {
@@ -126,9 +149,10 @@ public sealed class FleetServer : IAsyncDisposable
 
     /// <inheritdoc cref="Prepare"/>
     public static FleetServer Start(
-        FleetConfig config, IUnitManager manager, ILogger log, TimeProvider time, Action<EtcdRequest, Uri>? onRequest = null)
+        FleetConfig config, IUnitManager manager, ILogger log, TimeProvider time, Action<EtcdRequest, Uri>? onRequest = null,
+        RosterWatch? roster = null)
     {
-        var server = Prepare(config, manager, log, time, onRequest);
+        var server = Prepare(config, manager, log, time, onRequest, roster);
         server.Begin();
         return server;
     }
@@ -244,6 +268,10 @@ public sealed class FleetServer : IAsyncDisposable
             {
                 _log.RegistryConflict(conflict.Message);
             }
+            else if (first.Exception.GetBaseException() is MachineRemovedException)
+            {
+                _log.MachineRemoved();
+            }
             else
             {
                 _log.PartFailed(first.Exception.GetBaseException());
@@ -266,9 +294,13 @@ public sealed class FleetServer : IAsyncDisposable
         }
     }
 
-    private static EtcdHttpClient Connect(FleetConfig config, ILogger log, Action<EtcdRequest, Uri>? onRequest) => new(new()
+    private static EtcdHttpClient Connect(
+        FleetConfig config, ILogger log, Action<EtcdRequest, Uri>? onRequest, RosterWatch? roster) => new(new()
     {
         OnRequest = onRequest,
+
+        // An etcd with an authority of its own is not in the roster.
+        Servers = config.EtcdCaFile == config.TlsClientCaFile ? roster?.Members : null,
 
         // Each machine starts with a random etcd member, as upstream fleet's client does.
         Endpoints = [.. config.EtcdServers.OrderBy(_ => Random.Shared.Next())],

@@ -96,7 +96,7 @@ public sealed class SetupTests
     {
         await using var network = await HostNetwork.StartAsync();
         var host = await network.BootAsync(1, binds: $"{Published.Binary}:/usr/bin/coreutil");
-        const string Changes = "find /etc/systemd /opt /var/lib/coreutil -newer /root/mark -not -type d -not -name claim 2>/dev/null; true";
+        const string Changes = "find /etc/systemd /opt /var/lib/coreutil -newer /root/mark -not -type d -not -name claim -not -name candidate.pem 2>/dev/null; true";
         await host.ShellAsync("touch /root/mark; useradd ann; sleep 1");
 
         await RefuseWithoutChangeAsync("runuser -u ann -- coreutil setup", "only root can set up a machine");
@@ -226,7 +226,7 @@ public sealed class SetupTests
         await RefuseAsync(host, "mkdir -p /etc/confd && echo '[' >/etc/confd/confd.toml && coreutil setup", "confd has ended");
     }
 
-    private static async Task RefuseAsync(NspawnHost host, string command, string reason)
+    internal static async Task RefuseAsync(NspawnHost host, string command, string reason)
     {
         var outcome = await host.RunAsync(command);
         Assert.Contains(reason, outcome.Error, StringComparison.Ordinal);
@@ -244,10 +244,11 @@ public sealed class SetupTests
     }
 
     /// <summary>Returns the lines for the new machines. The exit code of the invitation goes to /root/ended.</summary>
-    private static async Task<string[]> InviteAsync(NspawnHost member, int machines)
+    internal static async Task<string[]> InviteAsync(NspawnHost member, int machines, string options = "")
     {
         await member.ShellAsync("rm -f /root/lines /root/ended");
-        await member.StartInsideAsync($"PATH=$PATH:/opt/bin coreutil setup invite --machines {machines} >/root/lines; echo $? >/root/ended");
+        await member.StartInsideAsync(
+            $"PATH=$PATH:/opt/bin coreutil setup invite --machines {machines} {options} >/root/lines 2>/root/told; echo $? >/root/ended");
         return (await member.UntilAsync($"[ $(wc -l </root/lines) = {machines} ] && cat /root/lines")).Split('\n', StringSplitOptions.RemoveEmptyEntries);
     }
 }

@@ -1,7 +1,10 @@
 using System.Collections.Immutable;
+using Coreutil.Cluster.Access;
+using Coreutil.Core.Files;
 using Coreutil.Etcd.Server;
 using Coreutil.Etcd.Server.Proxy;
 using Coreutil.Etcd.Server.Settings;
+using Coreutil.Fleet.Hosts;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Cluster.Discovery;
@@ -13,10 +16,45 @@ public sealed partial class EtcdRoles(Action onReady, ILogger logger, TimeProvid
     /// <exception cref="EtcdStartException">No cluster was found, or a role cannot start.</exception>
     public async Task RunAsync(EtcdConfig config, Joining joining, CancellationToken cancel)
     {
+        if (ReadRoster(joining) is { } roster)
+        {
+            await RunInRosterAsync(config, joining, roster, cancel);
+            return;
+        }
+
         JoinPlan? plan = await FindFirstRoleAsync(config, joining, cancel);
         while (plan is not null)
         {
             plan = plan.ProxyTo is { } peers ? await RunProxyAsync(plan, peers, cancel) : await RunMemberAsync(plan.Config, cancel);
+        }
+    }
+
+    private static RosterFile? ReadRoster(Joining joining)
+    {
+        try
+        {
+            return joining.RosterFile.Length > 0 ? RosterFile.Read(joining.RosterFile) : null;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new EtcdStartException($"cannot use --roster-file {joining.RosterFile}: {failure.Reason()}", failure);
+        }
+    }
+
+    /// <summary>Only an invitation gives a machine of a roster another role.</summary>
+    private async Task RunInRosterAsync(EtcdConfig config, Joining joining, RosterFile roster, CancellationToken cancel)
+    {
+        if (!roster.Own.IsWorker)
+        {
+            var plan = await FindFirstRoleAsync(MemberRules.Apply(config, roster, time), joining, cancel);
+            await RunMemberAsync(plan.Config, cancel);
+            return;
+        }
+
+        await using (await WorkerProxy.StartAsync(config, roster, logger, time, cancel))
+        {
+            onReady();
+            await Task.Delay(Timeout.InfiniteTimeSpan, time, cancel);
         }
     }
 

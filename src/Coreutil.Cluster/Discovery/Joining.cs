@@ -20,4 +20,7 @@ public sealed record Joining
 
     /// <summary>The peers from <c>-peers</c> of etcd 0.4, as peer URLs.</summary>
     public ImmutableArray<string> Peers { get; init; } = [];
+
+    /// <summary>The file of <c>coreutil setup</c> that makes this process a member with a roster, or a worker. Empty: none.</summary>
+    public string RosterFile { get; init; } = "";
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Coreutil.Fleet.Hosts;
 
 namespace Coreutil.Cluster.Join;
 
@@ -20,25 +21,29 @@ internal static class ClusterCertificates
     public static string MakeAuthority()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest("CN=coreutil node", key, HashAlgorithmName.SHA256);
+        var request = new CertificateRequest(Roster.AuthorityName, key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: true, pathLengthConstraint: 0, critical: true));
-        // The authority's certificate also identifies the port where machines join. They compare it with the token.
+        // Earlier releases identify the port where machines join with the authority's certificate.
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.DigitalSignature, critical: true));
         using var certificate = request.CreateSelfSigned(_from, _until);
         return TextOf(certificate, key);
     }
 
-    /// <summary>Creates a certificate for the member at this address. It is valid for a server and for a client of other members.</summary>
-    public static string Issue(string authority, IPAddress address)
+    /// <summary>Creates a certificate for the machine at this address. It is valid for a server and for a client.</summary>
+    /// <param name="authority">Null for a worker. It signs its certificate itself, so that a daemon without a roster refuses it.</param>
+    public static string Issue(string? authority, MachineKey machineKey, IPAddress address)
     {
-        using var issuer = Read(authority);
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var issuer = authority is null ? null : Read(authority);
+        using var key = ECDsa.Create();
+        key.ImportFromPem(machineKey.Pem);
         var request = new CertificateRequest($"CN={address}", key, HashAlgorithmName.SHA256);
         var names = new SubjectAlternativeNameBuilder();
         names.AddIpAddress(address);
         request.CertificateExtensions.Add(names.Build());
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid(ForServers), new Oid(ForClients)], critical: false));
-        using var certificate = request.Create(issuer, _from, _until, RandomNumberGenerator.GetBytes(SerialBytes));
+        using var certificate = issuer is null
+            ? request.CreateSelfSigned(_from, _until)
+            : request.Create(issuer, _from, _until, RandomNumberGenerator.GetBytes(SerialBytes));
         return TextOf(certificate, key);
     }
 

@@ -3,54 +3,79 @@ using System.Security.Cryptography;
 using System.Text;
 using Coreutil.Core.Files;
 using Coreutil.Core.Tls;
+using Coreutil.Fleet.Hosts;
 
 namespace Coreutil.Cluster.Join;
 
-/// <summary>The files of a node that describe its cluster, in addition to the store. Only root can read them.</summary>
+/// <summary>The files of a machine that describe its cluster, in addition to the store. Only root can read them.</summary>
 public sealed class ClusterDirectory(string dataDirectory)
 {
     private const int ClaimBytes = 16;
-    private readonly string _path = Readable(Path.Combine(dataDirectory, "cluster"));
+    private const string AuthorityName = "authority.pem";
+    private const string MemberName = "member.pem";
+    private const string CandidateName = "candidate.pem";
+    private const string RosterName = "roster.json";
 
-    /// <summary>The TLS settings for the members' ports, where only members can connect.</summary>
-    public TlsSettings Tls => new(MemberFile, MemberFile, TrustedFile, RequiresClientCertificate: true);
+    public string Location { get; } = Readable(Path.Combine(dataDirectory, "cluster"));
 
-    public string Authority => File.ReadAllText(AuthorityFile);
+    /// <summary>The TLS settings for the ports where only machines of the cluster can connect.</summary>
+    public TlsSettings Tls => new(PathOf(MemberName), PathOf(MemberName), PathOf("trusted.pem"), RequiresClientCertificate: true);
 
-    /// <summary>The address where other members reach this one. Null: the node has always been alone and has invited no machine.</summary>
+    /// <summary>The certificate of the authority with its key. A worker has none.</summary>
+    public string Authority => File.ReadAllText(PathOf(AuthorityName));
+
+    /// <summary>The key of this machine. It stays until the machine joins again, because the roster names it.</summary>
+    public MachineKey Key => MachineKey.Read(PathOf(MemberName));
+
+    /// <summary>The address where other machines reach this one. Null: the node has always been alone and has invited no machine.</summary>
     public IPAddress? Address => Read("address") is { } text && IPAddress.TryParse(text, out var address) ? address : null;
 
-    /// <summary>The cluster that this node joined, as it was then. Null: the node may begin its own cluster.</summary>
+    /// <summary>The members at the time of the join. Empty without a built-in member. Null: the machine may begin its own cluster.</summary>
     public string? JoinedCluster => Read("joined");
 
     /// <summary>
-    /// The file from which fleetd derives the key for secrets. It is the authority with its private key, because every member of every
-    /// release has got that file at its join.
+    /// The file from which fleetd derives the first key for secrets. It is the authority with its private key, because every member of
+    /// every release has got that file at its join.
     /// </summary>
-    public string SecretKeyFile => AuthorityFile;
+    public string SecretKeyFile => PathOf(AuthorityName);
 
-    private string AuthorityFile => Path.Combine(_path, "authority.pem");
+    public string RosterPath => PathOf(RosterName);
 
-    /// <summary>The authority's certificate without its key, for programs that only check certificates.</summary>
-    private string TrustedFile => Path.Combine(_path, "trusted.pem");
+    /// <summary>Null until this release has prepared the machine.</summary>
+    public RosterFile? Roster => File.Exists(RosterPath) ? RosterFile.Read(RosterPath) : null;
 
-    private string MemberFile => Path.Combine(_path, "member.pem");
+    public bool IsWorker => Roster?.Own.IsWorker == true;
+
+    public string EtcdDirectory => PathOf("etcd");
+
+    /// <summary>Null if the cluster has built-in members.</summary>
+    public ExternalEtcd? Etcd => ExternalEtcd.Read(EtcdDirectory);
 
     /// <summary>
-    /// Creates a new certificate for this member at each start, because its address may have changed. For a new cluster, it also creates the authority.
+    /// Creates a new certificate for this machine at each start, because its address may have changed. For a new cluster, it also creates
+    /// the authority.
     /// </summary>
-    public void Prepare(IPAddress address)
+    /// <param name="prefix">fleet's <c>etcd_key_prefix</c>.</param>
+    public void Prepare(ClusterMember member, string machineId, string prefix)
     {
-        if (!File.Exists(AuthorityFile))
+        var known = Roster;
+        if (!IsWorker)
         {
-            Write("authority.pem", ClusterCertificates.MakeAuthority());
+            if (!File.Exists(PathOf(AuthorityName)))
+            {
+                Write(AuthorityName, ClusterCertificates.MakeAuthority());
+            }
+
+            Write("trusted.pem", ClusterCertificates.WithoutKey(Authority));
         }
 
-        Write("trusted.pem", ClusterCertificates.WithoutKey(Authority));
-        Write("member.pem", ClusterCertificates.Issue(Authority, address));
+        var key = File.Exists(PathOf(MemberName)) ? Key : MachineKey.Make();
+        Write(MemberName, ClusterCertificates.Issue(IsWorker ? null : Authority, key, member.Address));
+        var own = IsWorker ? known!.Own : member.AsHost(machineId, key);
+        Write(RosterName, new RosterFile(prefix, own, known?.IsClosed ?? false, known?.Members ?? []).ToJson());
         if (Address is not null)
         {
-            Publish(address);
+            Publish(member.Address);
         }
     }
 
@@ -69,15 +94,39 @@ public sealed class ClusterDirectory(string dataDirectory)
     }
 
     /// <summary>
-    /// Saves the cluster, so that the node can start without the token. "joined" is written first. After a crash between the writes, the node must not start
-    /// its own cluster.
+    /// Returns the key for a join. It is a new one, because the present key may be revoked, and it stays the same for all attempts.
     /// </summary>
-    public void Join(JoinReply reply, IPAddress address, JoinToken token)
+    public MachineKey KeyToJoin(JoinToken token)
+    {
+        if (HasJoinedWith(token) && File.Exists(PathOf(MemberName)))
+        {
+            return Key;
+        }
+
+        if (Read(CandidateName) is null)
+        {
+            Write(CandidateName, MachineKey.Make().Pem);
+        }
+
+        return MachineKey.Read(PathOf(CandidateName));
+    }
+
+    /// <summary>
+    /// Saves the cluster, so that the machine can start without the token. "joined" is written first, because after a crash between the
+    /// writes the machine must not start its own cluster. "token" is written last, so the same command then joins again.
+    /// </summary>
+    public void Join(JoinReply reply, MachineKey key, IPAddress address, JoinToken token)
     {
         Write("joined", reply.InitialCluster);
         Publish(address);
-        Write("authority.pem", reply.Authority);
+        Write(MemberName, key.Pem);
+        bool isWorker = reply.Roster?.Own.IsWorker == true;
+        Write("trusted.pem", isWorker ? reply.Authority : ClusterCertificates.WithoutKey(reply.Authority));
+        WriteOrDelete(AuthorityName, isWorker ? null : reply.Authority);
+        WriteOrDelete(RosterName, reply.Roster?.ToJson());
+        ExternalEtcd.Save(reply.Etcd, EtcdDirectory);
         Write("token", token.ToString());
+        File.Delete(PathOf(CandidateName));
     }
 
     /// <summary>
@@ -85,16 +134,29 @@ public sealed class ClusterDirectory(string dataDirectory)
     /// </summary>
     public bool HasJoinedWith(JoinToken token) => Read("token") == token.ToString();
 
-    /// <summary>Records that this member has begun the cluster. It then counts as one that has joined.</summary>
-    public void Begin(ClusterMember member) => Write("joined", $"{member.Name}={member.PeerUrl}");
+    /// <summary>Records that this machine has begun the cluster. It then counts as one that has joined.</summary>
+    public void Begin(ClusterMember member) => Write("joined", Etcd is null ? $"{member.Name}={member.PeerUrl}" : "");
 
     private static string Readable(string path) => DirectoryFormat.Refusal(path) is { } refusal ? throw new JoinException(refusal) : path;
 
-    private string? Read(string name) => Path.Combine(_path, name) is var path && File.Exists(path) ? File.ReadAllText(path).Trim() : null;
+    private string PathOf(string name) => Path.Combine(Location, name);
+
+    private string? Read(string name) => File.Exists(PathOf(name)) ? File.ReadAllText(PathOf(name)).Trim() : null;
+
+    private void WriteOrDelete(string name, string? text)
+    {
+        if (text is null)
+        {
+            File.Delete(PathOf(name));
+            return;
+        }
+
+        Write(name, text);
+    }
 
     private void Write(string name, string text)
     {
-        Directory.CreateDirectory(_path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        AtomicFile.Write(Path.Combine(_path, name), Encoding.UTF8.GetBytes(text));
+        Directory.CreateDirectory(Location, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        AtomicFile.Write(PathOf(name), Encoding.UTF8.GetBytes(text));
     }
 }

@@ -1,9 +1,10 @@
 using System.Net;
 using System.Net.Sockets;
+using Coreutil.Fleet.Hosts;
 
 namespace Coreutil.Cluster.Join;
 
-/// <summary>This machine as a member of a cluster, with the ports that it opens for other members and for machines that join.</summary>
+/// <summary>This machine as a member or a worker, with the ports that it opens for other machines and for machines that join.</summary>
 public sealed record ClusterMember
 {
     public const int DefaultPort = 2379;
@@ -47,4 +48,6 @@ public sealed record ClusterMember
     public Uri ApiListener => new($"https://{new IPEndPoint(Listener, ApiPort)}");
 
     public Uri ApiUrl => new($"https://{new IPEndPoint(Address, ApiPort)}");
+
+    public Host AsHost(string machineId, MachineKey key) => new(machineId, Address.ToString(), Port, key.Public);
 }

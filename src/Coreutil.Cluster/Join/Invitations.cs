@@ -3,6 +3,13 @@ using System.Text;
 
 namespace Coreutil.Cluster.Join;
 
+/// <summary>What an invited machine gets.</summary>
+/// <param name="Etcd">The external etcd with the credentials for the machine. Null if the cluster has built-in members.</param>
+public sealed record Offer(bool IsWorker = false, ExternalEtcd? Etcd = null)
+{
+    public bool HasMember => !IsWorker && Etcd is null;
+}
+
 /// <summary>
 /// The invitations of a node. Each one is for one machine. The first machine that sends the secret claims the invitation with its own random number. That
 /// machine can then try again, and no other machine can use the invitation.
@@ -15,12 +22,12 @@ public sealed class Invitations(TimeProvider time)
     private readonly List<Invitation> _given = [];
 
     /// <summary>Creates an invitation and returns its secret.</summary>
-    public string Add()
+    public string Add(Offer? offer = null)
     {
         string secret = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(SecretBytes));
         lock (_lock)
         {
-            _given.Add(new(secret, time.GetTimestamp()));
+            _given.Add(new(secret, offer ?? new(), time.GetTimestamp()));
         }
 
         return secret;
@@ -50,6 +57,15 @@ public sealed class Invitations(TimeProvider time)
         }
     }
 
+    /// <summary>Returns the offer for a request that was not refused.</summary>
+    internal Offer OfferFor(JoinRequest request)
+    {
+        lock (_lock)
+        {
+            return _given.First(given => AreEqual(given.Secret, request.Secret)).Offer;
+        }
+    }
+
     /// <summary>Removes expired invitations.</summary>
     /// <returns>The peer URLs of the machines that used them, and whether other invitations are left.</returns>
     public (string[] PeerUrls, bool AreLeft) End()
@@ -66,9 +82,11 @@ public sealed class Invitations(TimeProvider time)
 
     private static bool AreEqual(string left, string right) => CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(left), Encoding.UTF8.GetBytes(right));
 
-    private sealed class Invitation(string secret, long since)
+    private sealed class Invitation(string secret, Offer offer, long since)
     {
         public string Secret => secret;
+
+        public Offer Offer => offer;
 
         public long Since { get; set; } = since;
 

@@ -3,6 +3,7 @@ using System.Net.Http.Json;
 using System.Net.Sockets;
 using Coreutil.Core.Net;
 using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Hosts;
 
 namespace Coreutil.Cluster.Join;
 
@@ -28,21 +29,34 @@ internal static class JoinClient
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(15);
 
+    /// <summary>Joins, and saves the cluster.</summary>
     /// <exception cref="JoinException">This machine did not join. The message tells what to do.</exception>
-    public static async Task<JoinReply> JoinAsync(ClusterMember member, JoinTarget target, string claim, CancellationToken cancel)
+    public static async Task JoinAsync(
+        ClusterDirectory cluster, ClusterMember member, string machineId, JoinTarget target, CancellationToken cancel)
+    {
+        var key = cluster.KeyToJoin(target.Token);
+        var reply = await JoinAsync(member, member.AsHost(machineId, key), target, cluster.Claim(), cancel);
+        cluster.Join(reply, key, member.Address, target.Token);
+    }
+
+    /// <inheritdoc cref="JoinRequest"/>
+    internal static async Task<JoinReply> JoinAsync(
+        ClusterMember member, Host? host, JoinTarget target, string claim, CancellationToken cancel)
     {
         // A member adds only machines that it can reach. Keep the port for members open during the request.
         using var port = new TcpListener(member.Listener, member.PeerPort);
+        var request = new JoinRequest(target.Token.Secret, claim, member.Name, member.PeerUrl, host);
         try
         {
             port.Start();
         }
-        catch (SocketException busy)
+        catch (SocketException)
         {
-            throw new JoinException($"cannot listen on port {member.PeerPort} for members: {busy.Message}; stop the program there, or give a node another --port", busy);
+            // A machine without a member does not need the port, and an external etcd may have it.
+            request = request with { PeerUrl = "" };
         }
 
-        return await AskAsync(target, new(target.Token.Secret, claim, member.Name, member.PeerUrl), cancel);
+        return await AskAsync(target, request, cancel);
     }
 
     private static async Task<JoinReply> AskAsync(JoinTarget target, JoinRequest request, CancellationToken cancel)

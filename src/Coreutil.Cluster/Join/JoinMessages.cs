@@ -1,18 +1,22 @@
 using System.Text.Json.Serialization;
+using Coreutil.Fleet.Hosts;
 
 namespace Coreutil.Cluster.Join;
 
-/// <summary>The request of a machine to become a member.</summary>
+/// <summary>The request of a machine to join. Its invitation decides whether it becomes a member or a worker.</summary>
 /// <param name="Secret">The second part of the token.</param>
 /// <param name="Claim">A random number that only this machine knows. It permits the machine to use the token again.</param>
 /// <param name="Name">The name of the new member.</param>
-/// <param name="PeerUrl">The URL where the other members will reach the new one.</param>
-internal sealed record JoinRequest(string Secret, string Claim, string Name, string PeerUrl);
+/// <param name="PeerUrl">The URL where the other members will reach the new one. Empty if the machine cannot listen there.</param>
+/// <param name="Host">The machine with its key. Null from an earlier release.</param>
+internal sealed record JoinRequest(string Secret, string Claim, string Name, string PeerUrl, Host? Host = null);
 
-/// <summary>The positive answer. The machine is now a member.</summary>
-/// <param name="Authority">The certificate of the cluster's authority with its key. With it, each member can invite others.</param>
-/// <param name="InitialCluster">All members, in the format of <c>etcd --initial-cluster</c>.</param>
-public sealed record JoinReply(string Authority, string InitialCluster);
+/// <summary>The positive answer. The machine now belongs to the cluster.</summary>
+/// <param name="Authority">The certificate of the cluster's authority. A member gets it with its key, so that it can invite others.</param>
+/// <param name="InitialCluster">All members, in the format of <c>etcd --initial-cluster</c>. Empty if the machine gets no member.</param>
+/// <param name="Roster">Null from an earlier release.</param>
+/// <param name="Etcd">Null if the cluster has built-in members.</param>
+public sealed record JoinReply(string Authority, string InitialCluster, RosterFile? Roster = null, ExternalEtcd? Etcd = null);
 
 [JsonSourceGenerationOptions(RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(JoinRequest))]

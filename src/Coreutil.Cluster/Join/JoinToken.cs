@@ -1,8 +1,8 @@
 namespace Coreutil.Cluster.Join;
 
 /// <summary>
-/// Permits one machine to join a cluster. With the fingerprint, the machine checks that it is connected to that cluster. The secret proves that root of a
-/// member has invited the machine. Both are hexadecimal numbers, so that a double click selects the whole token.
+/// Permits one machine to join a cluster. With the fingerprint, the machine checks that it is connected to the member that has
+/// invited it. The secret proves the invitation. Both are hexadecimal numbers, so that a double click selects the whole token.
 /// </summary>
 public sealed record JoinToken(string Fingerprint, string Secret)
 {

@@ -9,5 +9,16 @@ namespace Coreutil.Cluster.Join;
 /// <param name="Metadata">The metadata of the machine. Null: not given.</param>
 public sealed record MemberChoices(JoinTarget? Join, IPAddress? Address, string? Metadata)
 {
+    /// <summary>The join may stop the units of an earlier cluster, and move its data aside.</summary>
+    public bool IsForced { get; init; }
+
+    /// <summary>The value of <c>metrics_listen</c>. Empty: none. Null: not given.</summary>
+    public string? Metrics { get; init; }
+
+    /// <summary>The group that may use fleetctl. Empty: none. Null: not given.</summary>
+    public string? Group { get; init; }
+
+    public EtcdChoices Etcd { get; init; } = EtcdChoices.None;
+
     public IPAddress FindAddress(ClusterDirectory cluster) => Address ?? cluster.Address ?? Join?.FindOwnAddress() ?? LocalAddress.Main();
 }

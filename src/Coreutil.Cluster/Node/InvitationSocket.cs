@@ -10,20 +10,37 @@ using Microsoft.Extensions.Logging;
 namespace Coreutil.Cluster.Node;
 
 /// <summary>The unix socket over which root requests an invitation for another machine.</summary>
-/// <param name="openForMembers">Opens the ports for other members. They are closed while the node is alone.</param>
-public sealed partial class InvitationSocket(
-    NodeRequest request, string memberId, ClusterDirectory cluster, Func<CancellationToken, Task> openForMembers, ILogger log, TimeProvider time) : IAsyncDisposable
+public sealed partial class InvitationSocket : IAsyncDisposable
 {
+    private const string ForWorker = "worker";
     private static readonly TimeSpan _sweepInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan _retry = TimeSpan.FromSeconds(1);
+
     private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-    private readonly JoinPort _port = new(request.Member, cluster, log, time);
+    private readonly NodeRequest _request;
+    private readonly ClusterDirectory _cluster;
+    private readonly ClusterStore _store;
+    private readonly JoinPort _port;
+    private readonly Func<CancellationToken, Task> _openForMembers;
+    private readonly ILogger _log;
+    private readonly TimeProvider _time;
+
+    /// <param name="openForMembers">Opens the ports for other machines. They are closed while the node is alone.</param>
+    public InvitationSocket(
+        NodeRequest request, ClusterDirectory cluster, Func<CancellationToken, Task> openForMembers, ILogger log, TimeProvider time)
+    {
+        (_request, _cluster, _openForMembers, _log, _time) = (request, cluster, openForMembers, log, time);
+        _store = new(cluster, request.Member.RootSocket, time);
+        _port = new(request.Member, cluster, new(request.Member, cluster, _store), log, time);
+    }
 
     /// <summary>Asks the node that listens on the socket for an invitation.</summary>
-    /// <returns>The command for the new machine.</returns>
+    /// <returns>The command for the new machine, and the warnings about it.</returns>
     /// <exception cref="JoinException">The node has refused, or has ended.</exception>
-    public static async Task<string> AskAsync(string socket, CancellationToken cancel)
+    public static async Task<(string Command, string[] Warnings)> AskAsync(string socket, bool isWorker, CancellationToken cancel)
     {
         await using var stream = await UnixSocket.ConnectAsync(socket, cancel);
+        await stream.WriteAsync(Encoding.UTF8.GetBytes($"{(isWorker ? ForWorker : "member")}\n"), cancel);
         using var reader = new StreamReader(stream);
         string answer = await reader.ReadToEndAsync(cancel);
         if (answer.Length == 0)
@@ -31,13 +48,14 @@ public sealed partial class InvitationSocket(
             throw new JoinException("the node has ended");
         }
 
-        return answer[0] == '0' ? answer[1..] : throw new JoinException(answer[1..]);
+        string[] lines = answer[1..].Split('\n');
+        return answer[0] == '0' ? (lines[0], lines[1..]) : throw new JoinException(answer[1..]);
     }
 
     /// <summary>Opens the unix socket for root.</summary>
     public async Task ListenAsync(CancellationToken cancel)
     {
-        string path = request.InvitationSocket;
+        string path = _request.InvitationSocket;
         await UnixSocket.RemoveStaleAsync(path, cancel);
         _socket.Bind(new UnixDomainSocketEndPoint(path));
         // The socket accepts no connection before Listen, so nobody can connect before its mode is set.
@@ -48,11 +66,11 @@ public sealed partial class InvitationSocket(
     /// <summary>Answers each client of the unix socket with an exit code and a text. The text is the command for the new machine, or an error.</summary>
     public async Task RunAsync(CancellationToken cancel)
     {
-        await TellAddressAsync(cancel);
+        await RegisterAsync(cancel);
         var accepting = _socket.AcceptAsync(cancel).AsTask();
         for (; ; )
         {
-            await Task.WhenAny(accepting, Task.Delay(_sweepInterval, time, cancel));
+            await Task.WhenAny(accepting, Task.Delay(_sweepInterval, _time, cancel));
             cancel.ThrowIfCancellationRequested();
             await _port.SweepAsync(cancel);
             if (accepting.IsCompleted)
@@ -68,6 +86,7 @@ public sealed partial class InvitationSocket(
     {
         _socket.Dispose();
         await _port.DisposeAsync();
+        _store.Dispose();
     }
 
     private async Task AnswerAsync(Socket client, CancellationToken cancel)
@@ -75,10 +94,10 @@ public sealed partial class InvitationSocket(
         string answer;
         try
         {
-            answer = $"0{await InviteAsync(cancel)}";
+            answer = $"0{await InviteAsync(new(await AsksForWorkerAsync(client, cancel)), cancel)}";
         }
-        catch (Exception failure) when (failure is JoinException or EtcdStartException or EtcdUnavailableException or EtcdApiException
-            or IOException or UnauthorizedAccessException)
+        catch (Exception failure) when (ClusterStore.IsFailure(failure)
+            || failure is JoinException or EtcdStartException or IOException or UnauthorizedAccessException)
         {
             answer = $"1{failure.Reason()}";
         }
@@ -93,27 +112,71 @@ public sealed partial class InvitationSocket(
         }
     }
 
-    private async Task<string> InviteAsync(CancellationToken cancel)
+    /// <summary>The client of an earlier release sends nothing, and means a member.</summary>
+    private async Task<bool> AsksForWorkerAsync(Socket client, CancellationToken cancel)
     {
-        if (cluster.Address is null)
+        using var late = new CancellationTokenSource(_retry, _time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, late.Token);
+        using var reader = new StreamReader(new NetworkStream(client, ownsSocket: false));
+        try
         {
-            await openForMembers(cancel);
+            return await reader.ReadLineAsync(either.Token) == ForWorker;
         }
-
-        await _port.PublishAddressAsync(memberId, cancel);
-        return request.CommandToJoin(await _port.InviteAsync(cancel));
+        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
+        {
+            return false;
+        }
     }
 
-    /// <summary>Publishes the address of this member, which may have changed since the last start.</summary>
-    private async Task TellAddressAsync(CancellationToken cancel)
+    /// <summary>Returns the command, and a line for each warning.</summary>
+    private async Task<string> InviteAsync(Offer offer, CancellationToken cancel)
+    {
+        string[] warnings = await InvitationCheck.WarnAsync(_cluster, _store, offer, machines: 1, "node", cancel);
+        if (_cluster.Address is null)
+        {
+            await _openForMembers(cancel);
+        }
+
+        await _store.PublishAddressAsync(await _store.Members!.IdentifyAsync(cancel), cancel);
+        return string.Join('\n', [_request.CommandToJoin(await _port.InviteAsync(offer, cancel)), .. warnings]);
+    }
+
+    /// <summary>
+    /// Publishes the key and the address of this member, which may have changed since the last start. It waits for a quorum, which an
+    /// invitation needs too.
+    /// </summary>
+    private async Task RegisterAsync(CancellationToken cancel)
+    {
+        if (_store.Own.IsWorker)
+        {
+            return;
+        }
+
+        await TellAddressAsync(await _store.Members!.IdentifyAsync(cancel), cancel);
+        for (; ; )
+        {
+            try
+            {
+                await _store.RegisterAsync(cancel);
+                return;
+            }
+            catch (Exception failure) when (ClusterStore.IsFailure(failure))
+            {
+                // fleetd logs that the store takes no writes.
+                await Task.Delay(_retry, _time, cancel);
+            }
+        }
+    }
+
+    private async Task TellAddressAsync(string memberId, CancellationToken cancel)
     {
         try
         {
-            await (cluster.Address is null ? Task.CompletedTask : _port.PublishAddressAsync(memberId, cancel));
+            await (_cluster.Address is null ? Task.CompletedTask : _store.PublishAddressAsync(memberId, cancel));
         }
         catch (Exception failure) when (failure is EtcdApiException or EtcdUnavailableException)
         {
-            LogMoved(log, request.Member.PeerUrl, memberId, failure.Message);
+            LogMoved(_log, _request.Member.PeerUrl, memberId, failure.Message);
         }
     }
 

@@ -1,5 +1,7 @@
 using Coreutil.Cluster.Join;
 using Coreutil.Core.Files;
+using Coreutil.Core.Linux;
+using Coreutil.Core.Net;
 using Coreutil.Core.Tls;
 using Coreutil.Etcd.Server;
 using Coreutil.Etcd.Server.Settings;
@@ -27,7 +29,16 @@ public sealed class NodeMember(NodeRequest request)
             await JoinAsync(target, cancel);
         }
 
-        Files.Prepare(request.Member.Address);
+        if (Files.Roster is { Own.IsWorker: true, Own: var own } && own.ApiUrl != request.Member.ApiUrl.OriginalString)
+        {
+            throw new JoinException($"the cluster knows this worker at {own.Address} with --port {own.Port}: remove it, and let it join again");
+        }
+
+        Files.Prepare(request.Member, ReadMachineId(), new FleetConfig().EtcdKeyPrefix);
+        if (request.Group is { } group)
+        {
+            OpenForGroup(group);
+        }
     }
 
     /// <summary>
@@ -47,7 +58,7 @@ public sealed class NodeMember(NodeRequest request)
             HasRootForPeers = true,
             ProtectedKeys = [new FleetConfig().EtcdKeyPrefix],
         };
-        return Files.JoinedCluster is { } joined
+        return Files.JoinedCluster is { Length: > 0 } joined
             ? config with { JoinsExistingCluster = true, InitialCluster = joined, InitialAdvertisePeerUrls = [new(request.Member.PeerUrl)] }
             : config;
     }
@@ -67,20 +78,46 @@ public sealed class NodeMember(NodeRequest request)
         Files.Publish(request.Member.Address);
     }
 
-    /// <summary>Joins unless this node already has a store. The command that joined can therefore also restart the node.</summary>
+    /// <summary>Joins unless this token has admitted the node. The command that joined can therefore also restart the node.</summary>
     private async Task JoinAsync(JoinTarget target, CancellationToken cancel)
     {
-        if (!EtcdServer.HasRunIn(ReadEtcdConfig()))
+        var store = ReadEtcdConfig();
+        bool hasCluster = EtcdServer.HasRunIn(store) || Files.IsWorker;
+        if (hasCluster && Files.HasJoinedWith(target.Token))
         {
-            var reply = await JoinClient.JoinAsync(request.Member, target, Files.Claim(), cancel);
-            Files.Join(reply, request.Member.Address, target.Token);
+            return;
         }
-        else if (!Files.HasJoinedWith(target.Token))
+
+        if (hasCluster && !request.IsForced)
         {
             throw new JoinException(
                 $"{request.DataDirectory} has the data of another cluster or of an earlier member: "
-                + "start the node without --join to go on with that one, or choose another --data-dir");
+                + "start the node without --join to go on with that one, or add --force, which moves that data aside");
         }
+
+        await (request.IsForced ? LeaveOldClusterAsync(store, cancel) : Task.CompletedTask);
+        await JoinClient.JoinAsync(Files, request.Member, ReadMachineId(), target, cancel);
+        if (Files.Etcd is not null)
+        {
+            throw new JoinException("this cluster has an external etcd, which a node cannot use: remove this machine, and use 'coreutil setup'");
+        }
+    }
+
+    /// <summary>The new cluster then stops the units that an earlier node has left running.</summary>
+    private async Task LeaveOldClusterAsync(EtcdConfig store, CancellationToken cancel)
+    {
+        // This fails if a node still listens there.
+        await UnixSocket.RemoveStaleAsync(request.Member.RootSocket.LocalPath, cancel);
+        EarlierData.MoveAside(Path.Combine(store.DataDirectory, "member"));
+        EarlierData.ForgetFleet(request.DataDirectory);
+    }
+
+    /// <summary>The group must pass through the directory to reach fleetd's socket.</summary>
+    private void OpenForGroup(string group)
+    {
+        using var directory = HeldPath.Open(request.DataDirectory);
+        directory.SetOwner(null, new UserDatabase().TryFindGroup(group));
+        File.SetUnixFileMode(request.DataDirectory, File.GetUnixFileMode(request.DataDirectory) | UnixFileMode.GroupExecute);
     }
 
     private FleetConfig LocalFleetConfig() => new()
@@ -88,10 +125,17 @@ public sealed class NodeMember(NodeRequest request)
         EtcdServers = [request.Member.RootSocket],
         PublicIp = request.Member.Address.ToString(),
         Metadata = FleetConfigReader.ParseMetadata(request.Metadata),
-        Listen = [new Uri($"unix://{Path.Combine(request.DataDirectory, "fleet.sock")}")],
+        Listen = [NodeRequest.FleetSocketIn(request.DataDirectory)],
+        SocketGroup = request.Group,
+        MetricsListen = request.Metrics,
+        ConfdMetricsFile = request.ConfdMetricsFile,
+        RosterFile = Files.RosterPath,
+        DisableEngine = Files.IsWorker,
         UnitManager = UnitManagerKind.Embedded,
         StateDirectory = request.DataDirectory,
         SecretKeyFile = Files.SecretKeyFile,
+        TlsKeyFile = Files.Tls.KeyFile,
+        CredentialsDirectory = request.CredentialsDirectory,
         FetchDirectory = Environment.IsPrivilegedProcess
             ? new FleetConfig().FetchDirectory
             : Path.Combine(request.DataDirectory, "fetched"),
@@ -104,9 +148,8 @@ public sealed class NodeMember(NodeRequest request)
         Listen = [.. config.Listen, request.Member.ApiListener],
         AdvertiseApi = request.Member.ApiUrl,
         TlsCertFile = tls.CertificateFile,
-        TlsKeyFile = tls.KeyFile,
         TlsClientCaFile = tls.TrustedCaFile,
-        EtcdPeers = true,
+        EtcdPeers = !Files.IsWorker,
         EtcdCertFile = tls.CertificateFile,
         EtcdKeyFile = tls.KeyFile,
         EtcdCaFile = tls.TrustedCaFile,

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using Coreutil.Cluster.Join;
+using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Cluster.Node;
 
@@ -21,6 +22,17 @@ public sealed record NodeRequest
     /// <summary>The cluster to join. Null: the node is alone, or already a member.</summary>
     public JoinTarget? Join { get; init; }
 
+    /// <inheritdoc cref="MemberChoices.IsForced"/>
+    public bool IsForced { get; init; }
+
+    public IPEndPoint? Metrics { get; init; }
+
+    /// <summary>The group that may use fleetctl, or null.</summary>
+    public string? Group { get; init; }
+
+    /// <inheritdoc cref="FleetConfig.CredentialsDirectory"/>
+    public string CredentialsDirectory { get; init; } = new FleetConfig().CredentialsDirectory;
+
     /// <summary>The directory with confd's templates. Null: confd renders nothing.</summary>
     public string? ConfigDirectory { get; init; }
 
@@ -29,6 +41,9 @@ public sealed record NodeRequest
     public bool LeavesRunning { get; init; }
 
     public ImmutableArray<int> ClientPorts => Member.Port == ClusterMember.DefaultPort ? [Member.Port, OldPort] : [Member.Port];
+
+    /// <summary>The file through which confd passes its metrics to fleetd. Null if nobody reads them.</summary>
+    public string? ConfdMetricsFile => Metrics is null || ConfigDirectory is null ? null : Path.Combine(DataDirectory, "confd.prom");
 
     public string InvitationSocket => InvitationSocketIn(DataDirectory);
 
@@ -46,6 +61,13 @@ public sealed record NodeRequest
 
     /// <summary>The socket of the store for root.</summary>
     public static Uri RootSocketIn(string dataDirectory) => new($"unix://{Path.Combine(dataDirectory, "etcd.sock")}");
+
+    public static Uri FleetSocketIn(string dataDirectory) => new($"unix://{Path.Combine(dataDirectory, "fleet.sock")}");
+
+    /// <exception cref="JoinException">No node has run in the directory.</exception>
+    public static ClusterPlace PlaceIn(string dataDirectory) => new ClusterDirectory(dataDirectory) is { Roster: not null } files
+        ? new(files, RootSocketIn(dataDirectory), FleetSocketIn(dataDirectory), "node")
+        : throw new JoinException($"no node of this release has run in {dataDirectory}: start it, or name its directory with --data-dir");
 
     public static string InvitationSocketIn(string dataDirectory) => Path.Combine(dataDirectory, "node.sock");
 

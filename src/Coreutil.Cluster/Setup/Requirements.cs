@@ -52,21 +52,29 @@ public static class Requirements
 
     public static string? FindUnit(string name) => _unitDirectories.Select(directory => Path.Combine(directory, name)).FirstOrDefault(File.Exists);
 
+    public static bool IsOurs(string unitFile) => File.ReadAllText(unitFile).Contains("/coreutil ", StringComparison.Ordinal);
+
     /// <summary>Whether the units of coreutil are installed by a package.</summary>
+    /// <param name="needsEtcd">False with an external etcd, which may have a unit of its own here.</param>
     /// <exception cref="SetupException">Another program has a unit of the same name, or the unit of etcd was left out.</exception>
-    public static bool HasPackagedUnits()
+    public static bool HasPackagedUnits(bool needsEtcd)
     {
-        var found = InstalledServices.Names.Select(FindUnit).OfType<string>().ToArray();
-        if (found.FirstOrDefault(path => !File.ReadAllText(path).Contains("/coreutil ", StringComparison.Ordinal)) is { } foreign)
+        var names = needsEtcd ? InstalledServices.Names : InstalledServices.Names.Remove(DaemonUnits.Etcd);
+        var found = names.Select(FindUnit).OfType<string>().ToArray();
+        if (found.FirstOrDefault(path => !IsOurs(path)) is { } foreign)
         {
-            throw new SetupException($"{foreign} is from another program: remove its package first; if you want to keep this etcd, use install.sh --without-etcd");
+            throw new SetupException(
+                $"{foreign} is from another program: remove its package first; "
+                + "if you want to keep this etcd, use install.sh --without-etcd and 'coreutil setup --etcd URLS'");
         }
 
-        if (found.Length > 0 && Path.GetFileName(found[0]) != DaemonUnits.Etcd)
+        if (needsEtcd && found.Length > 0 && Path.GetFileName(found[0]) != DaemonUnits.Etcd)
         {
-            throw new SetupException("coreutil was installed without etcd, so this machine uses another etcd: after an upgrade, run 'systemctl try-restart fleet confd'");
+            throw new SetupException(
+                "coreutil was installed without etcd, so this machine uses another etcd: name it with --etcd URLS, "
+                + "or after an upgrade run 'systemctl try-restart fleet confd'");
         }
 
-        return found.Length == InstalledServices.Names.Length && !found.Any(path => path.StartsWith(_unitDirectories[0], StringComparison.Ordinal));
+        return found.Length == names.Length && !found.Any(path => path.StartsWith(_unitDirectories[0], StringComparison.Ordinal));
     }
 }

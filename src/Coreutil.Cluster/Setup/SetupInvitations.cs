@@ -10,25 +10,43 @@ public sealed class SetupInvitations : IAsyncDisposable
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
 
     private readonly IPEndPoint _endpoint;
+    private readonly ClusterDirectory _cluster;
+    private readonly ClusterStore _store;
+    private readonly Admission _admission;
     private readonly JoinPort _port;
     private readonly TimeProvider _time;
+    private Offer _offer = new();
     private int _invited;
 
     /// <exception cref="SetupException">This machine is not set up.</exception>
     public SetupInvitations(ILogger log, TimeProvider time)
     {
-        var cluster = new ClusterDirectory(InstalledServices.ClusterDirectory);
-        var address = cluster.Address ?? throw new SetupException("this machine is not set up yet: run 'coreutil setup' first");
-        var member = InstalledServices.MemberAt(address, Requirements.MachineId());
-        _endpoint = new(address, member.JoinPort);
-        _port = new(member, cluster, log, time) { AreNamesMachineIds = true };
-        _time = time;
+        (_cluster, _time) = (LocalCluster.Find().Files, time);
+        var member = InstalledServices.MemberAt(_cluster.Address!, Requirements.MachineId());
+        _endpoint = new(member.Address, member.JoinPort);
+        _store = new(_cluster, member.RootSocket, time);
+        _admission = new(member, _cluster, _store) { AreNamesMachineIds = true };
+        _port = new(member, _cluster, _admission, log, time);
+    }
+
+    /// <summary>Chooses what the invited machines get, and returns the warnings about that.</summary>
+    /// <param name="etcd">Other credentials for an external etcd than those of this machine.</param>
+    /// <exception cref="JoinException">The cluster cannot admit such machines.</exception>
+    public async Task<string[]> OfferAsync(bool isWorker, EtcdChoices etcd, int machines, CancellationToken cancel)
+    {
+        _offer = new(isWorker, etcd.Over(_cluster.Etcd));
+        if (_offer.Etcd is { } given && given != _cluster.Etcd)
+        {
+            await ExternalStore.TryAsync(given, _store.Paths.Root, cancel);
+        }
+
+        return await InvitationCheck.WarnAsync(_cluster, _store, _offer, machines, "setup", cancel);
     }
 
     /// <summary>Invites one machine, and returns the command for it.</summary>
     public async Task<string> InviteAsync(CancellationToken cancel)
     {
-        var token = await _port.InviteAsync(cancel);
+        var token = await _port.InviteAsync(_offer, cancel);
         _invited++;
         return $"{JoinToken.Variable}={token} coreutil setup --join {_endpoint}";
     }
@@ -42,9 +60,9 @@ public sealed class SetupInvitations : IAsyncDisposable
         while (joined.Count < _invited)
         {
             await Task.Delay(_interval, _time, cancel);
-            foreach (string peerUrl in (await _port.FindJoinedAsync(cancel)).Where(joined.Add))
+            foreach (string address in (await _admission.FindJoinedAsync(cancel)).Where(joined.Add))
             {
-                onJoined(new Uri(peerUrl).Host);
+                onJoined(address);
             }
 
             bool areInvitationsLeft = await _port.SweepAsync(cancel);
@@ -55,5 +73,9 @@ public sealed class SetupInvitations : IAsyncDisposable
         }
     }
 
-    public ValueTask DisposeAsync() => _port.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await _port.DisposeAsync();
+        _store.Dispose();
+    }
 }

@@ -10,7 +10,13 @@ namespace Coreutil.Cluster.Setup;
 
 /// <param name="Address">The address where other members reach this machine.</param>
 /// <param name="RunsConfd">False: confd is only installed, because it would replace files.</param>
-public sealed record SetupResult(IPAddress Address, bool RunsConfd);
+public sealed record SetupResult(IPAddress Address, bool RunsConfd)
+{
+    public bool IsWorker { get; init; }
+
+    /// <summary>False for a worker, and with an external etcd.</summary>
+    public bool HasMember { get; init; }
+}
 
 /// <summary>Sets up this machine. A second run continues where the first one failed, and applies new options and a new program.</summary>
 /// <param name="executable">The path of the running binary.</param>
@@ -27,14 +33,15 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
     public async Task<SetupResult> RunAsync(MemberChoices choices, CancellationToken cancel)
     {
         using var turn = Requirements.Lock();
-        bool isPackaged = Requirements.HasPackagedUnits();
-        if (isPackaged && executable != InstalledServices.PackagedProgram)
-        {
-            throw new SetupException(
-                $"the services run {InstalledServices.PackagedProgram}, not {executable}: "
-                + "install the new package, then run 'coreutil setup'");
-        }
+        return await RunLockedAsync(choices, cancel);
+    }
 
+    /// <summary>For a caller that holds <see cref="Requirements.Lock"/>.</summary>
+    /// <inheritdoc cref="RunAsync"/>
+    internal async Task<SetupResult> RunLockedAsync(MemberChoices choices, CancellationToken cancel)
+    {
+        // Only the answer to a join tells whether the cluster has an external etcd.
+        CheckProgram(needsEtcd: choices is { Join: null, Etcd.Urls: null } && _cluster.Etcd is null);
         var member = InstalledServices.MemberAt(choices.FindAddress(_cluster), Requirements.MachineId());
         if (IPAddress.IsLoopback(member.Address) || !LocalAddress.All().Contains(member.Address))
         {
@@ -42,17 +49,15 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         }
 
         var addresses = AddressVariables(member.Address, _cluster.Address);
-        await ClusterEntry.PrepareAsync(_cluster, member, choices.Join, cancel);
+        await ClusterEntry.PrepareAsync(_cluster, member, choices, report, cancel);
+        var external = _cluster.Etcd;
+        bool isPackaged = CheckProgram(needsEtcd: external is null);
         if (!isPackaged)
         {
-            await UnpackagedProgram.InstallAsync(executable, cancel);
+            await UnpackagedProgram.InstallAsync(executable, hasEtcd: external is null, cancel);
         }
 
-        if (choices.Metadata is { } metadata)
-        {
-            SetMetadata(metadata);
-        }
-
+        WriteSettings(choices, external);
         bool startsConfd = PrepareConfd();
         string? program = isPackaged ? null : UnpackagedProgram.Location;
         await ApplyAsync(InstalledServices.For(member, _cluster, program, startsConfd), addresses, cancel);
@@ -60,19 +65,33 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         {
             // The cluster exists now. If this machine loses its data, its etcd must not begin a second cluster with the same ID.
             _cluster.Begin(member);
-            await ApplyAsync([InstalledServices.Store(member, _cluster)], _noVariables, cancel);
+            await ApplyAsync(external is null ? [InstalledServices.Store(member, _cluster)] : [], _noVariables, cancel);
         }
 
         report("waiting until the cluster lists this machine");
         var services = new StartedServices(member, _cluster, time);
-        await services.BecomeVoterAsync(cancel);
+        await services.RegisterAsync(cancel);
         await services.WaitUntilListedAsync(cancel);
         if (startsConfd)
         {
             await services.CheckConfdAsync(cancel);
         }
 
-        return new(member.Address, startsConfd);
+        return new(member.Address, startsConfd) { IsWorker = _cluster.IsWorker, HasMember = _cluster.JoinedCluster is not "" };
+    }
+
+    /// <summary>Returns true if a package has installed the program and its units.</summary>
+    private bool CheckProgram(bool needsEtcd)
+    {
+        bool isPackaged = Requirements.HasPackagedUnits(needsEtcd);
+        if (isPackaged && executable != InstalledServices.PackagedProgram)
+        {
+            throw new SetupException(
+                $"the services run {InstalledServices.PackagedProgram}, not {executable}: "
+                + "install the new package, then run 'coreutil setup'");
+        }
+
+        return isPackaged;
     }
 
     private async Task ApplyAsync(
@@ -88,10 +107,32 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         }
     }
 
-    private static void SetMetadata(string metadata)
+    private void WriteSettings(MemberChoices choices, ExternalEtcd? external)
     {
+        if (external is not null)
+        {
+            ExternalVariables.Write(_cluster, external);
+        }
+        else if (File.Exists(InstalledServices.ConfdDropIn))
+        {
+            File.Delete(InstalledServices.ConfdDropIn);
+        }
+
+        SetFleetVariable("FLEET_METADATA", choices.Metadata);
+        SetFleetVariable("FLEET_METRICS_LISTEN", choices.Metrics);
+        SetFleetVariable("FLEET_SOCKET_GROUP", choices.Group);
+    }
+
+    /// <summary>The variable outlasts this run, so a later one needs no options.</summary>
+    private static void SetFleetVariable(string name, string? value)
+    {
+        if (value is null)
+        {
+            return;
+        }
+
         string before = VariableLines.Read(InstalledServices.FleetVariables);
-        string after = VariableLines.Set(before, _noVariables.Add("FLEET_METADATA", metadata));
+        string after = VariableLines.Set(before, _noVariables.Add(name, value));
         Directory.CreateDirectory(Path.GetDirectoryName(InstalledServices.FleetVariables)!);
         AtomicFile.WriteAllText(InstalledServices.FleetVariables, after);
     }

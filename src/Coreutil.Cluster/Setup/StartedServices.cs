@@ -1,10 +1,8 @@
-using System.Text.Json;
 using Coreutil.CloudInit;
 using Coreutil.Cluster.Join;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Cluster.Setup;
 
@@ -14,15 +12,37 @@ internal sealed class StartedServices(ClusterMember member, ClusterDirectory clu
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>
-    /// Waits until this member counts for the quorum. Then it tells the cluster its address, because the store listened only on the
-    /// loopback interface before the first setup.
-    /// </summary>
-    public async Task BecomeVoterAsync(CancellationToken cancel)
+    /// <summary>Tells the cluster the address and the key of this member. The member that has invited a worker has registered it.</summary>
+    public async Task RegisterAsync(CancellationToken cancel)
+    {
+        if (cluster.IsWorker)
+        {
+            return;
+        }
+
+        using var store = new ClusterStore(cluster, member.RootSocket, time);
+        string? memberId = store.Members is null ? null : await BecomeVoterAsync(cancel);
+        for (long begun = time.GetTimestamp(); ; await Task.Delay(_interval, time, cancel))
+        {
+            try
+            {
+                // The store listened only on the loopback interface before the first setup.
+                await (memberId is null ? Task.CompletedTask : store.PublishAddressAsync(memberId, cancel));
+                await store.RegisterAsync(cancel);
+                return;
+            }
+            catch (EtcdUnavailableException) when (time.GetElapsedTime(begun) < _timeout)
+            {
+                // The members may be electing a leader after this one's restart.
+            }
+        }
+    }
+
+    /// <summary>Waits until this member counts for the quorum, and returns its ID.</summary>
+    private async Task<string> BecomeVoterAsync(CancellationToken cancel)
     {
         using var http = new EtcdHttpClient(new EtcdClientOptions { Endpoints = [member.RootSocket], EndpointTimeout = _timeout });
-        using var self = JsonDocument.Parse((await http.SendAsync(new(HttpMethod.Get, "/v2/stats/self"), cancel)).Body);
-        string id = self.RootElement.GetProperty("id"u8).GetString() ?? "";
+        string id = await new MembersApi(http).IdentifyAsync(cancel);
         long begun = time.GetTimestamp();
         while (!(await new MembersApi(http).ListVotersAsync(cancel)).Any(voter => voter.IdText == id))
         {
@@ -36,8 +56,7 @@ internal sealed class StartedServices(ClusterMember member, ClusterDirectory clu
             await Task.Delay(_interval, time, cancel);
         }
 
-        await using var port = new JoinPort(member, cluster, NullLogger.Instance, time);
-        await port.PublishAddressAsync(id, cancel);
+        return id;
     }
 
     /// <summary>Waits until fleet lists this machine. From then on, it can run units.</summary>

@@ -14,7 +14,7 @@ internal static class UnpackagedProgram
     private const UnixFileMode Executable = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
         | UnixFileMode.GroupRead | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
 
-    public static async Task InstallAsync(string executable, CancellationToken cancel)
+    public static async Task InstallAsync(string executable, bool hasEtcd, CancellationToken cancel)
     {
         // The user of etcd must reach the program, whatever umask root has.
         HeldPath.OpenDirectory(ProgramDirectory, Executable).Dispose();
@@ -28,13 +28,13 @@ internal static class UnpackagedProgram
             throw new SetupException($"the links in {ProgramDirectory} cannot be made");
         }
 
-        InstallOldUnitNames();
+        InstallOldUnitNames(hasEtcd);
     }
 
     /// <summary>Units and cloud-config files of the CoreOS era name these two units. The administrator's own versions stay.</summary>
-    private static void InstallOldUnitNames()
+    private static void InstallOldUnitNames(bool hasEtcd)
     {
-        if (Requirements.FindUnit(DaemonUnits.Etcd2) is null)
+        if (hasEtcd && Requirements.FindUnit(DaemonUnits.Etcd2) is null)
         {
             File.CreateSymbolicLink($"{UnitDirectory}/{DaemonUnits.Etcd2}", DaemonUnits.Etcd);
         }

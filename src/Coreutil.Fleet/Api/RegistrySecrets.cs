@@ -10,7 +10,7 @@ namespace Coreutil.Fleet.Api;
 /// <summary>Keeps secrets in the registry. fleetd's API uses it, and so does fleetctl with --driver=etcd, which has no key.</summary>
 /// <param name="read">Returns the present registry.</param>
 internal sealed class RegistrySecrets(
-    IRegistry registry, Func<CancellationToken, Task<RegistrySnapshot>> read, SecretKey? key, TimeProvider time) : ISecretsApi
+    IRegistry registry, Func<CancellationToken, Task<RegistrySnapshot>> read, SecretKeys? key, TimeProvider time) : ISecretsApi
 {
     /// <summary>A new version must last until its deployment has begun.</summary>
     private static readonly TimeSpan _shortestLife = TimeSpan.FromMinutes(10);
@@ -31,7 +31,8 @@ internal sealed class RegistrySecrets(
     public async Task<SecretReceipt> StoreSecretAsync(string name, SecretValue value, CancellationToken cancel)
     {
         var snapshot = await read(cancel);
-        var sealing = key ?? throw new FleetApiException($"only a fleetd with a key can store a secret: {SecretKey.Advice}");
+        var sealing = key ?? throw new FleetApiException(
+            $"only a fleetd with a key can store a secret: run the command on a member if this is a worker, or else {SecretKey.Advice}");
         FleetApiException.ThrowIfRefused(WhyBadName(name) ?? WhyTooLarge(value) ?? WhyOtherKey(snapshot, sealing));
         var current = snapshot.CurrentSecret(name);
         if (current is not null && await HasValueAsync(current, sealing, value, cancel))
@@ -42,7 +43,7 @@ internal sealed class RegistrySecrets(
         var version = sealing.NewVersion(name);
         await RegistryCall.RunAsync(async () =>
         {
-            await registry.StoreSecretAsync(version, new(time.GetUtcNow(), sealing.Seal(version, value.Value)), cancel);
+            await registry.StoreSecretAsync(version, await sealing.SealAsync(version, value.Value, time.GetUtcNow(), cancel), cancel);
             await (current is null ? BeginAsync(version, cancel) : RemoveUnusedAsync(name, snapshot, cancel));
         });
         return new(version, IsFirst: current is null);
@@ -62,7 +63,7 @@ internal sealed class RegistrySecrets(
     private static string? WhyTooLarge(SecretValue value) =>
         value.Value.Length > SecretKey.LargestValue ? $"a secret has at most {SecretKey.LargestValue} bytes" : null;
 
-    private static string? WhyOtherKey(RegistrySnapshot snapshot, SecretKey key) =>
+    private static string? WhyOtherKey(RegistrySnapshot snapshot, SecretKeys key) =>
         snapshot.Machines.Values.FirstOrDefault(machine => machine.SecretKeyId is { } id && id != key.Id) is { } other
             ? $"Machine({other.Id}) has another key for secrets than this one: {SecretKey.Advice}"
             : null;
@@ -80,9 +81,10 @@ internal sealed class RegistrySecrets(
             : OperationRules.WhyBusy(ClusterState.Of(snapshot));
     }
 
-    private async Task<bool> HasValueAsync(SecretVersion version, SecretKey opening, SecretValue value, CancellationToken cancel) =>
+    private async Task<bool> HasValueAsync(SecretVersion version, SecretKeys opening, SecretValue value, CancellationToken cancel) =>
         await RegistryCall.RunAsync(registry.ReadSecretAsync(version, cancel)) is { } stored
-        && opening.Open(version, stored.Sealed) is { } present && CryptographicOperations.FixedTimeEquals(present, value.Value);
+        && await RegistryCall.RunAsync(opening.OpenAsync(version, stored, cancel)) is { } present
+        && CryptographicOperations.FixedTimeEquals(present, value.Value);
 
     /// <summary>
     /// Gives the first value to the units that wait for it. They need no deployment, because none of them can be running.

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 namespace Coreutil.Fleet.Jobs;
 
 /// <summary>One value of a secret. A version never changes, and its ID is never used again.</summary>
-/// <param name="Id">The ID of the key that has sealed the value, a dash, and a random number.</param>
+/// <param name="Id">The ID of the cluster's first key for secrets, a dash, and a random number.</param>
 public sealed record SecretVersion(string Name, string Id)
 {
     /// <summary>Continues a sentence that ends with "is not".</summary>
@@ -35,7 +35,8 @@ public sealed record StoredSecret(SecretVersion? Current, IReadOnlyDictionary<st
 
 /// <summary>A value as the registry has it.</summary>
 /// <param name="Sealed">The nonce, the ciphertext and the tag, in base64url.</param>
-public sealed record SealedSecret(DateTimeOffset Time, string Sealed);
+/// <param name="Key">The ID of the key that has sealed it. Null: the first key, whose ID is in the version.</param>
+public sealed record SealedSecret(DateTimeOffset Time, string Sealed, string? Key = null);
 
 /// <summary>The new value that a deployment gives to a secret.</summary>
 public sealed record SecretChange(SecretVersion From, SecretVersion To);

@@ -48,7 +48,33 @@ public sealed class RegistryKeys(string prefix)
     /// <summary>Exists since the first unit that only a fleetd of revision 3 can place.</summary>
     public string NewerUnits => $"{Root}/x-registry/newer-units";
 
-    public string Secret(string name) => $"{Root}/x-secrets/{name}";
+    /// <summary>Exists for some seconds after <c>coreutil setup</c> has tried its rights in an external etcd.</summary>
+    public string Trial => $"{Root}/x-registry/trial";
+
+    public string Roster => $"{Root}/x-roster";
+
+    /// <summary>Exists since all members have registered their keys.</summary>
+    public string RosterClosed => $"{Roster}/closed";
+
+    /// <summary>Workers are apart, because each worker reads the members again and again.</summary>
+    public string RosterMembers => $"{Roster}/members";
+
+    public string RosterEntry(string machineId, bool isWorker) => isWorker ? $"{Roster}/workers/{machineId}" : $"{RosterMembers}/{machineId}";
+
+    /// <summary>The keys for secrets that have replaced the first one.</summary>
+    public string SecretKeys => $"{Root}/x-keys";
+
+    /// <summary>The ID of the key that seals new values.</summary>
+    public string CurrentSecretKey => $"{SecretKeys}/current";
+
+    public string Envelope(string keyId, string fingerprint) => $"{SecretKeys}/{keyId}/{fingerprint}";
+
+    /// <summary>A directory with the name of each secret that a worker has received.</summary>
+    public string GivenSecrets(string machineId) => $"{Root}/x-given/{machineId}";
+
+    public string Secrets => $"{Root}/x-secrets";
+
+    public string Secret(string name) => $"{Secrets}/{name}";
 
     /// <summary>The ID of the version that new units get.</summary>
     public string CurrentSecret(string name) => $"{Secret(name)}/current";

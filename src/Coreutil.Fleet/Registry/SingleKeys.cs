@@ -19,6 +19,26 @@ internal static class SingleKeys
         }
     }
 
+    /// <summary>Returns the newest state of all files below a directory.</summary>
+    public static async Task<KeyNode[]> ListFilesAsync(this IKeysApi keys, string directory, CancellationToken cancel)
+    {
+        try
+        {
+            return [.. FilesOf((await keys.GetAsync(directory, new(IsRecursive: true, IsQuorum: true), cancel)).Node)];
+        }
+        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
+        {
+            return [];
+        }
+    }
+
+    public static IEnumerable<KeyNode> FilesOf(KeyNode? node) => node switch
+    {
+        null or { IsDirectory: true, Nodes.IsDefault: true } => [],
+        { IsDirectory: true } => node.Nodes.SelectMany(FilesOf),
+        _ => [node],
+    };
+
     /// <summary>Writes the value, or removes the key if the value is null. Returns the index of the write, or 0 if the key is no longer as it was found.</summary>
     public static async Task<ulong> SwapAsync(
         this IKeysApi keys, string key, KeyNode? found, string? value, CancellationToken cancel, TimeSpan? ttl = null)

@@ -25,7 +25,7 @@ public static class FleetConfigReader
         "listen", "socket_group", "advertise_api", "tls_cert_file", "tls_key_file", "tls_client_ca_file",
         "metrics_listen", "confd_metrics_file",
         "unit_manager", "state_dir", "machine_id", "leave_running", "engine_reschedule_grace", "fence", "fence_margin",
-        "docker_endpoint", "memory", "etcd_peers", "secret_key_file", "credentials_dir", "fetch_dir", "fetch_limit",
+        "docker_endpoint", "memory", "etcd_peers", "secret_key_file", "credentials_dir", "fetch_dir", "fetch_limit", "roster_file",
     ];
 
     /// <param name="fileText">The text of fleet.conf; null for none.</param>
@@ -142,6 +142,7 @@ public static class FleetConfigReader
         },
         "docker_endpoint" => config with { DockerEndpoint = setting.UnixSocket() },
         "memory" => config with { Memory = setting.Optional() is { } size ? SizeText.Parse(size) ?? throw setting.Refuse("a size such as 6G") : null },
+        "roster_file" => config with { RosterFile = setting.Optional() },
         "secret_key_file" => config with { SecretKeyFile = setting.Optional() },
         "credentials_dir" => config with { CredentialsDirectory = setting.Optional() ?? throw setting.Refuse("a directory") },
         "fetch_dir" => config with { FetchDirectory = setting.Optional() ?? throw setting.Refuse("a directory") },

@@ -1,6 +1,5 @@
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Registry;
 using Coreutil.Units;
 
 namespace Coreutil.Fleet.Supplies;
@@ -10,8 +9,7 @@ namespace Coreutil.Fleet.Supplies;
 /// unit at each start, so a unit can restart while the store is unreachable.
 /// </summary>
 /// <param name="directory">A directory of this machine alone, in memory.</param>
-/// <param name="key">Null if the machine has none.</param>
-public sealed class CredentialFiles(string directory, SecretKey? key, IApplicationRegistry registry)
+public sealed class CredentialFiles(string directory, ISecretSource source)
 {
     private const UnixFileMode OnlyOwner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
@@ -36,15 +34,7 @@ public sealed class CredentialFiles(string directory, SecretKey? key, IApplicati
             return;
         }
 
-        if (key?.Id != version.KeyId)
-        {
-            throw new InvalidDataException($"this machine lacks the key of the secret {version.Name}: {SecretKey.Advice}");
-        }
-
-        string again = $"set it again with 'fleetctl secret set {version.Name}'";
-        var stored = await registry.ReadSecretAsync(version, cancel)
-            ?? throw new InvalidDataException($"the secret {version.Name} is not in the registry: {again}");
-        byte[] value = key.Open(version, stored.Sealed) ?? throw new InvalidDataException($"the secret {version.Name} is damaged: {again}");
+        byte[] value = await source.ReadAsync(version, cancel);
         try
         {
             Directory.CreateDirectory(directory, OnlyOwner);

@@ -1,6 +1,7 @@
 using Coreutil.FunctionalTests.Cluster;
 using Coreutil.FunctionalTests.Documents;
 using Coreutil.FunctionalTests.Fleet;
+using Coreutil.FunctionalTests.Operation;
 using Coreutil.FunctionalTests.Patroni;
 using Coreutil.FunctionalTests.Releases;
 
@@ -18,6 +19,7 @@ internal static class SlowTests
         new(Pace.Long, typeof(ShopTests)),
         new(Pace.Long, typeof(ExampleTests)),
         new(Pace.Long, typeof(GuideTests)),
+        new(Pace.Long, typeof(WorkerSetupTests)),
         new(Pace.Long, typeof(ServiceTests)),
         new(Pace.Long, typeof(OverviewTests), Turn: nameof(OverviewTests)),
         new(Pace.Long, typeof(StoryTests), Turn: nameof(NodePorts)),

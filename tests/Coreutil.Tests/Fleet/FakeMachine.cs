@@ -40,7 +40,7 @@ internal sealed class FakeMachine : IAsyncDisposable
         var open = new OpenRuns(Path.Combine(_directory, "runs"));
         Runs = new(Registry, Manager, Units, open, Id, Time, Log);
         Repairs = new(Time);
-        var credentials = new CredentialFiles(Path.Combine(_directory, "credentials"), key: null, Registry);
+        var credentials = new CredentialFiles(Path.Combine(_directory, "credentials"), new StoredSecrets(keys: null, Registry));
         var cache = new FetchCache(Path.Combine(_directory, "fetched"), limit: 1 << 20, Time);
         _files = new(Registry, Units, new(credentials, cache, Registry, Id, Time, Log), open, Time);
         Publisher = new(Registry, Watch, Manager, Units, Containers, Health, Runs, Repairs, Id, Ttl, Time, Log);

@@ -54,7 +54,7 @@ public sealed class RegistryApi : IFleetApi, IDisposable
 
     public IOperationsApi Operations => new RegistryOperations(_registry, ReadAsync, _time);
 
-    public ISecretsApi Secrets => new RegistrySecrets(_registry, ReadAsync, Key, _time);
+    public ISecretsApi Secrets => new RegistrySecrets(_registry, ReadAsync, Key is null ? null : new(Key), _time);
 
     /// <summary>Only a simulation has one, because the key must not leave the machines.</summary>
     internal SecretKey? Key { get; init; }
@@ -162,7 +162,7 @@ public sealed class RegistryApi : IFleetApi, IDisposable
     private async Task<FleetApiClient?> FindMachineAsync(string machineId, CancellationToken cancel) =>
         (await ReadAsync(cancel)).Machines.GetValueOrDefault(machineId)?.ApiAddress is { } address ? new(new(address)) : null;
 
-    private Task<RegistrySnapshot> ReadAsync(CancellationToken cancel) =>
+    public Task<RegistrySnapshot> ReadAsync(CancellationToken cancel) =>
         _read is null ? ListAsync(cancel) : RegistryCall.RunAsync(_read(cancel));
 
     private async Task<RegistrySnapshot> ListAsync(CancellationToken cancel)

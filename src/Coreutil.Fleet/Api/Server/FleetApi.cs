@@ -11,7 +11,7 @@ namespace Coreutil.Fleet.Api.Server;
 
 internal sealed record FleetApiParts(
     IRegistry Registry, ReadHandlers Reads, UnitsHandler Units, LocalUnitHandler Local, PlacementHandler Placement,
-    OverviewHandler Overview, EngineMetrics Metrics, SecretKey? Key);
+    OverviewHandler Overview, EngineMetrics Metrics, SecretKeys? Key, GivenSecretsHandler Given);
 
 /// <summary>
 /// fleet's HTTP API. It selects the handler, refuses requests while the registry is unavailable, and writes failures in the format of upstream fleet.
@@ -110,6 +110,7 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
             ["x-availability"] => PlanAsync(http, () => parts.Placement.ListUnavailableAsync(http)),
             ["x-deployments" or "x-moves" or "x-drained" or "x-restarts" or "x-runs" or "x-secrets", ..] words =>
                 PlanAsync(http, () => _operations.AnswerAsync(http, words)),
+            ["x-given", var name, var id] => parts.Given.AnswerAsync(http, new(name, id)),
             ["x-registry", "adopt"] => parts.Placement.AdoptAsync(http),
             _ => ApiReply.RefuseAsync(http, StatusCodes.Status404NotFound),
         };

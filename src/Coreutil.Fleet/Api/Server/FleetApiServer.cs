@@ -3,8 +3,10 @@ using System.Net.Sockets;
 using Coreutil.Core.Files;
 using Coreutil.Core.Net;
 using Coreutil.Core.Tls;
+using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Settings;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -24,11 +26,12 @@ internal sealed class FleetApiServer : IAsyncDisposable
     private FleetApiServer(WebApplication server) => _server = server;
 
     /// <exception cref="FleetStartException">A socket is busy or cannot be created, or the TLS files cannot be used.</exception>
-    public static async Task<FleetApiServer> StartAsync(FleetConfig config, RequestDelegate answer, ILogger log, CancellationToken cancel)
+    public static async Task<FleetApiServer> StartAsync(
+        FleetConfig config, RequestDelegate answer, ILogger log, CancellationToken cancel, RosterWatch? roster = null)
     {
         Uri[] addresses = AddressesOf(config);
         RefuseOpen(config, addresses, log);
-        var tls = ReadTls(config, addresses, log);
+        var tls = ReadTls(config, addresses, roster, log);
         var refused = new RefusedHandshakes((client, reason, untold) => log.TlsClientRefused(client, reason, untold), TimeProvider.System);
         foreach (var address in addresses.Where(address => address.Scheme == "unix"))
         {
@@ -45,13 +48,13 @@ internal sealed class FleetApiServer : IAsyncDisposable
             kestrel.Limits.MaxRequestBodySize = null;
             foreach (var socket in PassedSocket.Of(config))
             {
-                kestrel.ListenHandle((ulong)SocketFile.Duplicate(socket.Descriptor), listen => Prepare(listen, socket.IsTls ? tls : null, refused, socket.IsReadOnly));
+                kestrel.ListenHandle((ulong)SocketFile.Duplicate(socket.Descriptor), listen => Prepare(listen, socket.IsTls ? tls : null, refused, socket.IsReadOnly, roster));
             }
 
             foreach (var address in addresses)
             {
                 ListenOptionsText.TryRead(address, out var options);
-                Listen(kestrel, address, listen => Prepare(listen, address.Scheme == "https" ? tls : null, refused, options.IsReadOnly));
+                Listen(kestrel, address, listen => Prepare(listen, address.Scheme == "https" ? tls : null, refused, options.IsReadOnly, roster));
             }
         });
         var server = builder.Build();
@@ -91,7 +94,7 @@ internal sealed class FleetApiServer : IAsyncDisposable
         && one.SocketGroup == other.SocketGroup
         && (one.TlsCertFile, one.TlsKeyFile, one.TlsClientCaFile) == (other.TlsCertFile, other.TlsKeyFile, other.TlsClientCaFile);
 
-    /// <summary>True if the request arrived at a read-only listener.</summary>
+    /// <summary>True if the request arrived at a read-only listener, or comes from a worker.</summary>
     public static bool IsReadOnly(HttpContext http) => http.Features.Get<IConnectionItemsFeature>()?.Items.ContainsKey(_readOnly) ?? false;
 
     /// <summary>Stops at once, even if clients still follow journals.</summary>
@@ -131,7 +134,7 @@ internal sealed class FleetApiServer : IAsyncDisposable
         }
     }
 
-    private static TlsFiles? ReadTls(FleetConfig config, Uri[] addresses, ILogger log)
+    private static TlsFiles? ReadTls(FleetConfig config, Uri[] addresses, RosterWatch? roster, ILogger log)
     {
         bool isWanted = addresses.Any(address => address.Scheme == "https") || PassedSocket.Of(config).Any(socket => socket.IsTls);
         if (!isWanted)
@@ -146,7 +149,8 @@ internal sealed class FleetApiServer : IAsyncDisposable
 
         try
         {
-            return new(new(certificate, key, config.TlsClientCaFile ?? "", config.TlsClientCaFile is not null), failure => log.TlsFilesUnusable(failure));
+            var settings = new TlsSettings(certificate, key, config.TlsClientCaFile ?? "", config.TlsClientCaFile is not null);
+            return new(settings with { Clients = roster?.Clients }, failure => log.TlsFilesUnusable(failure));
         }
         catch (TlsFilesException failure)
         {
@@ -154,7 +158,7 @@ internal sealed class FleetApiServer : IAsyncDisposable
         }
     }
 
-    private static void Prepare(ListenOptions listen, TlsFiles? tls, RefusedHandshakes refused, bool isReadOnly)
+    private static void Prepare(ListenOptions listen, TlsFiles? tls, RefusedHandshakes refused, bool isReadOnly, RosterWatch? roster)
     {
         listen.Protocols = HttpProtocols.Http1;
         if (isReadOnly)
@@ -170,8 +174,14 @@ internal sealed class FleetApiServer : IAsyncDisposable
         {
             listen.UseHttps(new TlsHandshakeCallbackOptions
             {
-                OnConnection = client => ValueTask.FromResult(tls.ForServer(reason => refused.Add(client.Connection.RemoteEndPoint, reason))),
+                OnConnection = client => ValueTask.FromResult(
+                    tls.ForServer(reason => refused.Add(client.Connection.RemoteEndPoint, reason), client.Connection.Features.Set)),
             });
+        }
+
+        if (roster is not null)
+        {
+            listen.Use(next => connection => ServeMachineAsync(connection, roster, next));
         }
 
         listen.Use(next => connection =>
@@ -180,6 +190,26 @@ internal sealed class FleetApiServer : IAsyncDisposable
             connection.Transport = new HttpTransport(connection.Transport);
             return next(connection);
         });
+    }
+
+    /// <summary>A worker may only read. The connection ends when its machine is removed.</summary>
+    private static async Task ServeMachineAsync(ConnectionContext connection, RosterWatch roster, ConnectionDelegate next)
+    {
+        if (connection.Features.Get<ShownKey>() is not { } key)
+        {
+            await next(connection);
+            return;
+        }
+
+        using var watch = roster.Clients.Watch(key, connection.Abort);
+        var present = roster.Current;
+        connection.Features.Set(present.Find(key));
+        if (present.StandingOf(key) != Standing.Member)
+        {
+            connection.Items[_readOnly] = true;
+        }
+
+        await next(connection);
     }
 
     private static void Listen(KestrelServerOptions kestrel, Uri address, Action<ListenOptions> prepare)

@@ -1,6 +1,5 @@
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Machines;
-using Coreutil.Fleet.Settings;
 using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Fleet.Api.Server;
@@ -11,11 +10,16 @@ internal sealed class MachineForwarder : IDisposable
     /// <summary>Marks a forwarded request. Without it, two machines that disagree could forward a request to each other forever.</summary>
     private const string ForwardedHeader = "X-Fleet-Forwarded";
 
+    private const string PlainText = "text/plain; charset=utf-8";
+
     private readonly HttpClient _http;
 
-    public MachineForwarder(FleetConfig config)
+    /// <param name="tls">The certificate of this machine.</param>
+    public MachineForwarder(EtcdClientOptions tls)
     {
-        var handler = EtcdTls.CreateHandler(new() { Endpoints = [], CaFile = config.TlsClientCaFile, CertFile = config.TlsCertFile, KeyFile = config.TlsKeyFile });
+        // The other machine may be a worker. It must not redirect a request that has this machine's rights.
+        var handler = EtcdTls.CreateHandler(tls);
+        handler.AllowAutoRedirect = false;
         handler.ConnectTimeout = TimeSpan.FromSeconds(3);
         _http = new(handler) { Timeout = Timeout.InfiniteTimeSpan };
     }
@@ -46,7 +50,11 @@ internal sealed class MachineForwarder : IDisposable
         using (reply)
         {
             http.Response.StatusCode = (int)reply.StatusCode;
-            http.Response.ContentType = reply.Content.Headers.ContentType?.ToString();
+
+            // A browser would run a page from the other machine with the rights of this address.
+            var type = reply.Content.Headers.ContentType;
+            http.Response.ContentType = type?.MediaType switch { null => null, "application/json" => "application/json", _ => PlainText };
+            http.Response.Headers.XContentTypeOptions = "nosniff";
             if (reply.Headers.TryGetValues("X-Exit-Code", out var code))
             {
                 http.Response.Headers["X-Exit-Code"] = code.First();

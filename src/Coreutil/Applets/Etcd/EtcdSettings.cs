@@ -104,6 +104,7 @@ internal sealed record EtcdSettings(EtcdConfig Config, Joining Joining, bool IsD
             SrvDomain = Text(given, "discovery-srv"),
             IsProxy = OneOf(given, "proxy", "off", "readonly", "on") != "off",
             Peers = Peers(given),
+            RosterFile = Text(given, "roster-file"),
         };
     }
 

@@ -6,6 +6,7 @@ using Coreutil.Core.Files;
 using Coreutil.Core.Logging;
 using Coreutil.Core.ServiceManager;
 using Coreutil.Fleet;
+using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Settings;
 using Microsoft.Extensions.Logging;
 
@@ -43,7 +44,7 @@ internal static class FleetdCommand
                 return ExitCode.Success;
             }
 
-            return ExitCode.Failure;
+            return daemon.IsRemoved ? MachineRemovedException.ExitCode : ExitCode.Failure;
         }
         catch (Exception refused) when (refused is FleetStartException or JoinException)
         {

@@ -78,6 +78,7 @@ internal sealed class FleetdFlags
         "memory" => "The memory that units can reserve with Memory=, such as 6G (default: all memory)",
         "fence_margin" => "The additional time before a fenced machine stops its units (default: 10s)",
         "docker_endpoint" => "The socket of Docker (default: unix:///var/run/docker.sock)",
+        "roster_file" => "The file of coreutil setup with which TLS accepts only the keys of present machines",
         "secret_key_file" => "The key for secrets, which all machines share (default: /etc/fleet/secret.key)",
         "credentials_dir" => "The directory in memory for the secrets of this machine's units (default: /run/fleet/credentials)",
         "fetch_dir" => "The directory for the downloads of Fetch= (default: /var/cache/fleet)",

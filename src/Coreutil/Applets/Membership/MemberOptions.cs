@@ -2,6 +2,8 @@ using System.CommandLine;
 using System.Net;
 using Coreutil.Cluster.Join;
 using Coreutil.Core.CommandLine;
+using Coreutil.Core.Linux;
+using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Applets.Membership;
 
@@ -10,7 +12,7 @@ internal sealed class MemberOptions(string applet)
 {
     public Option<string> Address { get; } = new("--address") { Description = "address where other members reach this machine (default: that of the default route)" };
 
-    public Option<string> Join { get; } = new("--join") { Description = "become a member of the cluster of the machine at HOST:PORT, which has invited this one" };
+    public Option<string> Join { get; } = new("--join") { Description = "join the cluster of the machine at HOST:PORT, which has invited this one" };
 
     public Option<string> Token { get; } = new("--token")
     {
@@ -18,6 +20,15 @@ internal sealed class MemberOptions(string applet)
     };
 
     public Option<string> Metadata { get; } = new("--metadata") { Description = "metadata of this machine, which units can ask for: k=v,k=v" };
+
+    public Option<bool> Force { get; } = new("--force") { Description = "with --join: leave an earlier cluster, and move its data aside" };
+
+    public Option<string> Metrics { get; } = new("--metrics") { Description = "serve /metrics for Prometheus at ADDRESS:PORT, and nothing else" };
+
+    public Option<string> Group { get; } = new("--group") { Description = "let this group use fleetctl, which makes it root on all machines" };
+
+    public static Option<bool> CreateWorker() =>
+        new("--worker") { Description = "invite a machine that runs units, but is no member of etcd and cannot change the cluster" };
 
     /// <summary>Returns null after it has reported a wrong option.</summary>
     public MemberChoices? TryRead(ParseResult parsed, AppletContext context)
@@ -36,9 +47,32 @@ internal sealed class MemberOptions(string applet)
 
         string token = parsed.GetValue(Token) ?? context.Variable(JoinToken.Variable) ?? "";
         var target = parsed.GetValue(Join) is { } member ? JoinTarget.Parse(member, token) : null;
-        return target is null && (parsed.GetValue(Join) ?? parsed.GetValue(Token)) is not null
-            ? Refuse($"--join HOST:PORT and a token ({JoinToken.Variable} or --token) go together: copy the whole line that 'coreutil {applet} invite' prints on a member")
-            : new(target, address, metadata);
+        if (target is null && (parsed.GetValue(Join) ?? parsed.GetValue(Token)) is not null)
+        {
+            return Refuse(
+                $"--join HOST:PORT and a token ({JoinToken.Variable} or --token) go together: "
+                + $"copy the whole line that 'coreutil {applet} invite' prints on a member");
+        }
+
+        if (target is null && parsed.GetValue(Force))
+        {
+            return Refuse("--force goes with --join");
+        }
+
+        string? metrics = parsed.GetValue(Metrics);
+        IPEndPoint? endpoint = null;
+        if (metrics is { Length: > 0 } && !MetricsAddress.TryParse(metrics, out endpoint, out string? refusal))
+        {
+            return Refuse($"--metrics {refusal}");
+        }
+
+        string? group = parsed.GetValue(Group);
+        if (group is { Length: > 0 } && new UserDatabase().TryFindGroup(group) is null)
+        {
+            return Refuse($"--group {group} is not in /etc/group: create it with groupadd, or give its number");
+        }
+
+        return new(target, address, metadata) { IsForced = parsed.GetValue(Force), Metrics = endpoint?.ToString() ?? metrics, Group = group };
 
         MemberChoices? Refuse(string reason)
         {

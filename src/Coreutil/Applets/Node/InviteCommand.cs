@@ -9,12 +9,19 @@ namespace Coreutil.Applets.Node;
 /// <summary>Requests an invitation from the local node. Standard output contains only the command for the other machine.</summary>
 internal static class InviteCommand
 {
-    internal static async Task<int> RunAsync(AppletContext context, string dataDirectory, CancellationToken cancel)
+    internal static async Task<int> RunAsync(AppletContext context, string dataDirectory, bool isWorker, CancellationToken cancel)
     {
         string socket = NodeRequest.InvitationSocketIn(dataDirectory);
         try
         {
-            string command = await InvitationSocket.AskAsync(socket, cancel);
+            if (isWorker)
+            {
+                // A node of an earlier release would take the request for that of a member.
+                NodeRequest.PlaceIn(dataDirectory);
+            }
+
+            var (command, warnings) = await InvitationSocket.AskAsync(socket, isWorker, cancel);
+            Array.ForEach(warnings, warning => context.Error.WriteLine($"node: warning: {warning}"));
             double minutes = Invitations.Validity.TotalMinutes;
             await context.Error.WriteLineAsync(
                 $"Run this in a shell of root on the new machine within {minutes} minutes. It is for one machine.");

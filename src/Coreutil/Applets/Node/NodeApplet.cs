@@ -35,9 +35,16 @@ internal static class NodeApplet
         };
         var confdir = new Option<string>("--confdir") { Description = "templates to render: holds conf.d and templates" };
         var leaves = new Option<bool>("--leave-running") { Description = "at the end leave units and their supervisor running" };
-        var invite = new Command("invite", "print the command that makes another machine a member of this node's cluster");
-        invite.SetAction((parsed, cancel) => InviteCommand.RunAsync(context, Path.GetFullPath(parsed.GetRequiredValue(data)), cancel));
-        var root = new Command(Declaration.Name, Declaration.Summary) { data, name, member.Address, port, listen, member.Join, member.Token, confdir, member.Metadata, leaves, invite };
+        var worker = MemberOptions.CreateWorker();
+        var invite = new Command("invite", "print the command that adds another machine to this node's cluster") { worker };
+        invite.SetAction((parsed, cancel) => InviteCommand.RunAsync(context, DirectoryOf(parsed), parsed.GetValue(worker), cancel));
+        var root = new Command(Declaration.Name, Declaration.Summary)
+        {
+            data, name, member.Address, port, listen, member.Join, member.Token, member.Force, confdir, member.Metadata, member.Metrics,
+            member.Group, leaves, invite,
+            RemoveCommand.Create(context, Declaration.Name, FindPlace),
+            ListCommand.Create(context, Declaration.Name, FindPlace),
+        };
         root.SetAction(async (parsed, cancel) =>
         {
             if (member.TryRead(parsed, context) is not { } choices)
@@ -63,7 +70,7 @@ internal static class NodeApplet
                 return ExitCode.Usage;
             }
 
-            string directory = Path.GetFullPath(parsed.GetRequiredValue(data));
+            string directory = DirectoryOf(parsed);
             var request = new NodeRequest
             {
                 DataDirectory = directory,
@@ -75,6 +82,9 @@ internal static class NodeApplet
                     RootSocket = NodeRequest.RootSocketIn(directory),
                 },
                 Join = choices.Join,
+                IsForced = choices.IsForced,
+                Metrics = choices.Metrics is { Length: > 0 } metrics ? IPEndPoint.Parse(metrics) : null,
+                Group = choices.Group is { Length: > 0 } group ? group : null,
                 ListenAddresses = [.. open],
                 ConfigDirectory = parsed.GetValue(confdir) is { } templates ? Path.GetFullPath(templates) : null,
                 Metadata = choices.Metadata ?? "",
@@ -83,5 +93,9 @@ internal static class NodeApplet
             return await NodeCommand.RunAsync(context, request, cancel);
         });
         return root;
+
+        string DirectoryOf(ParseResult parsed) => Path.GetFullPath(parsed.GetRequiredValue(data));
+
+        ClusterPlace FindPlace(ParseResult parsed) => NodeRequest.PlaceIn(DirectoryOf(parsed));
     }
 }

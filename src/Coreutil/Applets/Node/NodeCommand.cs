@@ -8,9 +8,9 @@ using Coreutil.Confd.Settings;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Logging;
-using Coreutil.Etcd.Server;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Fleet;
+using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Settings;
 using Coreutil.Supervisor.Processes;
 using Microsoft.Extensions.Logging;
@@ -54,24 +54,29 @@ internal static partial class NodeCommand
 
         var member = new NodeMember(request);
         await member.PrepareAsync(cancel);
-        await using var store = await EtcdServer.StartAsync(member.ReadEtcdConfig(), logs.CreateLogger("etcd"), context.Time, cancel);
+        await using var store = await NodeStore.StartAsync(member, logs.CreateLogger("etcd"), context.Time, cancel);
         var config = member.ReadFleetConfig();
         var manager = LocalUnitManager.Embedded(config);
+        bool isRemoved = false;
         try
         {
             await using var fleet = await FleetDaemon.StartAsync(
                 config, manager, StartUnitdAsync, logs.CreateLogger("fleetd"), context.Time, cancel);
             await using var invitations = new InvitationSocket(
-                request, store.MemberId, member.Files, stop => member.OpenForMembersAsync(store, fleet, stop), log, context.Time);
+                request, member.Files, stop => member.OpenForMembersAsync(store.Server!, fleet, stop), log, context.Time);
             await invitations.ListenAsync(cancel);
             LogUp(log, request.Member.Address, string.Join(',', request.ClientPorts), config.Listen[0]);
             await RunUntilFirstEndAsync(
-                [store.Completion.WaitAsync, fleet.WaitForFailureAsync, invitations.RunAsync, RunConfdAsync], cancel);
+                [store.WaitForEndAsync, fleet.WaitForFailureAsync, invitations.RunAsync, RunConfdAsync], cancel);
+        }
+        catch (MachineRemovedException)
+        {
+            isRemoved = true;
         }
         finally
         {
-            // The store ends without a failure if this machine was removed from the cluster. Other machines then start its units.
-            if (!request.LeavesRunning || store.Completion.IsCompletedSuccessfully)
+            // Other machines start the units of a removed one.
+            if (!request.LeavesRunning || isRemoved || store.IsRemoved)
             {
                 // Stop the remaining units and unitd before the store, because sidekick units still use the store while they stop.
                 await manager.ShutDownAsync(context.Time, CancellationToken.None);
@@ -120,6 +125,7 @@ internal static partial class NodeCommand
         Nodes = [$"http://{new IPEndPoint(IPAddress.Loopback, request.Member.Port)}"],
         ConfigDirectory = request.ConfigDirectory ?? "",
         IsWatching = true,
+        MetricsFile = request.ConfdMetricsFile,
         Environment = context.Environment,
     };
 

@@ -12,10 +12,15 @@ namespace Coreutil.Applets.Setup;
 /// </summary>
 internal static class InviteCommand
 {
-    internal static async Task RunAsync(AppletContext context, int machines, CancellationToken cancel)
+    internal static async Task RunAsync(AppletContext context, int machines, bool isWorker, EtcdChoices etcd, CancellationToken cancel)
     {
         using var logs = LineLoggerProvider.CreateFactory(context.Error, FormatLine, LogLevel.Warning, context.Time);
         await using var invitations = new SetupInvitations(logs.CreateLogger("setup"), context.Time);
+        foreach (string warning in await invitations.OfferAsync(isWorker, etcd, machines, cancel))
+        {
+            await context.Error.WriteLineAsync($"setup: warning: {warning}");
+        }
+
         string advice = machines == 1 ? "this line on the new machine" : "one of these lines on each new machine";
         await context.Error.WriteLineAsync($"Run {advice}, in a shell of root, within {Invitations.Validity.TotalMinutes} minutes:");
         for (int machine = 0; machine < machines; machine++)

@@ -1,12 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
 using Coreutil.Applets.Membership;
-using Coreutil.CloudInit;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Setup;
 using Coreutil.Core.CommandLine;
-using Coreutil.Etcd.Client;
-using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Applets.Setup;
 
@@ -14,6 +11,7 @@ namespace Coreutil.Applets.Setup;
 internal static class SetupApplet
 {
     private const int MostMachines = 8;
+    private const int MostWorkers = 100;
 
     public static Applet Declaration { get; } = new()
     {
@@ -26,47 +24,59 @@ internal static class SetupApplet
     private static Command CreateCommand(AppletContext context)
     {
         var member = new MemberOptions(Declaration.Name);
-        var root = new Command(Declaration.Name, Declaration.Summary) { member.Join, member.Token, member.Address, member.Metadata, CreateInvite(context) };
-        root.SetAction(async (parsed, cancel) =>
-            member.TryRead(parsed, context) is { } choices ? await TryAsync(context, () => SetupCommand.RunAsync(context, choices, cancel), cancel) : ExitCode.Usage);
+        var etcd = new EtcdOptions();
+        var root = new Command(Declaration.Name, Declaration.Summary)
+        {
+            member.Join, member.Token, member.Force, member.Address, member.Metadata, member.Metrics, member.Group,
+            CreateInvite(context),
+            RemoveCommand.Create(context, Declaration.Name, FindPlace),
+            ListCommand.Create(context, Declaration.Name, FindPlace),
+        };
+        Array.ForEach(etcd.All, root.Add);
+        root.SetAction(async (parsed, cancel) => member.TryRead(parsed, context) is { } choices
+            ? await TryAsync(context, () => SetupCommand.RunAsync(context, choices with { Etcd = etcd.Read(parsed) }, cancel), cancel)
+            : ExitCode.Usage);
         return root;
     }
 
     private static Command CreateInvite(AppletContext context)
     {
         var machines = new Option<int>("--machines") { Description = "how many machines to invite", DefaultValueFactory = _ => 1 };
-        var invite = new Command("invite", "print the command that makes another machine a member, and wait until it has joined") { machines };
+        var worker = MemberOptions.CreateWorker();
+        var etcd = new EtcdOptions();
+        var invite = new Command("invite", "print the command that adds another machine, and wait until it has joined") { machines, worker };
+        Array.ForEach(etcd.Credentials, invite.Add);
         invite.SetAction(async (parsed, cancel) =>
         {
-            if (parsed.GetValue(machines) is < 1 or > MostMachines)
+            int count = parsed.GetValue(machines);
+            bool isWorker = parsed.GetValue(worker);
+            int most = isWorker ? MostWorkers : MostMachines;
+            if (count < 1 || count > most)
             {
-                await context.Error.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"setup: --machines {parsed.GetValue(machines)} is not between 1 and {MostMachines}"));
+                await context.Error.WriteLineAsync(
+                    string.Create(CultureInfo.InvariantCulture, $"setup: --machines {count} is not between 1 and {most}"));
                 return ExitCode.Usage;
             }
 
-            return await TryAsync(context, () => InviteCommand.RunAsync(context, parsed.GetValue(machines), cancel), cancel);
+            return await TryAsync(context, () => InviteCommand.RunAsync(context, count, isWorker, etcd.Read(parsed), cancel), cancel);
         });
         return invite;
     }
 
-    private static async Task<int> TryAsync(AppletContext context, Func<Task> run, CancellationToken cancel)
+    private static ClusterPlace FindPlace(ParseResult parsed)
     {
-        try
+        Requirements.Check();
+        return LocalCluster.Find();
+    }
+
+    private static Task<int> TryAsync(AppletContext context, Func<Task> run, CancellationToken cancel)
+    {
+        return ClusterCommand.TryAsync(context, Declaration.Name, RunAsRootAsync, cancel);
+
+        Task RunAsRootAsync()
         {
             Requirements.Check();
-            await run();
-            return ExitCode.Success;
-        }
-        catch (OperationCanceledException) when (cancel.IsCancellationRequested)
-        {
-            await context.Error.WriteLineAsync("setup: interrupted before all steps were done: run this command again");
-            return ExitCode.Interrupted;
-        }
-        catch (Exception failure) when (failure is SetupException or JoinException or CloudInitException
-            or EtcdUnavailableException or EtcdApiException or FleetStartException or IOException or UnauthorizedAccessException)
-        {
-            await context.Error.WriteLineAsync($"setup: {failure.Message}");
-            return ExitCode.Failure;
+            return run();
         }
     }
 }

@@ -10,16 +10,21 @@ internal static class SetupCommand
     internal static async Task RunAsync(AppletContext context, MemberChoices choices, CancellationToken cancel)
     {
         var steps = new SetupSteps(context.ExecutablePath, Report, context.Progress, context.Time);
-        var (address, runsConfd) = await steps.RunAsync(choices, cancel);
-        if (runsConfd)
+        var result = await steps.RunAsync(choices, cancel);
+        string daemons = (result.HasMember, result.RunsConfd) switch
         {
-            await context.Out.WriteLineAsync($"etcd, fleet and confd run on {address} and start at boot.");
-            return;
+            (true, true) => "etcd, fleet and confd",
+            (true, false) => "etcd and fleet",
+            (false, true) => "fleet and confd",
+            (false, false) => "fleet",
+        };
+        string verbs = daemons == "fleet" ? $"runs on {result.Address} and starts" : $"run on {result.Address} and start";
+        await context.Out.WriteLineAsync($"{daemons} {verbs} at boot.{(result.IsWorker ? " This machine is a worker." : "")}");
+        if (!result.RunsConfd)
+        {
+            await context.Out.WriteLineAsync(
+                "confd would replace files: check 'confd -onetime -diff', then run 'systemctl enable --now confd'.");
         }
-
-        await context.Out.WriteLineAsync($"etcd and fleet run on {address} and start at boot.");
-        await context.Out.WriteLineAsync(
-            "confd would replace files: check 'confd -onetime -diff', then run 'systemctl enable --now confd'.");
 
         void Report(string step) => context.Error.WriteLine($"setup: {step}");
     }

@@ -31,7 +31,7 @@ public sealed class PeerFallbackTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        Files.Prepare(IPAddress.Loopback);
+        Files.Prepare(new() { Name = "a", Address = IPAddress.Loopback, RootSocket = new("unix:///none") }, "a", "/");
         _members = await Task.WhenAll(Enumerable.Range(0, 3).Select(StartAsync));
         _http = new(new()
         {

@@ -117,7 +117,7 @@ internal sealed class SimulatedMachine
                 Boot = boot,
                 Random = _random,
                 Check = Host.Check,
-                Key = Key,
+                SecretKeys = Key is null ? null : new(Key),
                 Fetch = Downloads.ProvideAsync,
             });
         _watching = _fleetd.WatchAsync(_stopWatches.Token);

@@ -11,6 +11,7 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
+using Coreutil.Fleet.Supplies;
 using Coreutil.Tests.Etcd.Client;
 using Coreutil.Tests.Shared.Fleet;
 using Coreutil.Units.Files;
@@ -23,7 +24,7 @@ public sealed class FleetApiTests : IAsyncLifetime
 {
     private const string Unit = "a.service";
     private readonly FakeMachine _machine = new();
-    private readonly MachineForwarder _forwarder = new(new());
+    private readonly MachineForwarder _forwarder = new(new() { Endpoints = [] });
     private readonly string _directory = Directory.CreateTempSubdirectory("api").FullName;
     private readonly FleetApiClient _client;
     private readonly FleetConfig _config;
@@ -593,7 +594,8 @@ public sealed class FleetApiTests : IAsyncLifetime
                 _machine.Registry, new(_ => Task.FromResult(EtcdHealth.Of([])), _machine.Time),
                 _ => Task.FromResult(_isAvailable), _machine.Time),
             new(),
-            Key: null),
+            Key: null,
+            new(_machine.Registry, new StoredSecrets(keys: null, _machine.Registry), _machine.Keys, _machine.Layout)),
         _ => Task.FromResult(_isAvailable),
         _machine.Log);
 

@@ -1,0 +1,118 @@
+using Coreutil.Core.Tasks;
+using Coreutil.Core.Tls;
+using Coreutil.Etcd.Server.Settings;
+using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Cluster.Access;
+
+/// <summary>
+/// Applies the roster to a member of etcd. The member reads it from its own store, so a change holds as soon as it is applied, and needs no
+/// other daemon.
+/// </summary>
+public sealed class MemberRules : IPeerRules
+{
+    private static readonly TimeSpan _period = TimeSpan.FromSeconds(1);
+
+    private readonly RosterFile _file;
+    private readonly Roster _atJoin;
+    private readonly RegistryKeys _paths;
+    private readonly TimeProvider _time;
+    private readonly KeyFilter _clients;
+    private readonly KeyFilter _servers;
+    private volatile IMemberStore? _store;
+    private volatile Parsed? _parsed;
+
+    private MemberRules(RosterFile file, TimeProvider time)
+    {
+        (_file, _atJoin, _paths, _time) = (file, file.Roster, new(file.Prefix), time);
+        _clients = new(key => Current.RefuseMachine(key)) { IsToldWhy = key => Current.StandingOf(key) == Standing.Removed };
+        _servers = new(key => Current.RefuseMember(key));
+    }
+
+    public string GuardedKey => _paths.Root;
+
+    /// <summary>The peer port opens only after <see cref="RunAsync"/> has got the store.</summary>
+    private IMemberStore Store => _store!;
+
+    /// <summary>A new member replays the log from its beginning, where the present members may be missing.</summary>
+    private Roster Current
+    {
+        get
+        {
+            if (_store is not { HasJoined: true })
+            {
+                return _atJoin;
+            }
+
+            // The version is read first. A roster that is newer than its version is only parsed once more.
+            ulong version = Store.VersionOf(_paths.Roster);
+            if (_parsed is not { } parsed || parsed.Version != version)
+            {
+                _parsed = parsed = new(version, Roster.Read(Store.ReadAll(_paths.Roster), _paths));
+            }
+
+            return parsed.Roster;
+        }
+    }
+
+    /// <summary>Returns the configuration of a member that follows the roster.</summary>
+    public static EtcdConfig Apply(EtcdConfig config, RosterFile file, TimeProvider time)
+    {
+        var rules = new MemberRules(file, time);
+        return config with { PeerRules = rules, PeerTls = config.PeerTls with { Clients = rules._clients, Servers = rules._servers } };
+    }
+
+    public async Task RunAsync(IMemberStore store, CancellationToken cancel)
+    {
+        _store = store;
+        await Task.WhenAll(RepeatAsync(ReviewAsync, cancel), RepeatAsync(() => RevokeRemovedAsync(cancel), cancel)).EndAsync();
+    }
+
+    public PeerRights RightsOf(ShownKey key)
+    {
+        var roster = Current;
+        return roster.StandingOf(key) switch
+        {
+            Standing.Member => new PeerRights.Full(),
+            Standing.Worker => new PeerRights.Worker(roster.Find(key)!.Id),
+            Standing.Removed => new PeerRights.Removed(),
+            _ => new PeerRights.None(),
+        };
+    }
+
+    public bool MayWrite(string worker, FileChange change) =>
+        Current.Hosts.GetValueOrDefault(worker) is { IsRemoved: false } host
+        && new WorkerRights(host, _paths, Store.Read).MayWrite(change.Key, change.Value, change.PrevValue);
+
+    private async Task RepeatAsync(Func<Task> work, CancellationToken cancel)
+    {
+        for (; ; )
+        {
+            await Task.Delay(_period, _time, cancel);
+            await work();
+        }
+    }
+
+    private Task ReviewAsync()
+    {
+        _clients.Review();
+        _servers.Review();
+        return Task.CompletedTask;
+    }
+
+    /// <summary>
+    /// Revokes the machines whose members were removed in another way, as by <c>etcdctl member remove</c> or <c>--force-new-cluster</c>.
+    /// The latter also gives this member a new ID, so its own entry is left to the next <c>coreutil setup</c>.
+    /// </summary>
+    private async Task RevokeRemovedAsync(CancellationToken cancel)
+    {
+        foreach (var host in Current.Members.Where(host => host.Key != _file.Own.Key && Store.IsRemoved(host.MemberId ?? "")))
+        {
+            string revoked = Roster.WriteHost(host with { State = HostState.Removed });
+            await Store.TrySwapAsync(_paths.RosterEntry(host.Id, isWorker: false), Roster.WriteHost(host), revoked, cancel);
+        }
+    }
+
+    private sealed record Parsed(ulong Version, Roster Roster);
+}

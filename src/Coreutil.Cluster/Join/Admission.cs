@@ -1,0 +1,177 @@
+using System.Collections.Immutable;
+using System.Net.Sockets;
+using Coreutil.Core.Tasks;
+using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Hosts;
+
+namespace Coreutil.Cluster.Join;
+
+/// <summary>Adds invited machines to etcd and to the roster. A repeated request of a machine gets the same answer.</summary>
+internal sealed class Admission(ClusterMember member, ClusterDirectory cluster, ClusterStore store)
+{
+    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(5);
+    private readonly Turns _turns = new();
+    private ImmutableHashSet<string> _members = [];
+    private ImmutableHashSet<Host> _others = [];
+
+    /// <summary>The names of the members are their machine IDs, so a copy of a machine is refused also if it sends no key.</summary>
+    public bool AreNamesMachineIds { get; init; }
+
+    private MembersApi Members => store.Members!;
+
+    /// <exception cref="JoinException">The machine may not join.</exception>
+    public async Task<JoinReply> AdmitAsync(JoinRequest asked, Offer offer, CancellationToken cancel)
+    {
+        await (offer.HasMember ? SeeAsync(asked.PeerUrl, cancel) : Task.CompletedTask);
+        using var turn = await _turns.TakeAsync(cancel);
+        var roster = await store.Roster.ReadAsync(cancel);
+        var known = store.Members is null ? [] : await Members.ListAsync(cancel);
+        if (offer.HasMember)
+        {
+            CheckMember(asked, known);
+        }
+
+        if (asked.Host is null)
+        {
+            return offer.HasMember && !roster.IsClosed
+                ? new(cluster.Authority, (await AddMemberAsync(asked, known, cancel)).InitialCluster)
+                : throw new JoinException("the new machine has an earlier release of coreutil, which this cluster cannot admit: upgrade it");
+        }
+
+        // The machine chooses only what describes it, and not its rights.
+        var host = new Host(asked.Host.Id, asked.Host.Address, asked.Host.Port, asked.Host.Key, offer.IsWorker);
+        await CheckHostAsync(host, roster, known, cancel);
+        var (memberId, initialCluster) = offer.HasMember ? await AddMemberAsync(asked, known, cancel) : (null, "");
+        host = offer.IsWorker
+            ? host with { SecretKeyId = store.FirstSecretKey.Id, EtcdCredentials = offer.Etcd?.DescribeCredentials() }
+            : host with { MemberId = memberId };
+        await store.Roster.WriteAsync(host, cancel);
+        await store.SharedKeys.ShareAsync(cancel);
+        _others = offer.HasMember ? _others : _others.Add(host);
+
+        // With an external etcd, every machine may be a member, and none needs the others before it has read the roster.
+        Host[] members = offer.Etcd is null ? [.. roster.Members.Where(other => other.Id != host.Id)] : [];
+        string authority = offer.IsWorker ? ClusterCertificates.WithoutKey(cluster.Authority) : cluster.Authority;
+        return new(authority, initialCluster, new(store.Paths.Root, host, roster.IsClosed, members), offer.Etcd);
+    }
+
+    /// <summary>Returns the addresses of the admitted machines that do their work. A member then counts for the quorum.</summary>
+    public async Task<List<string>> FindJoinedAsync(CancellationToken cancel)
+    {
+        var voters = _members.IsEmpty ? [] : await Members.ListVotersAsync(cancel);
+        List<string> joined = [.. voters.Where(known => HasStarted(known) && _members.Contains(known.IdText)).Select(known => known.PeerHost)];
+        foreach (var host in _others)
+        {
+            if (await store.Roster.IsRunningAsync(host.Id, cancel))
+            {
+                joined.Add(host.Address);
+            }
+        }
+
+        return joined;
+    }
+
+    /// <summary>Removes the members with these peer URLs that have never started, and returns their URLs.</summary>
+    public async Task<string[]> RemoveUnstartedAsync(string[] peerUrls, CancellationToken cancel)
+    {
+        var known = peerUrls.Length == 0 || store.Members is null ? [] : await Members.ListAsync(cancel);
+        Member[] unstarted = [.. known.Where(other => !HasStarted(other) && other.PeerUrls.Intersect(peerUrls, StringComparer.Ordinal).Any())];
+        foreach (var other in unstarted)
+        {
+            await Members.RemoveAsync(other.IdText, cancel);
+        }
+
+        return [.. unstarted.Select(other => other.PeerUrls[0])];
+    }
+
+    /// <summary>True if the member has started. A member publishes its name as soon as it has received the log.</summary>
+    private static bool HasStarted(Member known) => known.Name.Length > 0;
+
+    private void CheckMember(JoinRequest asked, ImmutableArray<Member> known)
+    {
+        if (AreNamesMachineIds && known.FirstOrDefault(other => other.Name == asked.Name && !other.PeerUrls.Contains(asked.PeerUrl)) is { } twin)
+        {
+            throw Twin($"member {twin.IdText} at {twin.PeerUrls[0]}", twin.PeerHost);
+        }
+
+        if (known.FirstOrDefault(other => other.PeerUrls.Contains(asked.PeerUrl)) is { } self && HasStarted(self))
+        {
+            throw new JoinException(
+                $"member {self.IdText} at {asked.PeerUrl} has run already; if its data is lost, run '{RemovalOf(self.PeerHost)}' on a member, "
+                + "and join again");
+        }
+    }
+
+    /// <summary>A machine must not take over the ID or the key of another one, because it would get that one's units and secrets.</summary>
+    private async Task CheckHostAsync(Host host, Roster roster, ImmutableArray<Member> known, CancellationToken cancel)
+    {
+        if (!host.IsWellFormed || !MachineKey.IsPublic(host.Key) || roster.Hosts.Values.Any(other => other.Key == host.Key && other.Id != host.Id))
+        {
+            throw new JoinException("the new machine has sent an unusable ID, address or key: check its machine ID");
+        }
+
+        var earlier = roster.Hosts.GetValueOrDefault(host.Id);
+        if (earlier is { State: HostState.Present } && earlier.Key == host.Key && earlier.IsWorker == host.IsWorker)
+        {
+            return;
+        }
+
+        // The member of the earlier machine may have been removed a moment ago, or may never have started.
+        bool hasLeft = earlier is { IsRemoved: true }
+            || (earlier?.MemberId is { } id && !known.Any(other => other.IdText == id && HasStarted(other)));
+        if (!hasLeft && (earlier is not null || await store.Roster.IsRunningAsync(host.Id, cancel)))
+        {
+            throw Twin(earlier is null ? "a running machine" : $"the machine at {earlier.Address}", host.Id);
+        }
+    }
+
+    private JoinException Twin(string other, string name) => new(
+        $"{other} has the same machine ID: give the new machine another /etc/machine-id and reboot it, "
+        + $"or run '{RemovalOf(name)}' on a member if this is that machine");
+
+    private string RemovalOf(string machine) => $"coreutil {(AreNamesMachineIds ? "setup" : "node")} remove {machine}";
+
+    /// <summary>Adds the member, unless an earlier attempt has. Returns all members in the format of <c>--initial-cluster</c>.</summary>
+    private async Task<(string? Id, string InitialCluster)> AddMemberAsync(
+        JoinRequest asked, ImmutableArray<Member> known, CancellationToken cancel)
+    {
+        if (known.FirstOrDefault(other => other.PeerUrls.Contains(asked.PeerUrl)) is not { } self)
+        {
+            self = await Members.AddAsync([asked.PeerUrl], cancel);
+            known = await Members.ListAsync(cancel);
+        }
+
+        _members = _members.Add(self.IdText);
+        return (self.IdText, string.Join(',', known.Select(other => $"{(other.Id == self.Id ? asked.Name : other.IdText)}={other.PeerUrls[0]}")));
+    }
+
+    /// <summary>Checks that the new member can be reached. Otherwise it would never get the log, and would not report why.</summary>
+    private async Task SeeAsync(string peerUrl, CancellationToken cancel)
+    {
+        if (peerUrl.Length == 0)
+        {
+            throw new JoinException(
+                "the new machine cannot listen on its port for members: stop the program on port 2380, or give a node another --port");
+        }
+
+        if (!Uri.TryCreate(peerUrl, UriKind.Absolute, out var url) || url.Scheme != Uri.UriSchemeHttps)
+        {
+            throw new JoinException($"{peerUrl} is not an https URL");
+        }
+
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        limit.CancelAfter(_patience);
+        try
+        {
+            using var way = new Socket(SocketType.Stream, ProtocolType.Tcp);
+            await way.ConnectAsync(url.DnsSafeHost, url.Port, limit.Token);
+        }
+        catch (Exception failure) when (failure is SocketException || (failure is OperationCanceledException && !cancel.IsCancellationRequested))
+        {
+            throw new JoinException(
+                $"{member.Address} cannot connect to {url.Authority} ({(failure is SocketException ? failure.Message : "no answer")}): open this port on the new machine, or name another address of it with --address",
+                failure);
+        }
+    }
+}

@@ -1,0 +1,5 @@
+namespace Coreutil.Cluster.Join;
+
+/// <summary>Where a command finds the cluster of this machine. It differs between <c>coreutil setup</c> and <c>coreutil node</c>.</summary>
+/// <param name="Applet">The name of one of these two, for advice.</param>
+public sealed record ClusterPlace(ClusterDirectory Files, Uri StoreSocket, Uri FleetSocket, string Applet);

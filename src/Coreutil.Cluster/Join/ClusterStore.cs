@@ -1,0 +1,106 @@
+using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Api.Client;
+using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Supplies;
+
+namespace Coreutil.Cluster.Join;
+
+/// <summary>The store of a prepared machine, as root uses it. It is the built-in etcd, or an external one.</summary>
+public sealed class ClusterStore : IDisposable
+{
+    private readonly ClusterDirectory _cluster;
+    private readonly EtcdClientOptions _options;
+    private readonly ApiVersion _api;
+    private readonly TimeProvider _time;
+
+    /// <exception cref="JoinException">This release has not prepared the machine.</exception>
+    public ClusterStore(ClusterDirectory cluster, Uri rootSocket, TimeProvider time)
+    {
+        var file = cluster.Roster ?? throw new JoinException("this machine has not registered its key yet: run 'coreutil setup' first");
+        var external = cluster.Etcd;
+        (_cluster, _time, Own, Paths) = (cluster, time, file.Own, new(file.Prefix));
+        _options = external?.OptionsIn(cluster.EtcdDirectory) ?? new() { Endpoints = [rootSocket] };
+        _api = external is null ? ApiVersion.Auto : ApiVersion.V3;
+        Http = new(_options);
+        Keys = new RegistryHome(Http, Paths, _api, time).Keys(isMember: false);
+        Members = external is null ? new(Http) : null;
+    }
+
+    /// <summary>This machine, without the ID of its member.</summary>
+    public Host Own { get; }
+
+    public EtcdHttpClient Http { get; }
+
+    public IKeysApi Keys { get; }
+
+    public RegistryKeys Paths { get; }
+
+    /// <summary>Null with an external etcd, whose members are not ours to change.</summary>
+    public MembersApi? Members { get; }
+
+    public RosterStore Roster => new(Keys, Paths);
+
+    public SharedKeys SharedKeys => new(Keys, Paths, _cluster.Key, _time);
+
+    public SecretKey FirstSecretKey => SecretKey.Read(_cluster.SecretKeyFile);
+
+    public KeyReplacement Secrets => new(Keys, Paths, FirstSecretKey, SharedKeys);
+
+    public static bool IsFailure(Exception failure) =>
+        failure is EtcdException or EtcdUnavailableException or EtcdApiException or EtcdProtocolException or RegistryConflictException;
+
+    public RegistryApi OpenRegistry() => new(_options, _api, Paths.Root);
+
+    /// <summary>
+    /// Writes the key of this member into the roster. Its daemons must follow the roster by then, because it closes with the last member.
+    /// </summary>
+    /// <exception cref="JoinException">This machine was removed.</exception>
+    public async Task RegisterAsync(CancellationToken cancel)
+    {
+        var own = Own with { MemberId = Members is null ? null : await Members.IdentifyAsync(cancel) };
+        var known = (await Roster.ReadAsync(cancel)).Hosts.GetValueOrDefault(own.Id);
+        if (known is { State: not HostState.Present } && (known.Key, known.MemberId) == (own.Key, own.MemberId))
+        {
+            throw new JoinException("this machine was removed from the cluster: invite it again, and add --force to the printed command");
+        }
+
+        if (known != own)
+        {
+            await Roster.WriteAsync(own, cancel);
+        }
+
+        await CloseRosterIfCompleteAsync(cancel);
+    }
+
+    /// <summary>Updates this member's peer URL in the cluster, because the other members connect to it.</summary>
+    public async Task PublishAddressAsync(string memberId, CancellationToken cancel)
+    {
+        var known = await Members!.ListAsync(cancel);
+        if (known.Any(other => other.IdText == memberId && !other.PeerUrls.SequenceEqual([Own.PeerUrl])))
+        {
+            await Members.UpdateAsync(memberId, [Own.PeerUrl], cancel);
+        }
+    }
+
+    /// <summary>Closes the roster if all members are in it. Returns the addresses of those that are not.</summary>
+    public async Task<string[]> CloseRosterIfCompleteAsync(CancellationToken cancel)
+    {
+        var roster = await Roster.ReadAsync(cancel);
+        if (roster.IsClosed)
+        {
+            return [];
+        }
+
+        var members = Members is null ? [] : await Members.ListAsync(cancel);
+        string[] missing = [.. members.Where(member => roster.Members.All(host => host.MemberId != member.IdText)).Select(member => member.PeerHost)];
+        if (missing.Length == 0)
+        {
+            await Roster.CloseAsync(cancel);
+        }
+
+        return missing;
+    }
+
+    public void Dispose() => Http.Dispose();
+}

@@ -1,0 +1,66 @@
+using Coreutil.Etcd.Client.Health;
+
+namespace Coreutil.Cluster.Join;
+
+/// <summary>Looks at the cluster before an invitation.</summary>
+internal static class InvitationCheck
+{
+    /// <summary>Each write waits for a majority, so more members than these only make etcd slower.</summary>
+    private const int MostUsefulMembers = 7;
+
+    /// <summary>Returns the reasons why these machines would make the cluster less safe.</summary>
+    /// <param name="command">The applet that invites.</param>
+    /// <exception cref="JoinException">The cluster cannot admit them.</exception>
+    public static async Task<string[]> WarnAsync(
+        ClusterDirectory cluster, ClusterStore store, Offer offer, int machines, string command, CancellationToken cancel)
+    {
+        if (store.Own.IsWorker)
+        {
+            throw new JoinException("this machine is a worker, and only members can invite: run this command on a member");
+        }
+
+        string[] unregistered = await store.CloseRosterIfCompleteAsync(cancel);
+        if (offer.IsWorker && unregistered.Length > 0)
+        {
+            throw new JoinException($"workers need all members on this release: {Unregistered.Advise(unregistered, command)}");
+        }
+
+        if (offer.HasMember)
+        {
+            var members = await new ClusterHealth(store.Http).CheckAsync(cancel);
+            string[] ill = [.. members.Where(one => !one.Report.IsHealthy).Select(one => one.Member.PeerHost)];
+            return [.. WarnOfMembers(members.Length, ill, machines, command)];
+        }
+
+        bool hasOwnRights = offer is { IsWorker: true, Etcd: { } etcd } && etcd.User == cluster.Etcd!.User;
+        return hasOwnRights ? ["the worker gets this machine's rights in etcd: --etcd-user gives it a user of its own"] : [];
+    }
+
+    internal static IEnumerable<string> WarnOfMembers(int members, string[] ill, int added, string command)
+    {
+        int total = members + added;
+        int spare = total - ill.Length - ((total / 2) + 1);
+        if (ill.Length > 0)
+        {
+            string margin = spare > 0 ? $"survives the loss of only {spare} more" : "survives no further loss";
+            yield return $"the member at {string.Join(" and ", ill)} is not healthy, and a cluster of {total} members with it {margin}: "
+                + $"if it is lost, first run 'coreutil {command} remove {ill[0]}'";
+        }
+        else if (total % 2 == 0)
+        {
+            string margin = total == 2 ? "stops when either of them fails" : $"survives no more losses than one of {total - 1}";
+            yield return $"a cluster of {total} members {margin}: invite one more, or use --worker";
+        }
+        else if (total > MostUsefulMembers)
+        {
+            yield return $"{total} members make each write slower, and five are enough for most clusters: use --worker";
+        }
+    }
+}
+
+/// <summary>The members of an upgraded cluster that have not registered their keys.</summary>
+public static class Unregistered
+{
+    public static string Advise(string[] addresses, string command) =>
+        $"upgrade coreutil on {string.Join(" and ", addresses)}, and run 'coreutil {command}' there";
+}

@@ -1,0 +1,71 @@
+using System.Collections.Immutable;
+using Coreutil.Cluster.Join;
+using Coreutil.Etcd.Client.Health;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Hosts;
+
+namespace Coreutil.Cluster.Removal;
+
+/// <summary>Decides whether a machine may be removed, before anything changes.</summary>
+/// <param name="Warnings">What the user should know before agreeing.</param>
+public sealed record RemovalPlan(ListedMachine Machine, ImmutableArray<string> Warnings)
+{
+    /// <param name="text">The ID, address or name of the machine.</param>
+    /// <param name="own">The machine that runs the command.</param>
+    /// <exception cref="JoinException">The removal is refused.</exception>
+    public static RemovalPlan Make(ClusterFacts facts, string text, Host own, bool isForced, string applet)
+    {
+        var machine = Find(facts, text);
+        if (machine.Id == own.Id)
+        {
+            throw new JoinException("a machine cannot remove itself, because it would know the new key for secrets: run this on another member");
+        }
+
+        return new(machine, [.. CheckQuorum(facts, machine, applet), .. CheckStickyUnits(facts, machine, isForced)]);
+    }
+
+    /// <summary>A removed machine is found too, so that an interrupted removal can be repeated.</summary>
+    private static ListedMachine Find(ClusterFacts facts, string text)
+    {
+        var machines = facts.Machines.ToDictionary(machine => machine.Id, StringComparer.Ordinal);
+        var directory = new MachineDirectory(machines.Values.Select(machine => machine.Known));
+        var match = directory.Find(text, known => machines[known.Id].Host is not { IsRemoved: true });
+        return match.Machine is { } found ? machines[found.Id] : throw new JoinException(match.Refusal!);
+    }
+
+    private static string[] CheckQuorum(ClusterFacts facts, ListedMachine machine, string applet)
+    {
+        if (machine.Member is not { } leaving)
+        {
+            return [];
+        }
+
+        // A member that has never started has no vote.
+        CheckedMember[] left = [.. facts.Members.Where(other => other.Member.Id != leaving.Member.Id && other.Member.Name.Length > 0)];
+        string[] ill = [.. left.Where(other => !other.Report.IsHealthy).Select(other => other.Member.PeerHost)];
+        int quorum = (left.Length / 2) + 1;
+        if (left.Length - ill.Length < quorum)
+        {
+            throw new JoinException(
+                $"etcd would stop without {machine.Label}, because {quorum} of the other {left.Length} members must be healthy, and "
+                + $"{string.Join(" and ", ill)} is not: repair or remove that machine first");
+        }
+
+        return left.Length == 2 ? [$"two members remain, and etcd stops if either fails: add a third with 'coreutil {applet} invite'"] : [];
+    }
+
+    private static string[] CheckStickyUnits(ClusterFacts facts, ListedMachine machine, bool isForced)
+    {
+        var sticky = facts.Registry.Jobs.Values.Where(job => job.Requirements.IsSticky && job.TargetMachine == machine.Id);
+        string units = string.Join(' ', sticky.Select(job => job.Name));
+        if (units.Length == 0)
+        {
+            return [];
+        }
+
+        string advice = $"'fleetctl unload {units}' and 'fleetctl start {units}' place it anew, without that data";
+        return isForced || machine.Host is { State: not HostState.Present }
+            ? [$"{units} has Sticky=true and stays down, because its data is on {machine.Label}: {advice}"]
+            : throw new JoinException($"{units} has Sticky=true, and its data is on {machine.Label}: save the data, and add --force");
+    }
+}

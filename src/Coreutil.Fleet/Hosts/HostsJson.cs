@@ -1,0 +1,10 @@
+using System.Text.Json.Serialization;
+
+namespace Coreutil.Fleet.Hosts;
+
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+    RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true, UseStringEnumConverter = true)]
+[JsonSerializable(typeof(RosterFile))]
+[JsonSerializable(typeof(Envelope))]
+internal sealed partial class HostsJson : JsonSerializerContext;

@@ -1,0 +1,23 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Fleet.Hosts;
+
+/// <summary>What a machine knows of the roster before it has read the store.</summary>
+/// <param name="Prefix">fleet's <c>etcd_key_prefix</c>.</param>
+/// <param name="Members">The members at the time of the join.</param>
+public sealed record RosterFile(string Prefix, Host Own, bool IsClosed, Host[] Members)
+{
+    [JsonIgnore]
+    public Roster Roster => new(Members, IsClosed);
+
+    /// <exception cref="IOException">The file cannot be read, or is damaged.</exception>
+    public static RosterFile Read(string path) =>
+        OperationJson.TryRead(File.ReadAllText(path), HostsJson.Default.RosterFile) is { } file
+        && file.Members.Append(file.Own).All(host => host is { IsWellFormed: true })
+            ? file
+            : throw new IOException($"{path} is damaged: let this machine join again with --force");
+
+    public string ToJson() => JsonSerializer.Serialize(this, HostsJson.Default.RosterFile);
+}

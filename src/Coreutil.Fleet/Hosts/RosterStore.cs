@@ -1,0 +1,40 @@
+using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Fleet.Hosts;
+
+/// <summary>Reads and changes the roster in the store.</summary>
+public sealed class RosterStore(IKeysApi keys, RegistryKeys paths)
+{
+    public async Task<Roster> ReadAsync(CancellationToken cancel) =>
+        Roster.Read(ValuesOf(await keys.ListFilesAsync(paths.Roster, cancel)), paths);
+
+    /// <summary>Returns the members that are not removed, and the index of the store.</summary>
+    /// <exception cref="EtcdException">The store has no roster.</exception>
+    public async Task<(Host[] Members, ulong Index)> ReadMembersAsync(CancellationToken cancel)
+    {
+        var listed = await keys.GetAsync(paths.RosterMembers, new(IsRecursive: true, IsQuorum: true), cancel);
+        return ([.. Roster.Read(ValuesOf(SingleKeys.FilesOf(listed.Node)), paths).Members], listed.EtcdIndex);
+    }
+
+    /// <summary>Adds the machine, or replaces its entry.</summary>
+    public async Task WriteAsync(Host host, CancellationToken cancel)
+    {
+        await keys.SetAsync(paths.RosterEntry(host.Id, host.IsWorker), Roster.WriteHost(host), new(), cancel);
+        string ofOtherRole = paths.RosterEntry(host.Id, !host.IsWorker);
+        if (await keys.FindAsync(ofOtherRole, cancel) is { } earlier)
+        {
+            await keys.SwapAsync(ofOtherRole, earlier, value: null, cancel);
+        }
+    }
+
+    public Task CloseAsync(CancellationToken cancel) => keys.SetAsync(paths.RosterClosed, "true", new(), cancel);
+
+    /// <summary>True if a fleetd with this machine ID is registered.</summary>
+    public async Task<bool> IsRunningAsync(string machineId, CancellationToken cancel) =>
+        await keys.FindAsync(paths.MachineObject(machineId), cancel) is not null;
+
+    private static IEnumerable<KeyValuePair<string, string>> ValuesOf(IEnumerable<KeyNode> files) =>
+        files.Select(file => KeyValuePair.Create(file.Key, file.Value ?? ""));
+}

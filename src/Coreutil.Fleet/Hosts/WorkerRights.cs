@@ -1,0 +1,51 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Fleet.Hosts;
+
+/// <summary>
+/// The keys of the registry that a worker may change: exactly those that its agent writes. Values are checked where another machine acts on
+/// them. All other rights for a unit follow from the engine's <c>target</c>, which no worker can write.
+/// </summary>
+/// <param name="read">Returns the present value of a key, or null.</param>
+public sealed class WorkerRights(Host worker, RegistryKeys paths, Func<string, string?> read)
+{
+    /// <param name="value">Null: the key is deleted.</param>
+    /// <param name="prevValue">The value that the change demands. Empty for any.</param>
+    public bool MayWrite(string key, string? value, string prevValue) => RegistryTree.RelativeName(key, paths.Root)?.Split('/') switch
+    {
+        ["machines", var id, var part] => id == worker.Id && MayWriteMachine(part, value),
+        ["states", var unit, var id] => id == worker.Id && (value is null || Has(unit)),
+        ["x-supplies", _, var id] => id == worker.Id,
+        ["job", var unit, "job-state"] => value is null ? prevValue == worker.Id : value == worker.Id && Has(unit),
+        ["job", var unit, "x-runs"] => value is not null && Has(unit),
+        ["state", var unit] => Has(unit) || (value is null && read(key) is null),
+        ["x-departed", _] => value is not null && RegistryJson.ReadDeparture(value)?.MachineId == worker.Id,
+        _ => false,
+    };
+
+    /// <summary>Members call the address of <c>x-api</c> with their own rights, so a worker must not point it at another machine.</summary>
+    private bool MayWriteMachine(string part, string? value) => part switch
+    {
+        "object" => value is null || IsHarmless(value),
+        "x-api" => value is null || value == worker.ApiUrl,
+        "x-hold" or "x-gone" => true,
+        "x-lost" => value is null,
+        _ => false,
+    };
+
+    /// <summary>A machine that seems to be fleet 1.0 switches deployments off, and one with another key blocks new secrets.</summary>
+    private bool IsHarmless(string machine) =>
+        RegistryJson.ReadMachine(worker.Id, machine) is { IsNative: true, IsEngineDisabled: true } state
+        && state.SecretKeyId == worker.SecretKeyId;
+
+    /// <summary>A unit that the engine has taken away still counts until the worker has reported its end.</summary>
+    private bool Has(string unit) => read(paths.Target(unit)) == worker.Id || read(paths.State(unit, worker.Id)) is not null || IsGlobal(unit);
+
+    private bool IsGlobal(string unit)
+    {
+        string? hash = read(paths.JobObject(unit)) is { } job ? RegistryJson.ReadJobVersion(job)?.On(worker.Id) : null;
+        string? text = hash is not null && read(paths.Unit(hash)) is { } file ? RegistryJson.ReadUnit(file) : null;
+        return text is not null && UnitText.ReadRequirements(unit, UnitText.Read(text)).IsGlobal;
+    }
+}

@@ -1,0 +1,34 @@
+using Coreutil.CloudInit;
+using Coreutil.Cluster.Join;
+using Coreutil.Cluster.Setup;
+using Coreutil.Core.CommandLine;
+using Coreutil.Core.Files;
+using Coreutil.Core.Tls;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Settings;
+
+namespace Coreutil.Applets.Membership;
+
+/// <summary>Runs a command of setup or node that changes the cluster in steps, and turns its failure into a message.</summary>
+internal static class ClusterCommand
+{
+    public static async Task<int> TryAsync(AppletContext context, string applet, Func<Task> run, CancellationToken cancel)
+    {
+        try
+        {
+            await run();
+            return ExitCode.Success;
+        }
+        catch (OperationCanceledException) when (cancel.IsCancellationRequested)
+        {
+            await context.Error.WriteLineAsync($"{applet}: interrupted before all steps were done: run this command again");
+            return ExitCode.Interrupted;
+        }
+        catch (Exception failure) when (ClusterStore.IsFailure(failure) || failure is SetupException or JoinException or CloudInitException
+            or FleetStartException or FleetApiException or TlsFilesException or IOException or UnauthorizedAccessException)
+        {
+            await context.Error.WriteLineAsync($"{applet}: {(Permission.IsDenied(failure) ? failure.Reason() : failure.Message)}");
+            return ExitCode.Failure;
+        }
+    }
+}

@@ -1,0 +1,62 @@
+using System.CommandLine;
+using Coreutil.Cluster.Join;
+using Coreutil.Cluster.Removal;
+using Coreutil.Core.CommandLine;
+using Coreutil.Core.Terminals;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Hosts;
+
+namespace Coreutil.Applets.Membership;
+
+/// <summary>Lists the machines with their roles, and says whether the cluster accepts only their keys.</summary>
+internal static class ListCommand
+{
+    private const int IdLength = 8;
+
+    public static Command Create(AppletContext context, string applet, Func<ParseResult, ClusterPlace> findPlace)
+    {
+        var command = new Command("list", "list the members, the workers and the removed machines");
+        command.SetAction((parsed, cancel) => ClusterCommand.TryAsync(context, applet, () => RunAsync(context, findPlace(parsed), cancel), cancel));
+        return command;
+    }
+
+    private static async Task RunAsync(AppletContext context, ClusterPlace place, CancellationToken cancel)
+    {
+        using var store = new ClusterStore(place.Files, place.StoreSocket, context.Time);
+        var facts = await ClusterFacts.ReadAsync(store, place.Applet, cancel);
+        ListedMachine[] machines = [.. facts.Machines.OrderBy(RoleOf).ThenBy(machine => machine.Label, StringComparer.Ordinal)];
+        string[][] rows = [["MACHINE", "ADDRESS", "NAME", "ROLE", "STATE", "KEY"], .. machines.Select(RowOf)];
+        await context.Out.WriteAsync(context.OutTerminal?.Table(rows, hasHeading: true) ?? ColumnWriter.Format(rows));
+        string[] missing = [.. machines.Where(machine => machine is { Member: not null, Host: null }).Select(machine => machine.Known.Address)];
+        if (!facts.Roster.IsClosed)
+        {
+            string advice = Unregistered.Advise(missing.Length > 0 ? missing : [store.Own.Address], place.Applet);
+            await context.Error.WriteLineAsync($"{place.Applet}: warning: the keys of removed machines still count: {advice}");
+        }
+    }
+
+    private static string[] RowOf(ListedMachine machine) =>
+    [
+        $"{machine.Id[..Math.Min(IdLength, machine.Id.Length)]}...", OrDash(machine.Known.Address), OrDash(machine.Known.Name), RoleOf(machine),
+        StateOf(machine), machine.Host switch { null => "none", { IsRemoved: true } => "revoked", _ => "registered" },
+    ];
+
+    private static string OrDash(string text) => text.Length > 0 ? text : "-";
+
+    private static string RoleOf(ListedMachine machine) => machine switch
+    {
+        { Host.IsWorker: true } => "worker",
+        { Host: null, Member: null } => "other",
+        _ => "member",
+    };
+
+    private static string StateOf(ListedMachine machine) => machine switch
+    {
+        { Host.State: HostState.Removed } => "removed",
+        { Host.State: HostState.Leaving } => "leaving",
+        { Known.Presence: Presence.Lost } => "lost",
+        { Known.Presence: Presence.Away } => "away",
+        { Member.Report.IsHealthy: false } => "unhealthy",
+        _ => "up",
+    };
+}

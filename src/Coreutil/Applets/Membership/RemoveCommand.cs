@@ -1,0 +1,129 @@
+using System.CommandLine;
+using Coreutil.Applets.Fleetctl;
+using Coreutil.Cluster.Join;
+using Coreutil.Cluster.Removal;
+using Coreutil.Core.CommandLine;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Api.Client;
+using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Applets.Membership;
+
+/// <summary>Drains a machine, removes it from the cluster, and says what is left to do.</summary>
+internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, bool isForced, CancellationToken cancel)
+{
+    /// <summary>
+    /// A drain moves one unit at a time and waits until it is healthy. So a higher limit changes only that instances which are down anyway
+    /// do not hold it back.
+    /// </summary>
+    private static readonly StopLimits _limits = StopLimits.Default with { MaxUnavailable = 1000 };
+
+    public static Command Create(AppletContext context, string applet, Func<ParseResult, ClusterPlace> findPlace)
+    {
+        var machine = new Argument<string>("MACHINE") { Description = "the address, host name or ID of the machine" };
+        var force = new Option<bool>("--force") { Description = "go on although units with Sticky=true are there, or the drain fails" };
+        var now = new Option<bool>("--now") { Description = "revoke the machine without a drain, as after a break-in" };
+        var yes = new Option<bool>("--yes", "-y") { Description = "do not ask, even on a terminal" };
+        var command = new Command("remove", "drain a machine, remove it from the cluster, and revoke its key") { machine, force, now, yes };
+        command.SetAction((parsed, cancel) => ClusterCommand.TryAsync(context, applet, () => RunAsync(parsed, cancel), cancel));
+        return command;
+
+        Task RunAsync(ParseResult parsed, CancellationToken cancel) => new RemoveCommand(context, findPlace(parsed), parsed.GetValue(force), cancel)
+            .RemoveAsync(parsed.GetRequiredValue(machine), drains: !parsed.GetValue(now), asks: context.IsInputTerminal && !parsed.GetValue(yes));
+    }
+
+    private async Task RemoveAsync(string text, bool drains, bool asks)
+    {
+        using var store = new ClusterStore(place.Files, place.StoreSocket, context.Time);
+        if (store.Own.IsWorker)
+        {
+            throw new JoinException("this machine is a worker, and only members can remove a machine: run this command on a member");
+        }
+
+        var (machine, warnings) = RemovalPlan.Make(await ClusterFacts.ReadAsync(store, place.Applet, cancel), text, store.Own, isForced, place.Applet);
+        foreach (string warning in warnings)
+        {
+            Report($"warning: {warning}");
+        }
+
+        if (asks && !await IsConfirmedAsync(machine))
+        {
+            throw new JoinException("nothing was changed");
+        }
+
+        using var fleet = new FleetApiClient(place.FleetSocket);
+        var removal = new MachineRemoval(place, store, fleet, Report, context.Progress, context.Time);
+        if (drains && await removal.IsAliveAsync(machine, cancel))
+        {
+            await DrainAsync(fleet, machine);
+            await removal.DismissAsync(machine, cancel);
+        }
+        else if (machine.Host is not { State: not HostState.Present })
+        {
+            Report($"if {machine.Label} is switched on, its units stop only when its fleetd runs and reaches a member");
+        }
+
+        string[] unregistered = await removal.RevokeAsync(machine, cancel);
+        await removal.ForgetAsync(machine, cancel);
+        if (unregistered.Length > 0)
+        {
+            throw new JoinException(
+                $"{machine.Label} is removed, but its key still counts until all members have registered theirs: "
+                + $"{Unregistered.Advise(unregistered, place.Applet)}, then run this command again");
+        }
+
+        await ConcludeAsync(machine, await removal.ReplaceKeyAsync(machine, cancel));
+    }
+
+    private async Task<bool> IsConfirmedAsync(ListedMachine machine)
+    {
+        await context.Error.WriteAsync($"Remove {machine.Label} from the cluster, and revoke its key? [y/N] ");
+
+        // A terminal's reader ignores the token.
+        string? answer = await Task.Run(context.In.ReadLine, cancel).WaitAsync(cancel);
+        return answer?.Trim().ToUpperInvariant() is "Y" or "YES";
+    }
+
+    private async Task DrainAsync(FleetApiClient fleet, ListedMachine machine)
+    {
+        try
+        {
+            await fleet.Operations.DrainAsync(machine.Id, _limits, cancel);
+            var report = await new MoveRun(fleet, context, await fleet.ListMachinesAsync(cancel), _limits, cancel).DrainAsync([machine.Id]);
+            foreach (var stay in report.Stays)
+            {
+                Report($"warning: {stay.Unit} does not move, and stops with the machine: {stay.Reason}");
+            }
+        }
+        catch (FleetApiException halted) when (isForced)
+        {
+            Report($"warning: the drain has failed: {halted.Message}");
+        }
+        catch (FleetApiException halted)
+        {
+            throw new JoinException(
+                $"{machine.Label} stays in the cluster, because its drain has failed: {halted.Message}; remove the cause and run this command "
+                + $"again, add --force, or go back with 'fleetctl undrain {machine.Id}'",
+                halted);
+        }
+    }
+
+    private async Task ConcludeAsync(ListedMachine machine, string[] secrets)
+    {
+        await context.Out.WriteLineAsync($"Removed {machine.Label}, and revoked its key.");
+        if (secrets.Length > 0)
+        {
+            await context.Out.WriteLineAsync($"It may know these secrets, so change them with 'fleetctl secret set': {string.Join(", ", secrets)}");
+        }
+
+        if (place.Files.Etcd is { } etcd)
+        {
+            await context.Out.WriteLineAsync(
+                $"It can use {etcd.Urls} until you change what it has: {machine.Host?.EtcdCredentials ?? etcd.DescribeCredentials()}. "
+                + "Give the new credentials to 'coreutil setup' on each machine that shares them, then run this command again.");
+        }
+    }
+
+    private void Report(string step) => context.Error.WriteLine($"{place.Applet}: {step}");
+}

@@ -1,0 +1,156 @@
+using System.Net;
+using System.Text;
+using Coreutil.Cluster.Join;
+using Coreutil.Cluster.Node;
+using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Hosts;
+using Coreutil.Tests.Applets.Fleetd;
+using static Coreutil.Tests.Cluster.TestNodes;
+
+namespace Coreutil.Tests.Cluster.Access;
+
+// What a worker can do and cannot do (docs/security.md), with a real member, proxy and TLS.
+public sealed class WorkerTests : IAsyncDisposable
+{
+    private const string Root = "/_coreos.com/fleet";
+
+    private readonly TestNodes _nodes = new();
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public ValueTask DisposeAsync() => _nodes.DisposeAsync();
+
+    [Fact]
+    public async Task A_worker_runs_units_and_gets_only_their_secrets()
+    {
+        var member = await _nodes.StartAsync(_nodes.Request("a"));
+        var worker = await _nodes.JoinAsync(member, "w", isWorker: true);
+        using var api = ApiOf(member);
+        var own = (await api.Secrets.StoreSecretAsync("own", new("mine"u8.ToArray()), Cancel)).Version;
+        var other = (await api.Secrets.StoreSecretAsync("other", new("theirs"u8.ToArray()), Cancel)).Version;
+
+        await StartOnAsync(api, "own.service", worker, "own");
+        await StartOnAsync(api, "other.service", member, "other");
+
+        Assert.False(File.Exists(Path.Combine(worker.DataDirectory, "cluster", "authority.pem")));
+        using var store = StoreOf(member);
+        Assert.Single(await store.Members!.ListAsync(Cancel));
+        using var asWorker = new EtcdHttpClient(WithKeyOf(worker, member.Member.ApiUrl.OriginalString));
+        Assert.Equal("mine", Encoding.UTF8.GetString((await GetAsync($"x-given/own/{own.Id}")).Body));
+        Assert.Equal(403, (await GetAsync($"x-given/other/{other.Id}")).Status);
+        Assert.Equal(["own"], await store.Secrets.FindKnownAsync(IdOf(worker), Cancel));
+
+        // The status of a unit is forwarded in both directions.
+        using var onWorker = ApiOf(worker);
+        Assert.NotNull(await api.ReadStatusAsync("own.service", IdOf(worker), Cancel));
+        Assert.NotNull(await onWorker.ReadStatusAsync("other.service", IdOf(member), Cancel));
+
+        Task<EtcdReply> GetAsync(string path) => asWorker.SendAsync(new(HttpMethod.Get, $"/fleet/v1/{path}"), Cancel);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Root_of_a_worker_is_not_root_of_the_cluster(bool hasUsers)
+    {
+        var member = await _nodes.StartAsync(_nodes.Request("a"));
+        using var store = StoreOf(member);
+        if (hasUsers)
+        {
+            await SendAsync(store.Http, HttpMethod.Put, "/v2/auth/users/root", """{"user":"root","password":"long enough"}""", 201);
+            await SendAsync(store.Http, HttpMethod.Put, "/v2/auth/enable", null, 200);
+        }
+
+        var worker = await _nodes.JoinAsync(member, "w", isWorker: true);
+        using var peerPort = new EtcdHttpClient(WithKeyOf(worker, member.Member.PeerUrl));
+        var keys = new KeysApi(peerPort);
+
+        await keys.SetAsync("/services/a", "1", new(), Cancel);
+        string[] closed =
+        [
+            "job/a.service/object", "job/a.service/target", "unit/0", $"x-assigned/{IdOf(worker)}", $"machines/{IdOf(member)}/x-gone",
+            $"states/a.service/{IdOf(member)}", "lease/engine-leader", $"x-roster/members/{IdOf(worker)}", "x-keys/current",
+        ];
+        foreach (string key in closed)
+        {
+            await RefuseAsync(keys.SetAsync($"{Root}/{key}", "1", new(), Cancel));
+        }
+
+        await RefuseAsync(keys.DeleteAsync("/_coreos.com", new(IsRecursive: true), Cancel));
+        await RefuseAsync(keys.SetAsync($"{Root}/machines/{IdOf(worker)}/x-hold", null, new(IsDirectory: true), Cancel));
+        await SendAsync(peerPort, HttpMethod.Post, "/v2/members", """{"peerURLs":["https://127.0.0.1:1"]}""", hasUsers ? 401 : 403);
+        await SendAsync(peerPort, HttpMethod.Get, "/coreutil/health", null, 404);
+        using var apiPort = new EtcdHttpClient(WithKeyOf(worker, member.Member.ApiUrl.OriginalString));
+        await SendAsync(apiPort, HttpMethod.Put, "/fleet/v1/units/a.service", "{}", 403);
+        using var own = ApiOf(worker);
+        var refusal = await Assert.ThrowsAsync<FleetApiException>(() => own.PutUnitAsync("a.service", "launched", [new("Service", "ExecStart", "/a")], Cancel));
+        Assert.Contains("run the command on a member", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("only members can invite", (await RunAsync(worker, "invite")).Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_ordinary_user_of_a_worker_cannot_write_its_state()
+    {
+        var member = await _nodes.StartAsync(_nodes.Request("a"));
+        var worker = await _nodes.JoinAsync(member, "w", isWorker: true);
+        using var loopback = new EtcdHttpClient(new() { Endpoints = [worker.ClientListeners[0]] });
+        using var root = StoreOf(worker);
+        string key = $"{Root}/machines/{IdOf(worker)}/x-hold";
+
+        await new KeysApi(loopback).SetAsync("/open", "1", new(), Cancel);
+        await RefuseAsync(new KeysApi(loopback).SetAsync(key, "5", new(), Cancel));
+        await root.Keys.SetAsync(key, "5", new(), Cancel);
+    }
+
+    [Fact]
+    public async Task A_worker_outlasts_the_member_that_has_invited_it_also_across_a_restart()
+    {
+        var first = await _nodes.StartAsync(_nodes.Request("a"));
+        var worker = await _nodes.JoinAsync(first, "w", isWorker: true);
+        var second = await _nodes.JoinAsync(first, "b");
+        await Eventually.IsTrueAsync(() => _nodes[worker].Log.ToString().Contains(second.Member.PeerUrl, StringComparison.Ordinal), "no news");
+
+        var removal = await RunAsync(second, $"remove {IdOf(first)}");
+        Assert.True(removal.Code == 0, removal.Error);
+        await _nodes.StopAsync(worker);
+        await _nodes.StartAsync(worker);
+
+        using var api = ApiOf(second);
+        await api.UntilServingAsync(machine => machine.Id == IdOf(worker));
+        await api.Secrets.StoreSecretAsync("late", new([1]), Cancel);
+        await StartOnAsync(api, "a.service", worker, "late");
+    }
+
+    [Fact]
+    public async Task An_invited_worker_cannot_choose_its_rights_or_the_ID_of_another_machine()
+    {
+        var member = await _nodes.StartAsync(_nodes.Request("a"));
+        var target = await InviteAsync(member, isWorker: true);
+        var place = _nodes.Request("w").Member;
+
+        var twin = await Assert.ThrowsAsync<JoinException>(
+            () => JoinClient.JoinAsync(place, place.AsHost(IdOf(member), MachineKey.Make()), target, "w", Cancel));
+        var reply = await JoinClient.JoinAsync(place, place.AsHost("w", MachineKey.Make()) with { MemberId = "1" }, target, "w", Cancel);
+
+        Assert.Contains("has the same machine ID", twin.Message, StringComparison.Ordinal);
+        Assert.Equal((true, null), (reply.Roster!.Own.IsWorker, reply.Roster.Own.MemberId));
+        Assert.DoesNotContain("PRIVATE KEY", reply.Authority, StringComparison.Ordinal);
+    }
+
+    private static async Task RefuseAsync(Task write) =>
+        Assert.Equal(EtcdErrorCode.Unauthorized, (await Assert.ThrowsAsync<EtcdException>(() => write)).Error.Code);
+
+    private static async Task SendAsync(EtcdHttpClient http, HttpMethod method, string path, string? json, int status) => Assert.Equal(
+        (HttpStatusCode)status,
+        (HttpStatusCode)(await http.SendAsync(new(method, path) { Json = json, Patience = TimeSpan.FromMinutes(1) }, Cancel)).Status);
+
+    private async Task StartOnAsync(IFleetApi api, string unit, NodeRequest node, string secret)
+    {
+        await api.PutUnitAsync(
+            unit, "launched", [new("Service", "ExecStart", "/a"), new("X-Fleet", "MachineID", IdOf(node)), new("X-Fleet", "Credential", secret)], Cancel);
+        await Eventually.IsTrueAsync(() => _nodes[node].Unitd.Manager.IsActive(unit), _nodes[node].Log.ToString);
+        await UntilAsync(async () => (await api.FindUnitAsync(unit, Cancel))?.CurrentState == "launched");
+    }
+}
