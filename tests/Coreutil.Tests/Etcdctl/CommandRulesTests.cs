@@ -125,6 +125,21 @@ public sealed class CommandRulesTests
     public void A_member_behind_loopback_is_identified_by_its_ID(string url, int members, string path) =>
         Assert.Equal(path, ClusterHealthCommand.PathOf(_member, url, [.. Enumerable.Repeat(_member, members)]));
 
+    [Theory]
+    [InlineData("healthy", true, true)]
+    [InlineData("healthy", false, false)]
+    [InlineData("unhealthy", false, true)]
+    [InlineData("unreachable", false, true)]
+    public void A_member_behind_loopback_is_named_by_its_host(string state, bool isTerminal, bool isNamed)
+    {
+        var member = _member with { ClientUrls = ["http://localhost:2379"] };
+        string url = state == "unreachable" ? "" : member.ClientUrls[0];
+
+        string text = ClusterHealthCommand.Text([new(member, state, url, [])], isHealthy: true, isTerminal);
+
+        Assert.Equal(isNamed, text.Contains(" (host p)\n", StringComparison.Ordinal));
+    }
+
     [Fact]
     public void Health_is_reported_for_each_member()
     {

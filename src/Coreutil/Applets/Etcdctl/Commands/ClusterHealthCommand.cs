@@ -44,7 +44,7 @@ internal static class ClusterHealthCommand
             }
 
             bool isHealthy = IsHealthy(report, parsed.GetValue(session.Options.Strict));
-            string text = Text(report, isHealthy);
+            string text = Text(report, isHealthy, isTerminal: session.Context.OutTerminal is not null);
             session.Answer(parsed, session.Context.OutTerminal?.Report(text) ?? text, writer => Write(writer, report, isHealthy));
             if (!isForever)
             {
@@ -116,31 +116,37 @@ internal static class ClusterHealthCommand
     internal static string PathOf(Member member, string url, ImmutableArray<Member> members) =>
         members.Length > 1 && new Uri(url).IsLoopback ? $"/health?member={member.IdText}" : "/health";
 
-    internal static string Text(IReadOnlyCollection<MemberHealth> report, bool isHealthy)
+    internal static string Text(IReadOnlyCollection<MemberHealth> report, bool isHealthy, bool isTerminal = false)
     {
         int healthy = report.Count(member => member.State == Healthy);
         string more = !isHealthy && healthy > 0 ? $": {healthy} of {report.Count} members are healthy" : "";
-        return string.Concat(report.SelectMany(Lines).Select(line => line + "\n")) + (isHealthy ? "cluster is healthy\n" : $"cluster is unhealthy{more}\n");
+        var lines = report.SelectMany(member => member.Failures.Add(Verdict(member) + HostNote(member, isTerminal)));
+        return string.Concat(lines.Select(line => line + "\n")) + (isHealthy ? "cluster is healthy\n" : $"cluster is unhealthy{more}\n");
     }
 
-    private static IEnumerable<string> Lines(MemberHealth report) =>
-    [
-        .. report.Failures,
-        report switch
-        {
-            { Member.ClientUrls.Length: 0 } => $"member {report.Member.IdText} is unreachable: no available published client urls",
-            { Url: "" } => $"member {report.Member.IdText} is unreachable: [{string.Join(' ', report.Member.ClientUrls)}] are all unreachable",
-            _ => $"member {report.Member.IdText} is {report.State}: got {report.State} result from {report.Url}{Cause(report)}",
-        },
-    ];
-
-    /// <summary>Names the host too, because the client URL of each member may be localhost.</summary>
-    private static string Cause(MemberHealth report) => report switch
+    private static string Verdict(MemberHealth report)
     {
-        { Reason: null } => "",
-        { Member.PeerHost: "" } => $": {report.Reason}",
-        _ => $": {report.Reason} (host {report.Member.PeerHost})",
-    };
+        string cause = report.Reason is null ? "" : $": {report.Reason}";
+        return $"member {report.Member.IdText} is " + report switch
+        {
+            { Member.ClientUrls.Length: 0 } => "unreachable: no available published client urls",
+            { Url: "" } => $"unreachable: [{string.Join(' ', report.Member.ClientUrls)}] are all unreachable",
+            _ => $"{report.State}: got {report.State} result from {report.Url}{cause}",
+        };
+    }
+
+    /// <summary>
+    /// Names the host, because the client URL of each member may be localhost. Scripts get upstream's line for a healthy member.
+    /// </summary>
+    private static string HostNote(MemberHealth report, bool isTerminal)
+    {
+        var member = report.Member;
+        bool isHidden = member.ClientUrls.Length > 0 && member.ClientUrls.All(IsLoopback) && !member.PeerUrls.All(IsLoopback);
+        bool isWanted = report.Reason is not null || (isHidden && (isTerminal || report.State != Healthy));
+        return isWanted && member.PeerHost.Length > 0 ? $" (host {member.PeerHost})" : "";
+
+        static bool IsLoopback(string url) => Uri.TryCreate(url, UriKind.Absolute, out var address) && address.IsLoopback;
+    }
 
     private static void Write(Utf8JsonWriter writer, IEnumerable<MemberHealth> report, bool isHealthy)
     {
@@ -152,6 +158,7 @@ internal static class ClusterHealthCommand
             writer.WriteStartObject();
             writer.WriteString("id"u8, member.IdText);
             writer.WriteString("name"u8, member.Name);
+            writer.WriteString("host"u8, member.PeerHost);
             writer.WriteString("health"u8, state);
             writer.WriteString("url"u8, url);
             Member.WriteUrls(writer, "failures", failures);
