@@ -17,6 +17,10 @@ internal sealed class UnitCreationException(string message, Exception? inner = n
 internal sealed class UnitArguments(IFleetApi api, AppletContext context)
 {
     private readonly UnitFileWarnings _warnings = new(context);
+    private readonly HashSet<string> _differing = new(StringComparer.Ordinal);
+
+    /// <summary>False for a command without --replace, so that its warnings name another way.</summary>
+    public bool OffersReplace { get; init; }
 
     /// <summary>The text of a unit and the path of its local file. The path is empty for a template in the registry.</summary>
     internal sealed record Source(UnitFile File, string Path = "", TextFile? Text = null);
@@ -120,8 +124,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context)
         {
             if (!isSame)
             {
-                await context.Error.WriteLineAsync(
-                    $"WARNING: Unit {present.Name} in registry differs from local unit file {Path.GetFileName(path)}. Add --replace to override.".AsMemory(), cancel);
+                await WarnOfDifferenceAsync(present.Name, local.Path, cancel);
             }
 
             return false;
@@ -142,6 +145,18 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context)
 
         await CreateOneAsync(present.Name, local, cancel);
         return true;
+    }
+
+    /// <param name="path">The unit's own file, or its template.</param>
+    private async Task WarnOfDifferenceAsync(string name, string path, CancellationToken cancel)
+    {
+        // One deployment replaces all instances of a template, so one warning is enough.
+        if (OffersReplace || _differing.Add(path))
+        {
+            string advice = OffersReplace ? "Add --replace to override." : $"Use 'fleetctl deploy {path}' to replace it.";
+            await context.Error.WriteLineAsync(
+                $"WARNING: Unit {name} in registry differs from local unit file {Path.GetFileName(path)}. {advice}".AsMemory(), cancel);
+        }
     }
 
     /// <summary>An older fleetd would store the unit like any other, and older machines would run it without the setting.</summary>

@@ -60,6 +60,23 @@ public sealed class ScaleTests
         Assert.Equal(("Would destroy web@2.service\nWould start web@1.service\n", 2, 0), (_screen.Output, _api.Units.Count, _api.Written.Count));
     }
 
+    [Fact]
+    public async Task A_changed_template_is_named_once_with_the_command_that_replaces_it()
+    {
+        string directory = Directory.CreateTempSubdirectory("scale").FullName;
+        await File.WriteAllTextAsync($"{directory}/web@.service", $"{Service}Nice=1\n", Cancel);
+        _api.Add("web@1.service", "launched", Service);
+        _api.Add("web@2.service", "launched", Service);
+
+        await ScaleAsync($"{directory}/web 2");
+
+        Directory.Delete(directory, recursive: true);
+        Assert.Equal(
+            "WARNING: Unit web@1.service in registry differs from local unit file web@.service. "
+            + $"Use 'fleetctl deploy {directory}/web@.service' to replace it.\n",
+            _screen.Error);
+    }
+
     private Task<int> ScaleAsync(string words, bool isDryRun = false) =>
         ScaleCommand.RunAsync(_api, _screen.Context, new(words.Split(' '), new(0, IsNotWaiting: true), isDryRun), Cancel).Soon();
 }

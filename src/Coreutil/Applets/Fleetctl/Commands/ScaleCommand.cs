@@ -80,8 +80,9 @@ internal static class ScaleCommand
 
         // The surplus goes first. It may occupy the machines that wanted instances wait for.
         int code = plan.Surplus.IsEmpty ? ExitCode.Success : await DestroyCommand.RunAsync(api, context, plan.Surplus, cancel);
-        return code != ExitCode.Success || count == 0 ? code : await TargetCommand.RunAsync(
-            api, context, new("start", "launched", [.. plan.Wanted.Select(name => Path.Combine(directory, name))], IsReplacing: false, request.Policy), cancel);
+        string[] paths = [.. plan.Wanted.Select(name => Path.Combine(directory, name))];
+        var start = new TargetCommand.Request("start", "launched", paths, IsReplacing: false, request.Policy) { OffersReplace = false };
+        return code != ExitCode.Success || count == 0 ? code : await TargetCommand.RunAsync(api, context, start, cancel);
     }
 
     /// <summary>Returns null for an instance or an invalid name.</summary>

@@ -10,7 +10,11 @@ namespace Coreutil.Applets.Fleetctl.Commands;
 /// <summary>Implements submit, load and start. They create missing units, set the desired state of all units, and wait until it is reached.</summary>
 internal static class TargetCommand
 {
-    internal sealed record Request(string Verb, string? TargetState, IReadOnlyList<string> Units, bool IsReplacing, WaitPolicy Policy);
+    internal sealed record Request(string Verb, string? TargetState, IReadOnlyList<string> Units, bool IsReplacing, WaitPolicy Policy)
+    {
+        /// <inheritdoc cref="UnitArguments.OffersReplace"/>
+        public bool OffersReplace { get; init; } = true;
+    }
 
     public static Command CreateSubmit(FleetctlSession session) => Create(
         session, "submit", "Upload one or more units to the cluster without starting them", null);
@@ -64,7 +68,9 @@ internal static class TargetCommand
         {
             var (before, sent) = await UnitTargets.KeepLaunchedAsync(api, context, await FindReplacedAsync(api, request, cancel), async () =>
             {
-                var (names, created) = await new UnitArguments(api, context).CreateAsync(request.Units, request.IsReplacing, ReplaceableStates(request.TargetState), cancel);
+                var arguments = new UnitArguments(api, context) { OffersReplace = request.OffersReplace };
+                var (names, created) = await arguments.CreateAsync(
+                    request.Units, request.IsReplacing, ReplaceableStates(request.TargetState), cancel);
                 await new UnitWaiter(api, context).WaitForCreationAsync(created, cancel);
                 return request.TargetState is null ? default : await SendAsync(api, context, request, names, cancel);
             });
