@@ -41,7 +41,7 @@ internal sealed class FleetctlSession
             _endpoint = Text("--endpoint", "Location of the fleet API if --driver=API. Alternatively, if --driver=etcd, location of the etcd API.", DefaultEndpoint),
             _driver = Text("--driver", "Adapter used to execute fleetctl commands. Options include \"API\" and \"etcd\".", "API"),
             _etcdApi = Text("--etcd-api", "The API of etcd that holds the registry if --driver=etcd: auto, v2 or v3", "auto"),
-            _tunnel = Text("--tunnel", "Establish an SSH tunnel through the provided address for communication with fleet and etcd.", ""),
+            _tunnel = Text("--tunnel", "Establish an SSH tunnel through [USER@]HOST[:PORT] for communication with fleet and etcd.", ""),
             _prefix = Text("--etcd-key-prefix", "Keyspace for fleet data in etcd (development use only!)", "/_coreos.com/fleet/"),
             _caFile = Text("--ca-file", "Location of TLS CA file used to secure communication with the fleet API or etcd", ""),
             _certFile = Text("--cert-file", "Location of TLS cert file used to secure communication with the fleet API or etcd", ""),
@@ -98,6 +98,12 @@ internal sealed class FleetctlSession
                 await WarnOfAgeAsync(api, cancel);
                 return await run(new(api, ssh));
             }
+            catch (FleetApiException failure) when (SshException.FindIn(failure) is { } cause)
+            {
+                // The command's own text would blame etcd or fleetd.
+                await Context.Error.WriteLineAsync($"Unable to initialize client: {cause.Message}".AsMemory(), cancel);
+                return ExitCode.Failure;
+            }
             catch (FleetApiException failure)
             {
                 string advice = failure.Advice is null ? "" : $"\n{failure.Advice}";
@@ -119,6 +125,11 @@ internal sealed class FleetctlSession
 
     private async Task<IFleetApi> ConnectAsync(ParseResult parsed, SshClient ssh, CancellationToken cancel)
     {
+        if (ssh.Settings is { Tunnel.Length: > 0, Bastion.Host: "" })
+        {
+            throw new FleetApiException($"--tunnel {ssh.Settings.Tunnel} names no host: write [USER@]HOST[:PORT]");
+        }
+
         string driver = parsed.GetRequiredValue(_driver);
         string endpoint = parsed.GetRequiredValue(_endpoint);
         if (!parsed.GetRequiredValue(_isApi) && endpoint == DefaultEndpoint)
@@ -215,13 +226,16 @@ internal sealed class FleetctlSession
     private SshSettings ReadSsh(ParseResult parsed)
     {
         string file = parsed.GetRequiredValue(_knownHosts);
+        string tunnel = parsed.GetRequiredValue(_tunnel);
+        bool hasUsername = parsed.GetResult(_username) is { Implicit: false } || Variable(_username.Name) is not null;
         return new()
         {
-            Username = parsed.GetRequiredValue(_username),
+            Username = (hasUsername ? null : SshSettings.UserOf(tunnel)) ?? parsed.GetRequiredValue(_username),
+            CanAskPassword = Context.IsInputTerminal,
             TimeoutSeconds = parsed.GetRequiredValue(_sshTimeout),
             KnownHostsFile = file.StartsWith("~/", StringComparison.Ordinal) ? Path.Combine(Context.Variable("HOME") ?? "/root", file[2..]) : file,
             IsStrict = parsed.GetRequiredValue(_isStrict),
-            Tunnel = parsed.GetRequiredValue(_tunnel),
+            Tunnel = tunnel,
         };
     }
 

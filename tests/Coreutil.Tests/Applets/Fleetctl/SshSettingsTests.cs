@@ -59,6 +59,18 @@ public sealed class SshSettingsTests
         Assert.EndsWith("'-W' '[%h]:%p' '-p' '2200' '--' 'bastion'", proxy, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("n1", "core", "n1", 22)]
+    [InlineData("ann@n1:2200", "ann", "n1", 2200)]
+    [InlineData("ann@example.org@[fe80::1]:2200", "ann@example.org", "fe80::1", 2200)]
+    public void A_tunnel_may_name_its_user(string tunnel, string user, string host, int port)
+    {
+        string words = string.Join(' ', (_settings with { Tunnel = tunnel }).StreamThroughTunnel("a:1"));
+
+        Assert.StartsWith($"-l {user} ", words, StringComparison.Ordinal);
+        Assert.EndsWith($"NumberOfPasswordPrompts=0 -W a:1 -p {port} -- {host}", words, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_tunnel_to_the_API_uses_a_forwarded_stream_or_a_remote_fleetctl()
     {

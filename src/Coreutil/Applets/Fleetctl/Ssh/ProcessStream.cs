@@ -1,10 +1,15 @@
-using System.Diagnostics;
+using Coreutil.Fleet.Api;
 
 namespace Coreutil.Applets.Fleetctl.Ssh;
 
-/// <summary>A stream that reads the output of a process and writes to its input. Closing it ends the process.</summary>
-internal sealed class ProcessStream(Process process) : Stream
+/// <summary>
+/// A stream that reads the output of ssh and writes to its input. Closing it ends ssh. If ssh ends before the first answer, the stream
+/// throws a <see cref="FleetApiException"/> with the cause. After an end or an I/O error the HTTP client would log in three more times.
+/// </summary>
+internal sealed class ProcessStream(TunnelProcess process) : Stream
 {
+    private bool _hasAnswered;
+
     public override bool CanRead => true;
 
     public override bool CanWrite => true;
@@ -19,13 +24,18 @@ internal sealed class ProcessStream(Process process) : Stream
         set => throw new NotSupportedException();
     }
 
-    private Stream Output => process.StandardOutput.BaseStream;
+    private Stream Output => process.Output;
 
-    private Stream Input => process.StandardInput.BaseStream;
+    private Stream Input => process.Input;
 
     public override int Read(byte[] buffer, int offset, int count) => Output.Read(buffer, offset, count);
 
-    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) => Output.ReadAsync(buffer, cancellationToken);
+    public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        int count = await Output.ReadAsync(buffer, cancellationToken);
+        _hasAnswered |= count > 0;
+        return _hasAnswered || buffer.IsEmpty ? count : throw await ReadFailureAsync(cancellationToken);
+    }
 
     public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
         ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
@@ -38,8 +48,15 @@ internal sealed class ProcessStream(Process process) : Stream
 
     public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        await Input.WriteAsync(buffer, cancellationToken);
-        await Input.FlushAsync(cancellationToken);
+        try
+        {
+            await Input.WriteAsync(buffer, cancellationToken);
+            await Input.FlushAsync(cancellationToken);
+        }
+        catch (IOException) when (!_hasAnswered)
+        {
+            throw await ReadFailureAsync(cancellationToken);
+        }
     }
 
     public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
@@ -57,14 +74,15 @@ internal sealed class ProcessStream(Process process) : Stream
     {
         if (disposing)
         {
-            if (!process.HasExited)
-            {
-                process.Kill();
-            }
-
             process.Dispose();
         }
 
         base.Dispose(disposing);
+    }
+
+    private async Task<FleetApiException> ReadFailureAsync(CancellationToken cancel)
+    {
+        var cause = await process.ReadFailureAsync(cancel);
+        return new(cause.Message, cause);
     }
 }

@@ -10,14 +10,22 @@ using Coreutil.Core.Files;
 namespace Coreutil.Applets.Fleetctl.Ssh;
 
 /// <summary>ssh cannot be started or cannot connect. The message is one line.</summary>
-internal sealed class SshException(string message, Exception? inner = null) : Exception(message, inner);
+internal sealed class SshException(string message, Exception? inner = null) : Exception(message, inner)
+{
+    /// <summary>Returns the failure of ssh among the causes of an exception, or null.</summary>
+    public static SshException? FindIn(Exception? failure) =>
+        failure is null ? null : failure as SshException ?? FindIn(failure.InnerException);
+}
 
 /// <summary>Runs the system's ssh. If stdin is not a terminal, questions about host keys are answered from stdin, as in upstream fleetctl.</summary>
 internal sealed class SshClient(SshSettings settings, AppletContext context) : IDisposable
 {
+    /// <summary>The exit code of ssh itself. Commands have other codes.</summary>
+    public const int OwnFailure = 255;
+
     private static readonly TimeSpan _poll = TimeSpan.FromMilliseconds(50);
     private DirectoryInfo? _askDirectory;
-    private Process? _forward;
+    private TunnelProcess? _forward;
 
     public SshSettings Settings => settings;
 
@@ -32,8 +40,8 @@ internal sealed class SshClient(SshSettings settings, AppletContext context) : I
     }
 
     /// <summary>Opens a stream through the tunnel. The target is a TCP address (<c>host:port</c>) or the path of a unix socket on the bastion.</summary>
-    public Stream Open(string target) => new ProcessStream(Start(
-        target.StartsWith('/') ? Current.SocketThroughTunnel(target) : Current.StreamThroughTunnel(target), isPiped: true));
+    public Stream Open(string target) => new ProcessStream(StartTunnel(
+        target.StartsWith('/') ? Current.SocketThroughTunnel(target) : Current.StreamThroughTunnel(target), target));
 
     /// <summary>Forwards a local port to <paramref name="target"/> until this object is disposed of.</summary>
     /// <exception cref="SshException">ssh ended before the port was open.</exception>
@@ -44,12 +52,12 @@ internal sealed class SshClient(SshSettings settings, AppletContext context) : I
             listener.Start();
             int port = ((IPEndPoint)listener.LocalEndpoint).Port;
             listener.Stop();
-            _forward = Start(Current.PortThroughTunnel(port, target), isPiped: true);
+            _forward = StartTunnel(Current.PortThroughTunnel(port, target), target);
             while (!await IsOpenAsync(port, cancel))
             {
-                if (_forward.HasExited)
+                if (_forward.HasEnded)
                 {
-                    throw new SshException($"failed initializing SSH client: ssh ended with {_forward.ExitCode.ToString(CultureInfo.InvariantCulture)}");
+                    throw await _forward.ReadFailureAsync(cancel);
                 }
 
                 await Task.Delay(_poll, context.Time, cancel);
@@ -61,11 +69,6 @@ internal sealed class SshClient(SshSettings settings, AppletContext context) : I
 
     public void Dispose()
     {
-        if (_forward is { HasExited: false })
-        {
-            _forward.Kill();
-        }
-
         _forward?.Dispose();
         _askDirectory?.Delete(recursive: true);
     }
@@ -73,9 +76,17 @@ internal sealed class SshClient(SshSettings settings, AppletContext context) : I
     /// <summary>The settings with the present content of the known hosts file.</summary>
     private SshSettings Current => settings.IsStrict && File.Exists(settings.KnownHostsFile) ? settings with { KnownHosts = [.. File.ReadLines(settings.KnownHostsFile)] } : settings;
 
+    private TunnelProcess StartTunnel(ImmutableArray<string> arguments, string target) =>
+        new(Start(arguments, isPiped: true), settings, target, context);
+
     private Process Start(ImmutableArray<string> arguments, bool isPiped)
     {
-        var start = new ProcessStartInfo("ssh", arguments) { RedirectStandardInput = isPiped, RedirectStandardOutput = isPiped };
+        var start = new ProcessStartInfo("ssh", arguments)
+        {
+            RedirectStandardInput = isPiped,
+            RedirectStandardOutput = isPiped,
+            RedirectStandardError = isPiped,
+        };
         if (settings.IsStrict)
         {
             Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(settings.KnownHostsFile))!);

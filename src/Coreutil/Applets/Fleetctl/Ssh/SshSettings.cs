@@ -19,8 +19,24 @@ internal sealed record SshSettings
 
     public bool IsStrict { get; init; } = true;
 
-    /// <summary>A bastion as <c>host</c> or <c>host:port</c>, through which all connections go. Empty: none.</summary>
+    /// <summary>A bastion as <c>[user@]host[:port]</c>, through which all connections go. Empty: none.</summary>
     public string Tunnel { get; init; } = "";
+
+    /// <summary>False if nobody can type a password, because stdin is no terminal.</summary>
+    public bool CanAskPassword { get; init; }
+
+    /// <summary>The user may contain an @ too, as with ssh.</summary>
+    public (string User, string Host, int Port) Bastion
+    {
+        get
+        {
+            var (host, port) = Split(Tunnel[(Tunnel.LastIndexOf('@') + 1)..]);
+            return (UserOf(Tunnel) ?? Username, host, port);
+        }
+    }
+
+    /// <summary>Returns the user that a tunnel names, or null.</summary>
+    public static string? UserOf(string tunnel) => tunnel.LastIndexOf('@') is > 0 and int end ? tunnel[..end] : null;
 
     /// <summary>Splits an address. The default port is <paramref name="port"/>. An IPv6 address with a port must be in brackets.</summary>
     public static (string Host, int Port) Split(string address, int port = DefaultPort)
@@ -36,14 +52,12 @@ internal sealed record SshSettings
     public ImmutableArray<string> CommandOn(string host, int port, bool isForwardingAgent, bool isTerminal, string command)
     {
         var words = ImmutableArray.CreateBuilder<string>();
-        words.AddRange(Options(host, port, isForwardingAgent));
+        words.AddRange(Options(Username, host, port, isForwardingAgent));
         if (Tunnel.Length > 0)
         {
-            var (bastion, bastionPort) = Split(Tunnel);
-
             // ssh replaces the tokens such as %h in the proxy command, and then runs it in a shell.
-            var options = Options(bastion, bastionPort, isForwardingAgent: false).Select(WithoutTokens);
-            string[] jump = ["ssh", .. options, .. To(WithoutTokens(bastion), bastionPort, ["-W", "[%h]:%p"])];
+            var options = BastionOptions().Select(WithoutTokens);
+            string[] jump = ["ssh", .. options, .. To(WithoutTokens(Bastion.Host), Bastion.Port, ["-W", "[%h]:%p"])];
             words.AddRange("-o", $"ProxyCommand={string.Join(' ', jump.Select(ShellWord.Quote))}");
         }
 
@@ -57,33 +71,33 @@ internal sealed record SshSettings
     }
 
     /// <summary>Returns the ssh arguments for a stream from the bastion to a TCP address (<c>host:port</c>).</summary>
-    public ImmutableArray<string> StreamThroughTunnel(string target)
-    {
-        var (bastion, port) = Split(Tunnel);
-        return [.. Options(bastion, port, isForwardingAgent: false), .. To(bastion, port, ["-W", target])];
-    }
+    public ImmutableArray<string> StreamThroughTunnel(string target) => ToBastion(["-W", target]);
 
     /// <summary>Returns the ssh arguments for a stream to a unix socket of the bastion. There, fleetctl connects the stream to the socket.</summary>
-    public ImmutableArray<string> SocketThroughTunnel(string path)
-    {
-        var (bastion, port) = Split(Tunnel);
-        string command = $"fleetctl fd-forward {ShellWord.QuoteIfNeeded(path)}";
-        return [.. Options(bastion, port, isForwardingAgent: false), .. To(bastion, port, ["-T"]), command];
-    }
+    public ImmutableArray<string> SocketThroughTunnel(string path) =>
+        ToBastion(["-T"]).Add($"fleetctl fd-forward {ShellWord.QuoteIfNeeded(path)}");
 
     /// <summary>Returns the ssh arguments for a local port that the bastion forwards to a TCP address.</summary>
     public ImmutableArray<string> PortThroughTunnel(int localPort, string target)
     {
-        var (bastion, port) = Split(Tunnel);
         string forward = string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{localPort}:{target}");
-        return [.. Options(bastion, port, isForwardingAgent: false), .. To(bastion, port, ["-N", "-o", "ExitOnForwardFailure=yes", "-L", forward])];
+        return ToBastion(["-N", "-o", "ExitOnForwardFailure=yes", "-L", forward]);
     }
 
     private static string[] To(string host, int port, string[] options) => [.. options, "-p", port.ToString(CultureInfo.InvariantCulture), "--", host];
 
-    private string[] Options(string host, int port, bool isForwardingAgent) =>
+    private ImmutableArray<string> ToBastion(string[] options) => [.. BastionOptions(), .. To(Bastion.Host, Bastion.Port, options)];
+
+    /// <summary>Without a terminal ssh would send empty passwords, and a server may lock out an address that fails repeatedly.</summary>
+    private string[] BastionOptions() =>
     [
-        "-l", Username,
+        .. Options(Bastion.User, Bastion.Host, Bastion.Port, isForwardingAgent: false),
+        "-o", $"NumberOfPasswordPrompts={(CanAskPassword ? "1" : "0")}",
+    ];
+
+    private string[] Options(string user, string host, int port, bool isForwardingAgent) =>
+    [
+        "-l", user,
         .. PrefersEcdsa(host, port) ? (string[])["-o", "HostKeyAlgorithms=^ecdsa-sha2-nistp256,ecdsa-sha2-nistp384,ecdsa-sha2-nistp521"] : [],
         "-o", string.Create(CultureInfo.InvariantCulture, $"ConnectTimeout={Math.Max(1, Math.Ceiling(TimeoutSeconds))}"),
         "-o", $"ForwardAgent={(isForwardingAgent ? "yes" : "no")}",
