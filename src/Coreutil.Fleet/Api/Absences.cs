@@ -12,11 +12,13 @@ internal static class Absences
         string[] lost = [.. snapshot.LostMachines];
         var away = snapshot.Hosts.Keys.Where(id => !snapshot.Machines.ContainsKey(id)).Except(lost);
 
-        var homeless = snapshot.Jobs.Values.Where(job => job is { IsGlobal: false, TargetMachine: null } && job.TargetState != TargetState.Inactive).ToArray();
+        var homeless = snapshot.Jobs.Values.Where(job => !job.IsGlobal && job.TargetState != TargetState.Inactive)
+            .Where(job => job.TargetMachine is not { } id || (IsGone(snapshot, id) && !job.Requirements.IsSticky)).ToArray();
         var reasons = homeless.Length == 0 ? [] : Schedule.Decide(ClusterState.Of(snapshot)).OfType<Decision.Wait>()
             .ToDictionary(wait => wait.UnitName, wait => wait.Reason, StringComparer.Ordinal);
         var stuck = snapshot.Jobs.Values
-            .Where(job => job is { Requirements.IsSticky: true, TargetMachine: { } id } && !snapshot.Machines.ContainsKey(id) && !snapshot.StatesByUnit.ContainsKey(job.Name))
+            .Where(job => job is { Requirements.IsSticky: true, TargetMachine: { } id } && !snapshot.Machines.ContainsKey(id))
+            .Where(job => snapshot.StatesOf(job.Name).All(state => IsGone(snapshot, state.MachineId)))
             .Select(job => new WaitingUnit(job.Name, Schedule.WhyStuck(job.TargetMachine!)));
         var waiting = homeless.Select(job => new WaitingUnit(job.Name, reasons.GetValueOrDefault(job.Name, Schedule.NotYet)));
         return new([.. lost.Select(id => Describe(snapshot, id))], [.. waiting, .. stuck])
@@ -25,6 +27,9 @@ internal static class Absences
             Away = [.. away.Select(id => Describe(snapshot, id))],
         };
     }
+
+    /// <summary>The units of such a machine wait at once, although the engine has not removed their places and states yet.</summary>
+    private static bool IsGone(RegistrySnapshot snapshot, string id) => snapshot.Absent.GetValueOrDefault(id)?.IsGone == true;
 
     private static LostMachine Describe(RegistrySnapshot snapshot, string id)
     {

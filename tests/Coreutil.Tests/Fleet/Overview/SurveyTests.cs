@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
@@ -104,6 +105,19 @@ public sealed class SurveyTests
         var overview = Survey.Of(snapshot, EtcdHealth.Of([new("1", "n", "10.0.0.8", machine, health, "")]));
 
         Assert.Equal(machines, string.Join(", ", overview.Machines.Select(row => $"{row.Id} {row.State}")));
+    }
+
+    [Theory]
+    [InlineData("Sticky=true", true, 1)]
+    [InlineData("Sticky=false", true, 1)]
+    [InlineData("Sticky=true", false, 0)] // the lists show it as lost
+    public void A_unit_waits_as_soon_as_its_machine_is_forgotten(string demand, bool isForgotten, int waiting)
+    {
+        var snapshot = With(Snapshot(Fleets.Job("a.service", "m9", demands: [demand])), "m9", new("loaded", "active", "running"));
+
+        var absences = Absences.Of(snapshot with { Absent = snapshot.Absent.Add("m9", new(isForgotten, HasNotes: true)) });
+
+        Assert.Equal(waiting, absences.Units.Length);
     }
 
     private static RegistrySnapshot Snapshot(params Job[] jobs)
