@@ -34,6 +34,7 @@ public sealed class FleetServer : IAsyncDisposable
     private readonly MachineMetrics _machineMetrics;
     private readonly EventRecorder _events;
     private readonly HostRecorder _hosts;
+    private readonly ChangeRecorder _changes;
 
     // The loops that follow the members of etcd.
     private readonly List<Func<CancellationToken, Task>> _memberLoops = [];
@@ -70,6 +71,7 @@ public sealed class FleetServer : IAsyncDisposable
         // EngineLease.IsHeld does not fit here, because it is false during each renewal.
         _events = new(registry, keys, new(config.EtcdKeyPrefix), () => Metrics.Current.LeaderSince > 0, _id, time, log);
         _hosts = new(registry, keys, new(config.EtcdKeyPrefix), () => Metrics.Current.LeaderSince > 0, time);
+        _changes = new(registry, keys, paths, time, log) { OnlyLogs = worker is not null };
         var hosts = new MemberHosts(_http, keys, new(config.EtcdKeyPrefix));
         if (worker is null)
         {
@@ -96,6 +98,7 @@ public sealed class FleetServer : IAsyncDisposable
             new(registry, _member.Agent.LastFailureOf, _id),
             new(registry, etcd, async cancel => !_isStopped && await IsAvailableAsync(config.EtcdRequestTimeout, cancel), time),
             Metrics,
+            _changes,
             secretKeys,
             new(registry, new StoredSecrets(secretKeys, registry), keys, paths));
         _api = new(parts, cancel => IsAvailableAsync(config.EtcdRequestTimeout, cancel), log);
@@ -255,7 +258,7 @@ public sealed class FleetServer : IAsyncDisposable
     {
         using var together = CancellationTokenSource.CreateLinkedTokenSource(stop);
         List<Task> parts = [_watching, .. _member.Run(together.Token), _containers.RunAsync(together.Token), _events.RunAsync(together.Token)];
-        parts.Add(_hosts.RunAsync(together.Token));
+        parts.AddRange(_hosts.RunAsync(together.Token), _changes.RunAsync(together.Token));
         parts.AddRange(_memberLoops.Select(run => run(together.Token)));
 
         // No part ends by itself. The first one that ends has failed, or all parts were cancelled.

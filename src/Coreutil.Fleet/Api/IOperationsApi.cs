@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 
@@ -18,6 +19,9 @@ public interface IOperationsApi
 
     /// <summary>Returns the deployments, oldest first.</summary>
     Task<Deployment[]> ListDeploymentsAsync(CancellationToken cancel);
+
+    /// <summary>Returns who has changed what, newest first.</summary>
+    Task<ClusterEvent[]> ListChangesAsync(CancellationToken cancel);
 
     Task<DeployStatus> ReadDeploymentAsync(int number, CancellationToken cancel);
 
@@ -84,6 +88,7 @@ public sealed record MoveReport(
     RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true, UseStringEnumConverter = true)]
 [JsonSerializable(typeof(DeployRequest))]
 [JsonSerializable(typeof(Deployment[]))]
+[JsonSerializable(typeof(ClusterEvent[]))]
 [JsonSerializable(typeof(DeployStatus))]
 [JsonSerializable(typeof(MoveReport))]
 [JsonSerializable(typeof(StopLimits))]

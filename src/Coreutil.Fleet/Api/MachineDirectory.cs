@@ -34,8 +34,14 @@ public sealed record MachineMatch(string Text, ImmutableArray<KnownMachine> Cand
     {
         0 => $"no machine has the ID, address or name {Text}: see 'fleetctl list-machines --all'",
         1 => null,
-        _ => $"more than one machine has the ID, address or name {Text}, so give the whole ID: {NameCandidates()}",
+        _ => $"more than one machine has the ID, address or name {Text}, so give the whole ID: {DescribeCandidates()}",
     };
+
+    public string DescribeCandidates()
+    {
+        string named = string.Join(", ", Candidates.Take(MostNamed).Select(Describe));
+        return Candidates.Length > MostNamed ? $"{named}, and {Candidates.Length - MostNamed} more" : named;
+    }
 
     private static string Describe(KnownMachine machine)
     {
@@ -47,12 +53,6 @@ public sealed record MachineMatch(string Text, ImmutableArray<KnownMachine> Cand
         };
         string[] facts = [machine.Name, machine.Address, state];
         return $"{machine.Id} ({string.Join(", ", facts.Where(fact => fact.Length > 0))})";
-    }
-
-    private string NameCandidates()
-    {
-        string named = string.Join(", ", Candidates.Take(MostNamed).Select(Describe));
-        return Candidates.Length > MostNamed ? $"{named}, and {Candidates.Length - MostNamed} more" : named;
     }
 }
 

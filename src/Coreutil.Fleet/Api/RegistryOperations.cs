@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units.Files;
@@ -17,7 +18,10 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
     private const int AbortAttempts = 10;
     private static readonly TimeSpan _abortPause = TimeSpan.FromMilliseconds(100);
 
-    public async Task<Deployment> DeployAsync(DeployRequest request, CancellationToken cancel)
+    public Task<Deployment> DeployAsync(DeployRequest request, CancellationToken cancel) => DeployAsync(request, by: null, cancel);
+
+    /// <param name="by">The caller, as fleetd has found it out.</param>
+    public async Task<Deployment> DeployAsync(DeployRequest request, string? by, CancellationToken cancel)
     {
         ThrowIfRefused(OperationRules.WhyBadPace(request.Pace));
         ThrowIfRefused(OperationRules.WhyTooMany(request.Files.Length));
@@ -31,7 +35,7 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
 
         int number = snapshot.Deployments.Keys.LastOrDefault() + 1;
         ulong knownIndex = snapshot.Jobs.Values.Select(job => job.CreatedIndex).DefaultIfEmpty().Max();
-        var plan = new DeployPlan(time.GetUtcNow(), request.Pace, steps, request.Undoes, knownIndex) { Secret = secret };
+        var plan = new DeployPlan(time.GetUtcNow(), request.Pace, steps, request.Undoes, knownIndex) { Secret = secret, By = by };
         if (request.IsSurge)
         {
             var (extras, obstacle) = SurgePlan.Plan(snapshot, steps, files, request.Pace);
@@ -55,6 +59,8 @@ internal sealed class RegistryOperations(IRegistry registry, Func<CancellationTo
     }
 
     public async Task<Deployment[]> ListDeploymentsAsync(CancellationToken cancel) => [.. (await read(cancel)).Deployments.Values];
+
+    public async Task<ClusterEvent[]> ListChangesAsync(CancellationToken cancel) => ClusterEvents.Changes(await read(cancel));
 
     public async Task<DeployStatus> ReadDeploymentAsync(int number, CancellationToken cancel)
     {

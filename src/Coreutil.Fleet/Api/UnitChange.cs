@@ -67,6 +67,25 @@ internal sealed record UnitChange(StoredUnit? Unit, TargetState Target)
 
         return new(isNew ? unit : null, target ?? TargetState.Inactive);
     }
+
+    /// <summary>Names the change by the commands of fleetctl that have its effect.</summary>
+    /// <param name="before">The desired state of the unit before the change. Null if it did not exist.</param>
+    public string Describe(TargetState? before)
+    {
+        string command = Target switch
+        {
+            TargetState.Launched => "start",
+            TargetState.Loaded => before == TargetState.Launched ? "stop" : "load",
+            _ => "unload",
+        };
+        if (Unit is null)
+        {
+            return command;
+        }
+
+        string file = before is null ? "submit" : "replace";
+        return Target == (before ?? TargetState.Inactive) ? file : $"{file} and {command}";
+    }
 }
 
 internal sealed record Refusal(int Status, string Message)

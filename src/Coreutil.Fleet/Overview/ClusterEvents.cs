@@ -11,9 +11,14 @@ internal static class ClusterEvents
     public const int LongestList = 100;
 
     public static ImmutableArray<ClusterEvent> Recent(RegistrySnapshot snapshot) =>
-        [.. BatchesOf(snapshot).SelectMany(batch => batch.Events).OfType<ClusterEvent>().Take(LongestList)];
+        [.. Merge(new(EventsOf(snapshot.EventBatches)), new(EventsOf(snapshot.ChangeBatches))).Take(LongestList)];
 
-    public static ulong NextNumber(RegistrySnapshot snapshot) => (BatchesOf(snapshot).FirstOrDefault()?.Number ?? 0) + 1;
+    /// <summary>Returns all recorded changes of users, newest first.</summary>
+    public static ClusterEvent[] Changes(RegistrySnapshot snapshot) => [.. EventsOf(snapshot.ChangeBatches)];
+
+    public static ulong NextNumber(IReadOnlyDictionary<string, string> ring) => (BatchesOf(ring).FirstOrDefault()?.Number ?? 0) + 1;
+
+    public static EventBatch? Read(string? text) => OperationJson.TryRead(text, OverviewJson.Default.EventBatch);
 
     /// <summary>Returns the first events of a new leader. The old leader could not record its own loss.</summary>
     public static ImmutableArray<ClusterEvent> OfNewLeader(string machineId, ClusterOverview overview, DateTimeOffset now) => Limit(
@@ -60,8 +65,19 @@ internal static class ClusterEvents
         ? events
         : [.. events[..(LargestBatch - 1)], new(events[0].Time, "", "", string.Create(CultureInfo.InvariantCulture, $"{events.Length - LargestBatch + 1} more changes"))];
 
-    private static IEnumerable<EventBatch> BatchesOf(RegistrySnapshot snapshot) =>
-        snapshot.EventBatches.Values.Select(Read).OfType<EventBatch>().OrderByDescending(batch => batch.Number);
+    /// <summary>Each list keeps its own order, because the times in it come from the clocks of several machines.</summary>
+    private static IEnumerable<ClusterEvent> Merge(Queue<ClusterEvent> events, Queue<ClusterEvent> changes)
+    {
+        while (events.Count + changes.Count > 0)
+        {
+            bool isChangeNewer = events.Count == 0 || (changes.Count > 0 && changes.Peek().Time > events.Peek().Time);
+            yield return (isChangeNewer ? changes : events).Dequeue();
+        }
+    }
 
-    private static EventBatch? Read(string text) => OperationJson.TryRead(text, OverviewJson.Default.EventBatch);
+    private static IEnumerable<ClusterEvent> EventsOf(IReadOnlyDictionary<string, string> ring) =>
+        BatchesOf(ring).SelectMany(batch => batch.Events).OfType<ClusterEvent>();
+
+    private static IEnumerable<EventBatch> BatchesOf(IReadOnlyDictionary<string, string> ring) =>
+        ring.Values.Select(Read).OfType<EventBatch>().OrderByDescending(batch => batch.Number);
 }

@@ -59,9 +59,10 @@ public sealed record UnitRow(string Name, string Machine, [property: JsonPropert
     public bool CountsAs(string state) => State == state && (IsWanted || state != Running);
 }
 
-public sealed record ClusterEvent(DateTimeOffset Time, string Unit, string Machine, string Text);
+/// <param name="By">Who has made the change. Empty for an event that the leader has seen.</param>
+public sealed record ClusterEvent(DateTimeOffset Time, string Unit, string Machine, string Text, string By = "");
 
-/// <summary>The value of one key below <c>x-events</c>. A later batch has a higher number.</summary>
+/// <summary>The value of one key below <c>x-events</c> or <c>x-changes</c>. A later batch has a higher number.</summary>
 public sealed record EventBatch(ulong Number, ImmutableArray<ClusterEvent> Events);
 
 /// <summary>One message of the stream to a web page. The page removes the old rows, and then adds the new ones.</summary>

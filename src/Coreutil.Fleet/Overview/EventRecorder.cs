@@ -56,7 +56,7 @@ internal sealed partial class EventRecorder(IRegistry registry, IKeysApi keys, R
         _surveyTime = time.GetElapsedTime(started) is var used && used < _pause ? used : _pause;
         EventBatch batch = _recorded is { } last && last.Snapshot.Epoch == snapshot.Epoch
             ? new(last.NextNumber, ClusterEvents.Between(last.Rows, rows, time.GetUtcNow()))
-            : new(ClusterEvents.NextNumber(snapshot), ClusterEvents.OfNewLeader(machineId, rows, time.GetUtcNow()));
+            : new(ClusterEvents.NextNumber(snapshot.EventBatches), ClusterEvents.OfNewLeader(machineId, rows, time.GetUtcNow()));
         if (!batch.Events.IsEmpty)
         {
             await keys.SetAsync(paths.Events(batch.Number % Slots), JsonSerializer.Serialize(batch, OverviewJson.Default.EventBatch), new(), cancel);

@@ -31,6 +31,9 @@ public sealed record DeployPlan(
     /// <summary>A plan is one value in etcd.</summary>
     public const int MaxSteps = 2500;
 
+    /// <summary>Who has begun the deployment. Null if no fleetd has seen the caller, or if it was of an earlier release.</summary>
+    public string? By { get; init; }
+
     /// <summary>The new value of a secret that the steps bring to their units. New units get it when the deployment is done.</summary>
     public SecretChange? Secret { get; init; }
 

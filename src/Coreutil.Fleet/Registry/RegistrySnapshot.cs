@@ -73,6 +73,9 @@ public sealed record RegistrySnapshot
     /// <summary>The recorded events by their slot, as text.</summary>
     public ImmutableSortedDictionary<string, string> EventBatches { get; init; } = Sorted<string>();
 
+    /// <summary>The recorded changes of users by their slot, as text.</summary>
+    public ImmutableSortedDictionary<string, string> ChangeBatches { get; init; } = Sorted<string>();
+
     /// <summary>The layout that the registered machines need.</summary>
     public RegistryLayout Layout { get; init; }
 

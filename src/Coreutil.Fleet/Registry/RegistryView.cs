@@ -134,6 +134,7 @@ internal sealed class RegistryView
         var broken = _snapshot.BrokenJobs.ToBuilder();
         var states = _snapshot.StatesByUnit.ToBuilder();
         var events = _snapshot.EventBatches.ToBuilder();
+        var changes = _snapshot.ChangeBatches.ToBuilder();
         var files = _snapshot.UnitFiles.ToBuilder();
         var drains = _snapshot.Drains.ToBuilder();
         var restarts = _snapshot.Restarts.ToBuilder();
@@ -168,6 +169,9 @@ internal sealed class RegistryView
                     break;
                 case "x-events":
                     Put(events, branch.Name, leaves.GetValueOrDefault("").Value);
+                    break;
+                case "x-changes":
+                    Put(changes, branch.Name, leaves.GetValueOrDefault("").Value);
                     break;
                 case "unit":
                     Put(files, branch.Name, leaves.Count > 0 ? leaves.GetValueOrDefault("").Value ?? "" : null);
@@ -216,6 +220,7 @@ internal sealed class RegistryView
             BrokenJobs = broken.ToImmutable(),
             StatesByUnit = states.ToImmutable(),
             EventBatches = events.ToImmutable(),
+            ChangeBatches = changes.ToImmutable(),
             UnitFiles = files.ToImmutable(),
             Assignments = assignments.ToImmutable(),
             Drains = drains.ToImmutable(),

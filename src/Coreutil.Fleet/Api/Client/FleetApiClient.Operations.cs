@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json;
+using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Api.Client;
@@ -14,6 +15,9 @@ public sealed partial class FleetApiClient : IOperationsApi, ISecretsApi
         CallAsync<Deployment>(HttpMethod.Post, "x-deployments", request, cancel);
 
     public Task<Deployment[]> ListDeploymentsAsync(CancellationToken cancel) => CallAsync<Deployment[]>(HttpMethod.Get, "x-deployments", null, cancel);
+
+    public Task<ClusterEvent[]> ListChangesAsync(CancellationToken cancel) =>
+        CallAsync<ClusterEvent[]>(HttpMethod.Get, "x-changes", null, cancel);
 
     public Task<DeployStatus> ReadDeploymentAsync(int number, CancellationToken cancel) => CallAsync<DeployStatus>(HttpMethod.Get, $"x-deployments/{number}", null, cancel);
 

@@ -1,6 +1,7 @@
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Metrics;
+using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
 using Coreutil.Fleet.Supplies;
@@ -11,7 +12,7 @@ namespace Coreutil.Fleet.Api.Server;
 
 internal sealed record FleetApiParts(
     IRegistry Registry, ReadHandlers Reads, UnitsHandler Units, LocalUnitHandler Local, PlacementHandler Placement,
-    OverviewHandler Overview, EngineMetrics Metrics, SecretKeys? Key, GivenSecretsHandler Given);
+    OverviewHandler Overview, EngineMetrics Metrics, ChangeRecorder Changes, SecretKeys? Key, GivenSecretsHandler Given);
 
 /// <summary>
 /// fleet's HTTP API. It selects the handler, refuses requests while the registry is unavailable, and writes failures in the format of upstream fleet.
@@ -19,6 +20,7 @@ internal sealed record FleetApiParts(
 internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task<bool>> isAvailable, ILogger log)
 {
     private readonly OperationsHandler _operations = new(
+        parts.Registry,
         new RegistryOperations(parts.Registry, _ => Task.FromResult(parts.Registry.Snapshot), TimeProvider.System),
         new RegistrySecrets(parts.Registry, _ => Task.FromResult(parts.Registry.Snapshot), parts.Key, TimeProvider.System));
 
@@ -65,6 +67,11 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
             return;
         }
 
+        if (http.Request.Method != "GET")
+        {
+            Caller.Identify(http, parts.Changes);
+        }
+
         if (!await isAvailable(http.RequestAborted))
         {
             await ApiReply.RefuseAsync(http, StatusCodes.Status503ServiceUnavailable, "fleet server unable to communicate with etcd");
@@ -108,7 +115,7 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
             ["x-absences"] => PlanAsync(http, () => parts.Placement.ListAbsencesAsync(http)),
             ["x-machines", { Length: > 0 } id] => parts.Placement.ForgetAsync(http, id),
             ["x-availability"] => PlanAsync(http, () => parts.Placement.ListUnavailableAsync(http)),
-            ["x-deployments" or "x-moves" or "x-drained" or "x-restarts" or "x-runs" or "x-secrets", ..] words =>
+            ["x-deployments" or "x-changes" or "x-moves" or "x-drained" or "x-restarts" or "x-runs" or "x-secrets", ..] words =>
                 PlanAsync(http, () => _operations.AnswerAsync(http, words)),
             ["x-given", var name, var id] => parts.Given.AnswerAsync(http, new(name, id)),
             ["x-registry", "adopt"] => parts.Placement.AdoptAsync(http),

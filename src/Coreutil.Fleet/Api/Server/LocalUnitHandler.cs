@@ -59,6 +59,12 @@ internal sealed class LocalUnitHandler(
             return;
         }
 
+        // Both machines of a forwarded restart record it. Only the first one knows the user, but any client can claim to be a machine.
+        if (what == "restart" && registry.Snapshot.Jobs.GetValueOrDefault(name)?.TargetState == TargetState.Launched)
+        {
+            Caller.Of(http).Record(MachineForwarder.IsForwarded(http) ? "restart, passed on" : "restart", name, where);
+        }
+
         if (where != machineId)
         {
             await forwarder.ForwardAsync(http, registry.Snapshot.Machines.GetValueOrDefault(where), where);

@@ -24,10 +24,12 @@ internal sealed class MachineForwarder : IDisposable
         _http = new(handler) { Timeout = Timeout.InfiniteTimeSpan };
     }
 
+    public static bool IsForwarded(HttpContext http) => http.Request.Headers.ContainsKey(ForwardedHeader);
+
     /// <param name="machine">Null if the machine is not registered.</param>
     public async Task ForwardAsync(HttpContext http, MachineState? machine, string machineId)
     {
-        if (machine?.ApiAddress is not { } address || http.Request.Headers.ContainsKey(ForwardedHeader))
+        if (machine?.ApiAddress is not { } address || IsForwarded(http))
         {
             string why = machine is null ? "is not registered" : "publishes no address of its API (listen, advertise_api)";
             await ApiReply.RefuseAsync(http, StatusCodes.Status502BadGateway, $"Machine({machineId}) {why}");

@@ -8,10 +8,10 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Coreutil.Fleet.Api.Server;
 
 /// <summary>
-/// Serves <see cref="IOperationsApi"/> below <c>/x-deployments</c>, <c>/x-moves</c>, <c>/x-drained</c>, <c>/x-restarts</c> and
-/// <c>/x-runs</c>, and <see cref="ISecretsApi"/> below <c>/x-secrets</c>. A refusal has the status 409.
+/// Serves <see cref="IOperationsApi"/> below <c>/x-deployments</c>, <c>/x-changes</c>, <c>/x-moves</c>, <c>/x-drained</c>,
+/// <c>/x-restarts</c> and <c>/x-runs</c>, and <see cref="ISecretsApi"/> below <c>/x-secrets</c>. A refusal has the status 409.
 /// </summary>
-internal sealed class OperationsHandler(IOperationsApi operations, ISecretsApi secrets)
+internal sealed class OperationsHandler(IRegistry registry, RegistryOperations operations, ISecretsApi secrets)
 {
     public async Task AnswerAsync(HttpContext http, string[] path)
     {
@@ -23,23 +23,24 @@ internal sealed class OperationsHandler(IOperationsApi operations, ISecretsApi s
             object answer = (http.Request.Method, path) switch
             {
                 ("GET", ["x-deployments"]) => await operations.ListDeploymentsAsync(cancel),
-                ("POST", ["x-deployments"]) => await WithBodyAsync(http, json.DeployRequest, operations.DeployAsync),
+                ("POST", ["x-deployments"]) => await WithBodyAsync(http, json.DeployRequest, Recorded().DeployAsync),
                 ("GET", ["x-deployments", var number]) => await operations.ReadDeploymentAsync(Number(number), cancel),
-                ("POST", ["x-deployments", var number, "abort"]) => await operations.AbortDeploymentAsync(Number(number), cancel),
+                ("POST", ["x-deployments", var number, "abort"]) => await Recorded().AbortAsync(Number(number), cancel),
+                ("GET", ["x-changes"]) => await operations.ListChangesAsync(cancel),
                 ("GET", ["x-moves"]) => await PlanMovesAsync(query, cancel),
                 ("POST", ["x-moves"]) =>
-                    await WithBodyAsync(http, json.RebalanceRequest, operations.RebalanceAsync, new(StopLimits.Default, [])),
+                    await WithBodyAsync(http, json.RebalanceRequest, Recorded().RebalanceAsync, new(StopLimits.Default, [])),
                 ("PUT", ["x-drained", var id]) => await WithBodyAsync(
-                    http, json.StopLimits, (limits, stop) => operations.DrainAsync(id, limits, stop), StopLimits.Default),
-                ("DELETE", ["x-drained", var id]) => await operations.UndrainAsync(id, cancel),
+                    http, json.StopLimits, (limits, stop) => Recorded().DrainAsync(id, limits, stop), StopLimits.Default),
+                ("DELETE", ["x-drained", var id]) => await Recorded().UndrainAsync(id, cancel),
                 ("POST", ["x-restarts", var unit]) =>
-                    await WithBodyAsync(http, json.RestartRequest, (request, stop) => operations.RestartAsync(unit, request, stop)),
+                    await WithBodyAsync(http, json.RestartRequest, (request, stop) => Recorded().RestartAsync(unit, request, stop)),
                 ("GET", ["x-restarts", var unit]) => await operations.ReadRestartAsync(unit, query["machineID"].ToString(), cancel),
                 ("GET", ["x-runs"]) => await operations.ListRunsAsync(query["unitName"].FirstOrDefault(), cancel),
                 ("GET", ["x-secrets"]) => await secrets.ListSecretsAsync(cancel),
                 ("POST", ["x-secrets", var name]) =>
-                    await WithBodyAsync(http, json.SecretValue, (value, stop) => secrets.StoreSecretAsync(name, value, stop)),
-                ("DELETE", ["x-secrets", var name]) => await secrets.RemoveSecretAsync(name, cancel),
+                    await WithBodyAsync(http, json.SecretValue, (value, stop) => Recorded().StoreSecretAsync(name, value, stop)),
+                ("DELETE", ["x-secrets", var name]) => await Recorded().RemoveSecretAsync(name, cancel),
                 _ => new Refusal(StatusCodes.Status405MethodNotAllowed, "this resource has no such method: see docs/fleet-api.md"),
             };
             await (answer is Refusal refusal
@@ -50,6 +51,8 @@ internal sealed class OperationsHandler(IOperationsApi operations, ISecretsApi s
         {
             await ApiReply.RefuseAsync(http, StatusCodes.Status409Conflict, refused.Message);
         }
+
+        RecordedOperations Recorded() => new(registry, operations, secrets, Caller.Of(http));
     }
 
     private Task<MoveReport> PlanMovesAsync(IQueryCollection query, CancellationToken cancel)

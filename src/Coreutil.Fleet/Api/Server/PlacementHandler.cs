@@ -68,6 +68,7 @@ internal sealed class PlacementHandler(IRegistry registry, Func<string, string?>
         }
 
         await registry.MarkGoneAsync(id, http.RequestAborted);
+        Caller.Of(http).Record("forget-machine", machine: id);
         await ApiReply.WriteStatusAsync(http, StatusCodes.Status204NoContent);
     }
 
@@ -80,6 +81,7 @@ internal sealed class PlacementHandler(IRegistry registry, Func<string, string?>
         }
 
         await registry.AdoptAsync(http.RequestAborted);
+        Caller.Of(http).Record("adopt");
         await ApiReply.WriteStatusAsync(http, StatusCodes.Status204NoContent);
     }
 

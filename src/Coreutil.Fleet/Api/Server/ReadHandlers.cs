@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Microsoft.AspNetCore.Http;
 
@@ -69,6 +70,7 @@ internal sealed partial class ReadHandlers(IRegistry registry, int tokenLimit)
         foreach (var (change, _) in operations!)
         {
             await registry.SetMachineMetadataAsync(change!.MachineId, change.Key, change.Value, http.RequestAborted);
+            Caller.Of(http).Record($"metadata {ForeignName.Clean($"{change.Key}={change.Value}")}", machine: change.MachineId);
         }
 
         http.Response.ContentType = "application/json";

@@ -55,6 +55,7 @@ internal sealed class UnitsHandler(IRegistry registry, int tokenLimit, ILogger l
             var target = isStart ? TargetState.Launched : TargetState.Loaded;
             await registry.SetTargetStateAsync(name, target, http.RequestAborted);
             log.TargetStateSet(name, target.ToWireName());
+            Caller.Of(http).Record(isStart ? "start" : "stop", name);
         }
 
         await ApiReply.WriteStatusAsync(http, StatusCodes.Status204NoContent);
@@ -82,6 +83,7 @@ internal sealed class UnitsHandler(IRegistry registry, int tokenLimit, ILogger l
         if (isKnown && await registry.DestroyJobAsync(name, http.RequestAborted))
         {
             log.JobDestroyed(name);
+            Caller.Of(http).Record("destroy", name);
             await ApiReply.WriteStatusAsync(http, StatusCodes.Status204NoContent);
             return;
         }
@@ -93,6 +95,7 @@ internal sealed class UnitsHandler(IRegistry registry, int tokenLimit, ILogger l
     {
         var (body, refusal) = await ReadBodyAsync(http);
         var change = body is null ? null : UnitChange.Judge(name, body, registry.Snapshot, out refusal);
+        var before = registry.Snapshot.Jobs.GetValueOrDefault(name)?.TargetState;
         switch (change)
         {
             case null:
@@ -101,11 +104,13 @@ internal sealed class UnitsHandler(IRegistry registry, int tokenLimit, ILogger l
             case { Unit: { } unit }:
                 await registry.CreateJobAsync(name, unit, change.Target, http.RequestAborted);
                 log.JobCreated(name, change.Target.ToWireName());
+                Caller.Of(http).Record(change.Describe(before), name);
                 await ApiReply.WriteStatusAsync(http, StatusCodes.Status201Created);
                 break;
             default:
                 await registry.SetTargetStateAsync(name, change.Target, http.RequestAborted);
                 log.TargetStateSet(name, change.Target.ToWireName());
+                Caller.Of(http).Record(change.Describe(before), name);
                 await ApiReply.WriteStatusAsync(http, StatusCodes.Status204NoContent);
                 break;
         }

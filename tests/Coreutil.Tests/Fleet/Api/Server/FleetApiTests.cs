@@ -594,6 +594,7 @@ public sealed class FleetApiTests : IAsyncLifetime
                 _machine.Registry, new(_ => Task.FromResult(EtcdHealth.Of([])), _machine.Time),
                 _ => Task.FromResult(_isAvailable), _machine.Time),
             new(),
+            new(_machine.Registry, _machine.Keys, _machine.Layout, _machine.Time, _machine.Log),
             Key: null,
             new(_machine.Registry, new StoredSecrets(keys: null, _machine.Registry), _machine.Keys, _machine.Layout)),
         _ => Task.FromResult(_isAvailable),

@@ -1,0 +1,103 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Fleet.Api.Server;
+
+/// <summary>
+/// Begins operations for one caller, and records those that change something. Dry runs, refusals and the repeated requests of a waiting
+/// client leave no record.
+/// </summary>
+internal sealed class RecordedOperations(IRegistry registry, RegistryOperations operations, ISecretsApi secrets, Caller caller)
+{
+    public async Task<Deployment> DeployAsync(DeployRequest request, CancellationToken cancel)
+    {
+        var deployment = await operations.DeployAsync(request, caller.Name, cancel);
+        if (request.IsDryRun)
+        {
+            return deployment;
+        }
+
+        // A secret without units changes without a deployment.
+        if (deployment.Plan is { Steps.IsEmpty: true, Secret: { } secret, Undoes: not null })
+        {
+            caller.Record($"rollback of the secret {secret.To.Name}");
+        }
+
+        string what = request.Undoes is { } undone ? $"rollback {undone} (deployment {deployment.Number})" : $"deploy {deployment.Number}";
+        foreach (string service in deployment.Plan.Steps.Select(step => Instance.ServiceOf(step.Unit)).Distinct())
+        {
+            caller.Record(what, service);
+        }
+
+        return deployment;
+    }
+
+    public async Task<DeployStatus> AbortAsync(int number, CancellationToken cancel)
+    {
+        bool hadFailed = registry.Snapshot.Deployments.GetValueOrDefault(number)?.Progress.Failure is not null;
+        var status = await operations.AbortDeploymentAsync(number, cancel);
+        if (!hadFailed)
+        {
+            caller.Record($"rollback {number} (abort)");
+        }
+
+        return status;
+    }
+
+    public async Task<MoveReport> RebalanceAsync(RebalanceRequest request, CancellationToken cancel)
+    {
+        bool wasMoving = registry.Snapshot.Move is not null;
+        var report = await operations.RebalanceAsync(request, cancel);
+        if (!wasMoving && report.Current is { IsProposed: true, Units: [var unit, ..] } move)
+        {
+            caller.Record("rebalance", unit, move.From);
+        }
+
+        return report;
+    }
+
+    public async Task<MoveReport> DrainAsync(string machineId, StopLimits limits, CancellationToken cancel)
+    {
+        var report = await operations.DrainAsync(machineId, limits, cancel);
+        caller.Record("drain", machine: machineId);
+        return report;
+    }
+
+    public async Task<MoveReport> UndrainAsync(string machineId, CancellationToken cancel)
+    {
+        var report = await operations.UndrainAsync(machineId, cancel);
+        caller.Record("undrain", machine: machineId);
+        return report;
+    }
+
+    public async Task<Restart> RestartAsync(string unit, RestartRequest request, CancellationToken cancel)
+    {
+        bool isRepeated = registry.Snapshot.Restarts.GetValueOrDefault(Restart.NameOf(unit, request.Machine))?.Id == request.Id;
+        var restart = await operations.RestartAsync(unit, request, cancel);
+        if (!isRepeated && restart.Stage != RestartStage.Refused)
+        {
+            caller.Record("restart", unit, request.Machine);
+        }
+
+        return restart;
+    }
+
+    public async Task<SecretReceipt> StoreSecretAsync(string name, SecretValue value, CancellationToken cancel)
+    {
+        var before = registry.Snapshot.CurrentSecret(name);
+        var receipt = await secrets.StoreSecretAsync(name, value, cancel);
+        if (receipt.Version != before)
+        {
+            caller.Record($"secret set {name}");
+        }
+
+        return receipt;
+    }
+
+    public async Task<SecretEntry[]> RemoveSecretAsync(string name, CancellationToken cancel)
+    {
+        var others = await secrets.RemoveSecretAsync(name, cancel);
+        caller.Record($"secret rm {name}");
+        return others;
+    }
+}
