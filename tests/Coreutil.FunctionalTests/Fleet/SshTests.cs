@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Net;
+using System.Text.RegularExpressions;
 
 namespace Coreutil.FunctionalTests.Fleet;
 
@@ -55,6 +57,55 @@ public sealed class SshTests : IDisposable
     }
 
     [Fact]
+    public async Task A_tunnel_logs_in_once_as_its_user_and_the_cluster_records_that_user()
+    {
+        Assert.SkipUnless(File.Exists(Sshd) && File.Exists("/usr/bin/ssh"), "openssh-server and openssh-client are not installed here");
+        Assert.SkipUnless(Environment.UserName == "root", "sshd of a test needs root");
+        await using var sshd = await StartSshdAsync(await WriteLoginsAsync());
+        await using var cluster = await FleetCluster.StartAsync(_directory, machines: 1, "--socket-group=daemon");
+        string unit = await cluster.WriteUnitAsync("a.service", "[Service]\nExecStart=/bin/sleep 1000\n");
+        string host = Dns.GetHostName();
+
+        (await TunnelAsync("daemon", "", "submit", unit)).Of("submit");
+        Assert.Equal("daemon\n", (await TunnelAsync("daemon", "", "ssh", Port, host, "id", "-un")).Of("ssh"));
+
+        // pam_loginuid sets the login user, and sudo keeps it. A container may forbid that.
+        string login = await Published.ShellAsync($"""
+            if echo 2 >/proc/self/loginuid; then echo bin; else id -nu "$(cat /proc/self/loginuid)" || echo root; fi
+            {Published.Link("fleetctl")} --endpoint unix://{cluster[0].Socket} destroy a >/dev/null
+            """);
+        string expected = $"daemon@{host}\n{login.TrimEnd()}@{host}\n";
+        await cluster[0].Process.UntilAsync(
+            async () => (await cluster[0].FleetctlAsync("history", "--changes", "--no-legend", "--fields=by")).Output == expected,
+            TimeSpan.FromSeconds(30),
+            $"the history is not {expected}");
+
+        const string Refused = "ssh could not log in to 127.0.0.1 as stranger: ";
+        await AssertFailsAsync(Refused, "stranger", "");
+        await AssertFailsAsync(Refused, "stranger", cluster.Etcd, "--driver=etcd");
+        Assert.Equal(2, Regex.Count(sshd.Log, "Invalid user stranger "));
+        Assert.DoesNotContain("Failed password", sshd.Log, StringComparison.Ordinal);
+        await AssertFailsAsync($"bin may not use {cluster[0].Socket} on 127.0.0.1: add the user to the group", "bin", "");
+        string unused = string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{FreePorts.Next()}");
+        await AssertFailsAsync("ssh has logged in to 127.0.0.1, but cannot reach ", "daemon", $"http://{unused}");
+        await AssertFailsAsync("ssh has logged in to 127.0.0.1, but cannot reach ", "daemon", $"unix://{_directory["none.sock"]}");
+        await AssertFailsAsync("ssh could not connect to 127.0.0.1: ", "daemon", "", $"--tunnel={unused}");
+
+        Task<Outcome> TunnelAsync(string user, string endpoint, params string[] arguments) => RunWithAgentAsync(
+            endpoint.Length > 0 ? endpoint : $"unix://{cluster[0].Socket}",
+            input: "",
+            username: null,
+            ["--strict-host-key-checking=false", $"--tunnel={user}@127.0.0.1:{_port}", .. arguments]);
+
+        async Task AssertFailsAsync(string cause, string user, string endpoint, params string[] options)
+        {
+            var outcome = await TunnelAsync(user, endpoint, [.. options, "list-machines"]);
+            Assert.Equal(1, outcome.ExitCode);
+            Assert.StartsWith($"Unable to initialize client: {cause}", outcome.Error.TrimEnd().Split('\n')[^1], StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
     public async Task Without_ssh_one_line_reports_it()
     {
         await using var cluster = await FleetCluster.StartAsync(_directory, machines: 1);
@@ -70,7 +121,20 @@ public sealed class SshTests : IDisposable
 
     private string Port => string.Create(CultureInfo.InvariantCulture, $"--ssh-port={_port}");
 
-    private async Task<Daemon> StartSshdAsync()
+    /// <summary>
+    /// Returns the commands that give the users daemon and bin a shell and a fleetctl. They change only the mount namespace of sshd.
+    /// </summary>
+    private async Task<string> WriteLoginsAsync()
+    {
+        await Published.ShellAsync($"""
+            cd {_directory.Path}; chmod 755 .; mkdir bin; touch bin/fleetctl
+            sed -E '/^(daemon|bin):/s|[^:]*$|/bin/sh|' /etc/passwd >passwd
+            """);
+        return $"mount --bind {_directory["passwd"]} /etc/passwd; mount --bind {Published.Binary} {_directory["bin/fleetctl"]}";
+    }
+
+    /// <param name="mounts">Commands for a mount namespace of its own. Null: sshd needs none.</param>
+    private async Task<Daemon> StartSshdAsync(string? mounts = null)
     {
         foreach (string key in (string[])["host", "other-host", "client"])
         {
@@ -91,10 +155,12 @@ public sealed class SshTests : IDisposable
                 PidFile none
                 StrictModes no
                 UsePAM no
-                SetEnv PATH={Published.Links}:/usr/bin:/bin
+                SetEnv PATH={_directory["bin"]}:{Published.Links}:/usr/bin:/bin
 
                 """));
-        return await Daemon.StartAsync(Sshd, ["-D", "-e", "-f", _directory["sshd_config"]], async () =>
+        string start = $"exec {Sshd} -D -e -f {_directory["sshd_config"]}";
+        string[] command = mounts is null ? ["sh", "-c", start] : ["unshare", "--mount", "sh", "-ec", $"{mounts}; {start}"];
+        return await Daemon.StartAsync(command[0], command[1..], async () =>
         {
             using var client = new System.Net.Sockets.TcpClient();
             try
@@ -110,16 +176,24 @@ public sealed class SshTests : IDisposable
     }
 
     /// <summary>Runs fleetctl with a separate ssh agent and the given text on stdin. The default endpoint is the socket of the machine.</summary>
-    private async Task<Outcome> SshAsync(FleetCluster cluster, string endpoint, string input, params string[] arguments)
+    private Task<Outcome> SshAsync(FleetCluster cluster, string endpoint, string input, params string[] arguments) =>
+        RunWithAgentAsync(endpoint.Length > 0 ? endpoint : $"unix://{cluster[0].Socket}", input, "root", arguments);
+
+    private async Task<Outcome> RunWithAgentAsync(string endpoint, string input, string? username, string[] arguments)
     {
         string fleetctl = string.Join(' ', arguments.Prepend(Published.Link("fleetctl")).Select(word => $"'{word}'"));
         await File.WriteAllTextAsync(_directory["input"], input);
         string script = $"eval $(ssh-agent) >/dev/null; trap 'kill $SSH_AGENT_PID' EXIT; ssh-add -q {_directory["client"]}; cat {_directory["input"]} | {fleetctl}";
-        return await Published.RunAsync("/bin/bash", ["-o", "pipefail", "-c", script], environment: new Dictionary<string, string>
+        var environment = new Dictionary<string, string>
         {
-            ["FLEETCTL_ENDPOINT"] = endpoint.Length > 0 ? endpoint : $"unix://{cluster[0].Socket}",
-            ["FLEETCTL_SSH_USERNAME"] = "root",
+            ["FLEETCTL_ENDPOINT"] = endpoint,
             ["FLEETCTL_KNOWN_HOSTS_FILE"] = _directory["known"],
-        });
+        };
+        if (username is not null)
+        {
+            environment["FLEETCTL_SSH_USERNAME"] = username;
+        }
+
+        return await Published.RunAsync("/bin/bash", ["-o", "pipefail", "-c", script], environment: environment);
     }
 }

@@ -25,6 +25,10 @@ internal static class FleetTour
         tour.MaxDepth = int.MaxValue;
         await VisitSecretsAsync(tour);
         await VisitRunsAsync(tour);
+        if (await tour.AskAsync("fleet", "GET /fleet/v1/x-changes") is not null)
+        {
+            await tour.RunAsync("fleetctl history --changes -o json", Fleetctl);
+        }
     }
 
     private static async Task StartAsync(Tour tour)

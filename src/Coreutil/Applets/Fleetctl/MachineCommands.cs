@@ -10,9 +10,6 @@ namespace Coreutil.Applets.Fleetctl;
 /// <summary>Runs commands on a machine like upstream fleetctl does: directly if it is this machine, otherwise with ssh.</summary>
 internal sealed class MachineCommands(FleetctlConnection connection, AppletContext context, int sshPort)
 {
-    /// <summary>The exit code of ssh itself. Commands have other codes.</summary>
-    private const int SshFailure = 255;
-
     private string? _localId;
 
     /// <summary>Runs a command on a machine with the streams of this process, and returns its exit code.</summary>
@@ -31,7 +28,7 @@ internal sealed class MachineCommands(FleetctlConnection connection, AppletConte
         }
 
         int code = await connection.Ssh.RunAsync(address, sshPort, isForwardingAgent: false, LineOf(command), cancel);
-        if (code == SshFailure)
+        if (code == SshClient.OwnFailure)
         {
             await context.Error.WriteLineAsync(
                 $"Without ssh: let the fleetd of {MachineLegend.ShortId(machineId, isFull: false)} listen where other machines reach it (listen, advertise_api in fleetd(8)).".AsMemory(), cancel);
@@ -52,12 +49,12 @@ internal sealed class MachineCommands(FleetctlConnection connection, AppletConte
     /// <summary>
     /// Returns the machines for a command on a unit. This is the unit's machine. For a global unit, these are all its machines, or the requested one.
     /// </summary>
-    public static async Task<ImmutableArray<string>> FindAsync(IFleetApi api, UnitEntry unit, string? asked, CancellationToken cancel)
+    public static async Task<ImmutableArray<string>> FindAsync(IFleetApi api, UnitEntry unit, MachineFilter asked, CancellationToken cancel)
     {
         ImmutableArray<string> all = UnitWaiter.IsGlobal(unit)
             ? [.. (await api.ListStatesAsync(cancel)).Where(state => state.Name == unit.Name).Select(state => state.MachineId)]
             : unit.MachineId is { } one ? [one] : [];
-        return asked is null ? all : [.. all.Where(id => id.StartsWith(asked, StringComparison.Ordinal))];
+        return [.. all.Where(asked.Selects)];
     }
 
     public static string Heading(string machineId, IEnumerable<MachineEntry> machines) =>

@@ -8,11 +8,12 @@ internal static class MachineLegend
 {
     public static string ShortId(string id, bool isFull) => isFull || id.Length <= 8 ? id : $"{id[..8]}...";
 
-    /// <summary>Returns the IDs that a word may mean. The word is an ID, its beginning, or the text of a list.</summary>
-    public static string[] Find(string word, string[] ids) => ids.Contains(word) ? [word]
-        : word.Split('/')[0].TrimEnd('.') is { Length: > 0 } beginning ? [.. ids.Where(id => id.StartsWith(beginning, StringComparison.Ordinal))] : [];
+    public static MachineEntry EntryOf(LostMachine machine) =>
+        new(machine.Id, machine.PrimaryIp, ImmutableSortedDictionary<string, string>.Empty) { Name = machine.Name };
 
-    public static MachineEntry EntryOf(LostMachine machine) => new(machine.Id, machine.PrimaryIp, ImmutableSortedDictionary<string, string>.Empty);
+    /// <summary>Returns the host name, or a dash if it is unknown.</summary>
+    public static string HostOf(string? id, IEnumerable<MachineEntry> machines) =>
+        machines.FirstOrDefault(machine => machine.Id == id) is { Name: { Length: > 0 } name } ? name : "-";
 
     /// <summary>Returns the ID and the address. If the machine is no longer listed, it returns only the ID.</summary>
     public static string Of(string id, IEnumerable<MachineEntry> machines, bool isFull) =>

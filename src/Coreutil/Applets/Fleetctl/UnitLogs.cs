@@ -11,7 +11,7 @@ namespace Coreutil.Applets.Fleetctl;
 /// <param name="api">The cluster.</param>
 /// <param name="context">The streams and the clock.</param>
 /// <param name="arguments">Names and patterns.</param>
-/// <param name="machine">The beginning of the IDs of the wanted machines.</param>
+/// <param name="machine">The text of --machine. Empty for all machines.</param>
 internal sealed class UnitLogs(IFleetApi api, AppletContext context, IReadOnlyList<string> arguments, string machine)
 {
     internal const int MostRead = 8;
@@ -24,14 +24,21 @@ internal sealed class UnitLogs(IFleetApi api, AppletContext context, IReadOnlyLi
 
     // The journals on machines that the named units have left.
     private readonly List<Source> _departed = [];
+    private MachineFilter _machines = MachineFilter.All;
     private int _labelWidth;
 
     /// <exception cref="FleetApiException">The arguments name no journal, or too many to follow.</exception>
     public async Task<int> PrintAsync(JournalQuery query, CancellationToken cancel)
     {
         var names = await UnitPatterns.ExpandAsync(api, arguments, cancel);
+        _machines = await MachineFilter.ReadAsync(api, machine, cancel);
         await FindDepartedAsync(cancel);
         var sources = await FindSourcesAsync(query, cancel);
+        if (sources.Length == 0 && !query.IsFollowing && _machines.Unknown is { } unknown)
+        {
+            throw new FleetApiException(unknown);
+        }
+
         bool isComplete = sources.Length > 0;
         var found = sources.Where(source => !source.IsOptional).Select(source => source.Unit);
         foreach (string name in names.Select(UnitName.Mangle).Except(found).Where(name => sources.Length == 0 || _names.Contains(name)))
@@ -65,7 +72,7 @@ internal sealed class UnitLogs(IFleetApi api, AppletContext context, IReadOnlyLi
         foreach (string name in _names)
         {
             var departure = await api.FindDepartureAsync(name, cancel);
-            if (departure is null || !departure.MachineId.StartsWith(machine, StringComparison.Ordinal))
+            if (departure is null || !_machines.Selects(departure.MachineId))
             {
                 continue;
             }
@@ -83,7 +90,7 @@ internal sealed class UnitLogs(IFleetApi api, AppletContext context, IReadOnlyLi
         Source[] sources =
         [
             .. (await Observation.AskAsync(api.ListStatesAsync, context.Time, cancel))
-                .Where(state => state.MachineId.StartsWith(machine, StringComparison.Ordinal))
+                .Where(state => _machines.Selects(state.MachineId))
                 .Where(state => _names.Contains(state.Name) || _patterns.Any(pattern => UnitPatterns.IsMatch(pattern, state.Name)))
                 .Select(state => new Source(state.Name, state.MachineId))
                 .Concat(_departed).DistinctBy(source => (source.Unit, source.MachineId))

@@ -100,7 +100,8 @@ internal sealed class UnitRestarts(
     private async Task<int> RestartGlobalAsync(UnitEntry unit, IEnumerable<string?> downOn, CancellationToken cancel)
     {
         var states = await api.FindStatesAsync(unit.Name, cancel);
-        foreach (string machine in (await MachineCommands.FindAsync(api, unit, null, cancel)).OrderBy(id => !downOn.Contains(id)))
+        var machines = await MachineCommands.FindAsync(api, unit, MachineFilter.All, cancel);
+        foreach (string machine in machines.OrderBy(id => !downOn.Contains(id)))
         {
             if (engine is not null && unit.DesiredState == "launched")
             {

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units;
@@ -37,7 +38,14 @@ internal sealed class FakeFleetApi : IFleetApi
     public ISecretsApi Secrets => throw new NotSupportedException("tests of secrets use a real registry");
 
     public Task<ImmutableArray<MachineEntry>> ListMachinesAsync(CancellationToken cancel) => Task.FromResult<ImmutableArray<MachineEntry>>(
-        [new(MachineId, "192.0.2.7", ImmutableSortedDictionary<string, string>.Empty.Add("disk", "ssd").Add("region", "eu"))]);
+    [
+        new(MachineId, "192.0.2.7", MachineState.NoMetadata.Add("disk", "ssd").Add("region", "eu")) { Name = HostName },
+        .. OtherMachines,
+    ]);
+
+    public string HostName { get; set; } = "";
+
+    public List<MachineEntry> OtherMachines { get; } = [];
 
     public Task<ImmutableArray<UnitEntry>> ListUnitsAsync(CancellationToken cancel) => Task.FromResult<ImmutableArray<UnitEntry>>([.. _units.Values]);
 

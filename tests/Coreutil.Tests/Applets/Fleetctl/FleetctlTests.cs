@@ -617,7 +617,7 @@ public sealed class FleetctlTests : IDisposable
     [InlineData("forget-machine", "gone", true, 0, "")]
     [InlineData("forget-machine", FakeFleetApi.MachineId + " gone", true, 1, "is alive: stop its fleetd")]
     [InlineData("forget-machine", "typo gon...", true, 1, "Machine typo is not among the lost machines")]
-    [InlineData("forget-machine", "go gone", true, 1, "Several machines begin with go")]
+    [InlineData("forget-machine", "go gone", true, 1, "more than one machine has the ID, address or name go")]
     [InlineData("forget-machine", "gone", false, 1, "This fleetd cannot forget machines")]
     public async Task A_failure_shows_in_the_exit_code(string command, string words, bool hasAdditions, int code, string error)
     {
@@ -667,7 +667,7 @@ public sealed class FleetctlTests : IDisposable
 
         var request = new SshCommand.Request(machine, unit, word is null ? [] : [word], 22, false);
 
-        var found = await SshCommand.FindAddressAsync(_api, request, TestContext.Current.CancellationToken);
+        var found = await SshCommand.FindAddressAsync(_api, request, _error, TestContext.Current.CancellationToken);
 
         Assert.Equal(refusal.Length == 0 ? ("192.0.2.7", null) : ("", refusal), found);
     }
@@ -679,8 +679,8 @@ public sealed class FleetctlTests : IDisposable
     {
         _api.Add("c9f1.service", "launched", isGlobal ? $"{Service}\n[X-Fleet]\nGlobal=true\n" : Service);
 
-        Assert.Equal(refusal, (await SshCommand.FindAddressAsync(_api, new(null, null, ["c9f1"], 22, false), Cancel)).Refusal);
-        Assert.Equal(("192.0.2.7", null), await SshCommand.FindAddressAsync(_api, new("c9f1", null, [], 22, false), Cancel));
+        Assert.Equal(refusal, (await SshCommand.FindAddressAsync(_api, new(null, null, ["c9f1"], 22, false), _error, Cancel)).Refusal);
+        Assert.Equal(("192.0.2.7", null), await SshCommand.FindAddressAsync(_api, new("c9f1", null, [], 22, false), _error, Cancel));
     }
 
     private Task<int> RunOnAsync(string machineId, ImmutableArray<string> command, CancellationToken cancel)

@@ -34,22 +34,22 @@ internal static class ForgetMachineCommand
 
         var alive = await api.ListMachinesAsync(cancel);
         var lost = await api.FindAbsencesAsync(cancel);
-        string[] known = [.. alive.Select(machine => machine.Id).Union(lost?.Machines.Select(machine => machine.Id) ?? [])];
+        var known = MachineDirectory.Of(alive, lost);
         int code = ExitCode.Success;
         foreach (string word in machines)
         {
-            string[] found = MachineLegend.Find(word, known);
-            string? refusal = found switch
+            var found = known.Find(word, machine => machine.Presence == Presence.Lost);
+            string? refusal = found.Candidates switch
             {
                 _ when lost is null => NotOurs,
-                [] => $"Machine {word} is not among the lost machines: see 'fleetctl list-machines --all'",
-                [var id] when alive.Any(machine => machine.Id == id) => $"Machine {id} is alive: stop its fleetd",
-                [var id] => await api.ForgetMachineAsync(id, cancel) ? null : NotOurs,
-                _ => $"Several machines begin with {word.TrimEnd('.')}: see 'fleetctl list-machines --all --full'",
+                [] or [{ Presence: Presence.Away }] => $"Machine {word} is not among the lost machines: see 'fleetctl list-machines --all'",
+                [{ Presence: Presence.Present } present] => $"Machine {present.Id} is alive: stop its fleetd",
+                [var one] => await api.ForgetMachineAsync(one.Id, cancel) ? null : NotOurs,
+                _ => $"Error forgetting machine: {found.Refusal}",
             };
             if (refusal is null)
             {
-                await context.Out.WriteLineAsync($"Forgot machine {found[0]}".AsMemory(), cancel);
+                await context.Out.WriteLineAsync($"Forgot machine {found.Candidates[0].Id}".AsMemory(), cancel);
             }
             else
             {

@@ -54,10 +54,11 @@ internal static class JournalCommand
 
         string name = await UnitPatterns.ExpandOneAsync(api, request.Units[0], cancel);
         var unit = await api.FindUnitAsync(name, cancel);
-        var machines = unit is null ? [] : await MachineCommands.FindAsync(api, unit, request.Machine, cancel);
+        var asked = await MachineFilter.ReadAsync(api, request.Machine, cancel);
+        var machines = unit is null ? [] : await MachineCommands.FindAsync(api, unit, asked, cancel);
         if (machines.IsEmpty && (unit is null || request.Machine is not null)
             && await api.FindDepartureAsync(name, cancel) is { MachineId: var left }
-            && left.StartsWith(request.Machine ?? "", StringComparison.Ordinal))
+            && asked.Selects(left))
         {
             // The unit was destroyed, or has moved away from the named machine. Its output is still there.
             return await ShowAsync(api, context, name, left, request, runOn, cancel);
@@ -67,6 +68,7 @@ internal static class JournalCommand
         string? refusal = unit switch
         {
             null => $"Unit {name} does not exist.",
+            _ when machines.IsEmpty && asked.Unknown is { } unknown => $"Error retrieving journal: {unknown}",
             _ when machines.IsEmpty || (!isGlobal && unit.CurrentState is null or "inactive") => $"Unit {name} does not appear to be running.{WhyCommand.Hint(unit)}",
             _ when machines.Length > 1 && request.IsFollowing => $"Unit {name} runs on {machines.Length} machines: name one with --machine to follow its journal there.",
             _ => null,

@@ -23,6 +23,9 @@ internal static class ListCommand
 
         /// <summary>True without --fields. JSON then has all columns.</summary>
         public bool HasDefaultFields { get; init; }
+
+        /// <summary>A column that only people get, and the default column that it follows. Scripts rely on the default ones.</summary>
+        public (string Field, string After)? TerminalColumn { get; init; }
     }
 
     /// <summary>Runs the list command.</summary>
@@ -36,7 +39,14 @@ internal static class ListCommand
     /// <param name="describeFailure">Creates the message for an error of the API.</param>
     /// <param name="run">Reads the rows and prints them.</param>
     public static Command Create(
-        FleetctlSession session, string name, string description, string defaultFields, string? fieldOfAll, Func<string, string> describeFailure, Run run)
+        FleetctlSession session, string name, string description, string defaultFields, string? fieldOfAll,
+        Func<string, string> describeFailure, Run run) =>
+        CreateChoosing(session, name, description, defaultFields, fieldOfAll, describeFailure, _ => run);
+
+    /// <summary>Like <see cref="Create"/>, for a command with an option of its own that selects the list.</summary>
+    public static Command CreateChoosing(
+        FleetctlSession session, string name, string description, string defaultFields, string? fieldOfAll,
+        Func<string, string> describeFailure, Func<ParseResult, Run> choose)
     {
         var fields = new Option<string>("--fields") { Description = "Columns to print.", DefaultValueFactory = _ => defaultFields };
         var isFull = new Option<bool>("--full", "-l") { Description = "Do not ellipsize fields on output" };
@@ -54,8 +64,9 @@ internal static class ListCommand
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed,
             api => parsed.GetValue(isWatching)
-                ? ListWatch.RunAsync(session.Context, output.IsJson(parsed), (context, limit) => run(api, context, Read(parsed), limit), cancel)
-                : run(api, session.Context, Read(parsed), cancel),
+                ? ListWatch.RunAsync(
+                    session.Context, output.IsJson(parsed), (context, limit) => choose(parsed)(api, context, Read(parsed), limit), cancel)
+                : choose(parsed)(api, session.Context, Read(parsed), cancel),
             describeFailure,
             cancel));
         return command;
@@ -101,6 +112,12 @@ internal static class ListCommand
                 field, jsonValues?.GetValueOrDefault(field) is { } value ? value(row) : OrNull(columns[field](row))))))]);
             await context.Out.WriteAsync(OutputOption.Format(json => list.WriteTo(json)).AsMemory(), cancel);
             return ExitCode.Success;
+        }
+
+        bool isForPeople = context.OutTerminal is not null && request is { HasDefaultFields: true, HasNoLegend: false };
+        if (isForPeople && request.TerminalColumn is var (extra, after) && rows.Any(row => columns[extra](row) != "-"))
+        {
+            chosen = [.. chosen.SelectMany(field => field == after ? (string[])[field, extra] : [field])];
         }
 
         var table = ImmutableArray.CreateBuilder<IReadOnlyList<string>>();

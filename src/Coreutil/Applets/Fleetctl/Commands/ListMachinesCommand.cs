@@ -36,6 +36,7 @@ internal static class ListMachinesCommand
         }
 
         rows = rows.Select(row => row with { IsDrained = absences.Drained.Contains(row.Machine.Id) });
+        request = request with { TerminalColumn = ("host", "ip") };
         return await ListCommand.PrintAsync(context, request, Columns(request.IsFull), rows, cancel, JsonValues());
     }
 
@@ -49,6 +50,7 @@ internal static class ListMachinesCommand
         ["metadata"] = row => ListCommand.OrDash(string.Join(',', row.Machine.Metadata.Select(pair => $"{pair.Key}={pair.Value}"))),
         ["lastseen"] = row => row.LastSeen,
         ["drained"] = row => row.IsDrained ? "yes" : "no",
+        ["host"] = row => ListCommand.OrDash(row.Machine.Name),
     };
 
     /// <summary>The word stands in the column lastseen, so that the list keeps its columns for scripts.</summary>
@@ -57,7 +59,7 @@ internal static class ListMachinesCommand
         var away = (overview?.Machines ?? []).Where(machine => machine.State == MachineRow.Away).Select(machine =>
         {
             var listed = rows.FirstOrDefault(row => row.Machine.Id == machine.Id)?.Machine;
-            return new Row(listed ?? MachineLegend.EntryOf(new(machine.Id, machine.Ip, machine.LastSeen)), MachineRow.Away);
+            return new Row(listed ?? MachineLegend.EntryOf(new(machine.Id, machine.Ip, machine.LastSeen, machine.Name)), MachineRow.Away);
         });
         return away.UnionBy(rows, row => row.Machine.Id, StringComparer.Ordinal);
     }

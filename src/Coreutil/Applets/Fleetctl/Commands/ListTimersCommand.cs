@@ -29,6 +29,7 @@ internal static class ListTimersCommand
             ["activates"] = timer => timer.Activates!,
             ["code"] = timer => ListCommand.OrDash($"{timer.Last?.ExitCode}"),
             ["note"] = timer => ListCommand.OrDash(timer.Last?.Note),
+            ["host"] = timer => MachineLegend.HostOf(timer.Machine, machines),
         };
         var values = new Dictionary<string, Func<RunReport, JsonNode?>>
         {
@@ -37,6 +38,7 @@ internal static class ListTimersCommand
             ["skipped"] = timer => timer.Once ? timer.Skipped : null,
             ["code"] = timer => timer.Last?.ExitCode,
         };
+        request = request with { TerminalColumn = ("host", "machine") };
         return await ListCommand.PrintAsync(context, request, columns, timers, cancel, values);
     }
 

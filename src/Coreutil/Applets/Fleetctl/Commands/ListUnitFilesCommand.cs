@@ -22,6 +22,7 @@ internal static class ListUnitFilesCommand
 
             var units = await api.ListUnitsAsync(cancel);
             var machines = await api.ListMachinesAsync(cancel);
+            request = request with { TerminalColumn = ("host", "target") };
             return await ListCommand.PrintAsync(context, request, Columns(machines, request.IsFull), units, cancel, JsonValues());
         });
 
@@ -35,6 +36,7 @@ internal static class ListUnitFilesCommand
         ["tmachine"] = unit => MachineOf(unit, machines, isFull),
         ["desc"] = unit => ListCommand.OrDash(unit.File.Values("Unit", "Description").FirstOrDefault()),
         ["global"] = unit => UnitWaiter.IsGlobal(unit) ? "true" : "false",
+        ["host"] = unit => MachineLegend.HostOf(unit.MachineId, machines),
     };
 
     private static Dictionary<string, Func<UnitEntry, JsonNode?>> JsonValues() => new()

@@ -31,15 +31,20 @@ internal static class ListUnitsCommand
         // Read the states first. If a machine vanishes between the two requests, its states disappear too.
         var states = await api.ListStatesAsync(cancel);
         var machines = await api.ListMachinesAsync(cancel);
-        var absences = await api.FindAbsencesAsync(cancel) ?? new([], []);
-        var rows = Rows(states, machines, absences);
+        var reported = await api.FindAbsencesAsync(cancel);
+        var absences = reported ?? new([], []);
+        var known = machines.AddRange(absences.Machines.Select(MachineLegend.EntryOf));
+
+        // The states of a forgotten machine stay in the registry for a while. Upstream fleetd does not tell which machines are lost.
+        var ids = known.Select(machine => machine.Id).ToHashSet(StringComparer.Ordinal);
+        var rows = Rows([.. states.Where(state => reported is null || ids.Contains(state.MachineId))], machines, absences);
         string hidden = Count(rows);
         if (!request.IsAll && hidden.Length > 0)
         {
             await context.Error.WriteLineAsync($"{hidden}: see 'fleetctl list-units --all'".AsMemory(), cancel);
         }
 
-        var known = machines.AddRange(absences.Machines.Select(MachineLegend.EntryOf));
+        request = request with { TerminalColumn = ("host", "machine") };
         return await ListCommand.PrintAsync(context, request, Columns(known, request.IsFull), rows.Where(row => request.IsAll || row.Reason.Length == 0), cancel, JsonValues());
     }
 
@@ -71,6 +76,7 @@ internal static class ListUnitsCommand
         ["health"] = row => !row.State.Activity.IsUp() ? "-" : row.State.Trouble ?? "healthy",
         ["hash"] = row => ListCommand.OrDash(isFull || row.State.Hash.Length <= 7 ? row.State.Hash : row.State.Hash[..7]),
         ["reason"] = row => ListCommand.OrDash(row.Reason.ReplaceLineEndings(" ")),
+        ["host"] = row => MachineLegend.HostOf(row.State.MachineId, machines),
     };
 
     private static Dictionary<string, Func<Row, JsonNode?>> JsonValues() => new()

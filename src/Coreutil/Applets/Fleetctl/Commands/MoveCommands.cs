@@ -54,7 +54,7 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
 
     private async Task<int> DrainAsync(string[] words, bool isDryRun, StopLimits limits)
     {
-        string[] ids = await FindMachinesAsync(words);
+        string[] ids = await FindMachinesAsync(words, machine => machine.Presence == Presence.Present);
         foreach (string id in isDryRun ? [] : ids)
         {
             await api.Operations.DrainAsync(id, limits, cancel);
@@ -101,7 +101,7 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
 
     private async Task<int> UndrainAsync(string[] words)
     {
-        foreach (string id in await FindMachinesAsync(words))
+        foreach (string id in await FindMachinesAsync(words, machine => machine.IsDrained))
         {
             await api.Operations.UndrainAsync(id, cancel);
             await context.Out.WriteLineAsync($"Undrained {Legend(id)}");
@@ -131,16 +131,19 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
     private MoveRun Follow(StopLimits limits) => new(api, context, machines, limits, cancel);
 
     /// <summary>A drained machine may be switched off.</summary>
-    private async Task<string[]> FindMachinesAsync(string[] words)
+    private async Task<string[]> FindMachinesAsync(string[] words, Func<KnownMachine, bool> isPreferred)
     {
-        var report = await api.Operations.PlanMovesAsync([], most: 0, StopLimits.Default.MaxUnavailable, cancel);
-        string[] known = [.. machines.Select(machine => machine.Id).Union(report.Drained)];
-        return words.Length == 0 ? throw new FleetApiException("no machine given: see 'fleetctl list-machines'") : [.. words.Select(Find).Distinct()];
+        var known = MachineDirectory.Of(machines, await api.FindAbsencesAsync(cancel));
+        return words.Length == 0
+            ? throw new FleetApiException("no machine given: see 'fleetctl list-machines'")
+            : [.. words.Select(word => IdOf(known.Find(word, isPreferred))).Distinct()];
 
-        string Find(string word) => MachineLegend.Find(word, known).Union(machines.Where(machine => machine.PrimaryIp == word).Select(machine => machine.Id)).ToArray() switch
+        static string IdOf(MachineMatch found) => found.Machine switch
         {
-            [var id] => id,
-            var found => throw new FleetApiException($"{(found.Length == 0 ? "no" : "more than one")} machine has the ID or address {word}: see 'fleetctl list-machines --full'"),
+            null => throw new FleetApiException(found.Refusal!),
+            { Presence: not Presence.Present, IsDrained: false } => throw new FleetApiException(
+                $"the machine {found.Text} is neither up nor drained: see 'fleetctl list-machines --all'"),
+            var machine => machine.Id,
         };
     }
 

@@ -27,9 +27,13 @@ internal static class RollbackCommand
     /// <summary>Returns the units of a deployment that a word selects: its number, a unit, a template with or without "@", or a pattern.</summary>
     internal static DeployStep[] Select(Deployment deployment, string? word) =>
     [
-        .. deployment.Plan.Steps.Where(step => step.Machine is null && (word is null || word == $"{deployment.Number}" || word == UnitName.Prefix(step.Unit)
-            || UnitName.Mangle(word) == Instance.ServiceOf(step.Unit) || UnitPatterns.IsMatch(word, step.Unit))),
+        .. deployment.Plan.Steps.Where(step => step.Machine is null
+            && (word is null || word == $"{deployment.Number}" || Means(word, step.Unit))),
     ];
+
+    /// <summary>True if the word is the unit, its template, the part before the @, or a pattern that fits.</summary>
+    internal static bool Means(string word, string unit) =>
+        word == UnitName.Prefix(unit) || UnitName.Mangle(word) == Instance.ServiceOf(unit) || UnitPatterns.IsMatch(word, unit);
 
     private static async Task<int> RunAsync(IFleetApi api, AppletContext context, string[] words, DeployRequest request, CancellationToken cancel)
     {

@@ -32,7 +32,7 @@ internal static class SshCommand
 
     private static async Task<int> RunAsync(FleetctlConnection connection, AppletContext context, Request request, CancellationToken cancel)
     {
-        var (address, refusal) = await FindAddressAsync(connection.Api, request, cancel);
+        var (address, refusal) = await FindAddressAsync(connection.Api, request, context.Error, cancel);
         if (refusal is not null)
         {
             await context.Error.WriteLineAsync(refusal.AsMemory(), cancel);
@@ -45,7 +45,8 @@ internal static class SshCommand
         return await connection.Ssh.RunAsync(host, port, request.IsForwardingAgent, command, cancel);
     }
 
-    internal static async Task<(string Address, string? Refusal)> FindAddressAsync(IFleetApi api, Request request, CancellationToken cancel)
+    internal static async Task<(string Address, string? Refusal)> FindAddressAsync(
+        IFleetApi api, Request request, TextWriter warnings, CancellationToken cancel)
     {
         if (request is { Machine: not null, Unit: not null })
         {
@@ -59,26 +60,28 @@ internal static class SshCommand
 
         string target = request.Machine ?? request.Unit ?? request.Words[0];
         var machines = await api.ListMachinesAsync(cancel);
-        MachineEntry[] byId = request.Unit is null ? [.. machines.Where(machine => machine.Id.StartsWith(target, StringComparison.Ordinal))] : [];
+        var named = request.Unit is null ? MachineDirectory.Of(machines, absences: null).Find(target) : new(target, []);
+        bool isById = named.Machine?.Id.StartsWith(target, StringComparison.Ordinal) == true;
         UnitEntry[] units = request.Machine is null ? await FindUnitsAsync(api, target, cancel) : [];
-        if (units.Length > 1)
+        if (units.Length > 1 && named.Machine is null)
         {
             return ("", $"Unable to proceed: more than one unit begins with `{target}`: {string.Join(", ", units.Select(found => found.Name))}");
         }
 
-        var unit = units.FirstOrDefault();
+        var unit = units is [var only] ? only : null;
         bool isUnit = unit is not null && !UnitWaiter.IsGlobal(unit) && unit.MachineId is not null;
-        if (byId.Length == 1 && isUnit)
+        if (isById && isUnit)
         {
             return ("", $"Unable to proceed: ambiguous argument, both machine and unit found for `{target}`.\nPlease use flag `-m` or `-u` to refine the search");
         }
 
         string? refusal = request switch
         {
-            { Machine: not null } when byId.Length != 1 => byId.Length == 0 ? "machine does not exist" : "found more than one machine",
+            _ when named.Candidates.Length > 1 && unit is null => $"found more than one machine: {named.DescribeCandidates()}",
+            { Machine: not null } when named.Machine is null => "machine does not exist",
             { Unit: not null } when unit is null => "unit does not exist",
             { Unit: not null } when UnitWaiter.IsGlobal(unit) => "global units unsupported",
-            _ when byId.Length != 1 && unit is null => "could not find matching unit or machine",
+            _ when named.Machine is null && unit is null => "could not find matching unit or machine",
             _ => null,
         };
         if (refusal is not null)
@@ -86,7 +89,14 @@ internal static class SshCommand
             return ("", $"Unable to proceed: {refusal}");
         }
 
-        string? address = byId.Length == 1 ? byId[0].PrimaryIp : machines.FirstOrDefault(machine => machine.Id == unit?.MachineId)?.PrimaryIp;
+        // A unit wins over a host of the same name, because scripts for upstream fleetctl can only mean the unit.
+        string? id = isUnit ? unit?.MachineId : named.Machine?.Id;
+        if (named.Machine is { } host && host.Id != id)
+        {
+            await warnings.WriteLineAsync($"Using the machine of {unit?.Name}. For the host {target}, use -m.".AsMemory(), cancel);
+        }
+
+        string? address = machines.FirstOrDefault(machine => machine.Id == id)?.PrimaryIp;
         return string.IsNullOrEmpty(address) ? ("", "Could not determine address of machine.") : (address, null);
     }
 

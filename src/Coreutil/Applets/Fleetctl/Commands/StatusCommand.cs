@@ -49,10 +49,17 @@ internal static class StatusCommand
         IFleetApi api, AppletContext context, Request request, Func<string, ImmutableArray<string>, CancellationToken, Task<int>> runOn, CancellationToken cancel)
     {
         bool isFirst = true;
+        var asked = await MachineFilter.ReadAsync(api, request.Machine, cancel);
         foreach (string name in (await UnitPatterns.ExpandAsync(api, request.Units, cancel)).Select(UnitName.Mangle))
         {
             var unit = await api.FindUnitAsync(name, cancel);
-            var machines = unit is null ? [] : await MachineCommands.FindAsync(api, unit, request.Machine, cancel);
+            var machines = unit is null ? [] : await MachineCommands.FindAsync(api, unit, asked, cancel);
+            if (unit is not null && machines.IsEmpty && asked.Unknown is { } unknown)
+            {
+                await context.Error.WriteLineAsync($"Error retrieving unit status: {unknown}".AsMemory(), cancel);
+                return ExitCode.Failure;
+            }
+
             if (unit is null || machines.IsEmpty || (!UnitWaiter.IsGlobal(unit) && unit.CurrentState is null or "inactive"))
             {
                 string why = unit is null ? "does not exist" : "does not appear to be loaded";

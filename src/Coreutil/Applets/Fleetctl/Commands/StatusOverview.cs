@@ -61,24 +61,39 @@ internal sealed partial class StatusOverview
         var members = etcd.Members.Where(member => member.Detail.Length > 0)
             .Select(member => (string[])[member.Id, member.Name, member.Address, member.State, member.Detail]);
         var counts = overview.Counts.Where(count => count.Value > 0 || count.Key is "wanted" or UnitRow.Running or UnitRow.Pending or UnitRow.Restarting);
+        bool hasHosts = terminal is not null && overview.Machines.Any(machine => machine.Name.Length > 0);
+        var names = hasHosts ? UniqueNames(overview) : [];
         var machines = overview.Machines.OrderBy(machine => machine.State == MachineRow.Up).ThenBy(machine => machine.Running >= machine.Wanted).Select(machine => (string[])
         [
-            machine.Id, machine.Ip, machine.State, $"{machine.Running}/{machine.Wanted}", LastSeenOf(machine),
+            machine.Id, machine.Ip, .. hasHosts ? (string[])[machine.Name] : [],
+            machine.State, $"{machine.Running}/{machine.Wanted}", LastSeenOf(machine),
         ]);
         var units = overview.Units.Where(unit => unit is not ({ State: UnitRow.Running, Restarts: 0 } or { State: UnitRow.Stopped }))
             .OrderBy(unit => unit.State is UnitRow.Running or UnitRow.Inactive)
             .ThenBy(unit => unit.State is not (UnitRow.Failed or UnitRow.Lost))
-            .Select(unit => (string[])[unit.Name, unit.Machine, unit.State, $"{unit.Restarts}", DetailOf(unit)]);
-        var events = overview.Events.Take(LongestTable).Reverse().Select(happened => (string[])[ListMachinesCommand.TimeText(happened.Time), happened.Unit, happened.Machine, happened.Text]);
+            .Select(unit => (string[])[unit.Name, NameOf(unit.Machine), unit.State, $"{unit.Restarts}", DetailOf(unit)]);
+        var events = overview.Events.Take(LongestTable).Reverse().Select(happened => (string[])
+        [
+            ListMachinesCommand.TimeText(happened.Time), happened.Unit, NameOf(happened.Machine),
+            happened.By.Length > 0 ? $"{happened.Text} by {happened.By}" : happened.Text,
+        ]);
         return $"Machines: {CountMachines(overview)}\nUnits: {string.Join(", ", counts.Select(count => $"{count.Value} {count.Key}"))}\n"
             + (overview.Deployment is { Length: > 0 } last ? $"Last deployment: {Cell(last)}\n" : "")
             + string.Concat((overview.HaltedDrains ?? []).Select(drain => Cell($"Halted drain of {drain.Machine}: {drain.Reason}") + "\n"))
             + $"etcd: {PlainText.Of(etcd.Summary)}\n"
             + Table(["MEMBER", "NAME", "ADDRESS", "STATE", "DETAIL"], [.. members], terminal)
-            + Table(["MACHINE", "IP", "STATE", "RUNNING", "LASTSEEN"], [.. machines], terminal)
+            + Table(["MACHINE", "IP", .. hasHosts ? (string[])["HOST"] : [], "STATE", "RUNNING", "LASTSEEN"], [.. machines], terminal)
             + Table(["UNIT", "MACHINE", "STATE", "RESTARTS", "DETAIL"], [.. units], terminal)
             + Table(["TIME", "UNIT", "MACHINE", "EVENT"], [.. events], terminal);
+
+        string NameOf(string id) => names.GetValueOrDefault(id, id);
     }
+
+    /// <summary>Returns the host names by machine ID. A name that several machines share cannot stand for one of them.</summary>
+    private static Dictionary<string, string> UniqueNames(ClusterOverview overview) => overview.Machines
+        .GroupBy(machine => machine.Name, StringComparer.OrdinalIgnoreCase)
+        .Where(same => same.Key.Length > 0 && same.Count() == 1)
+        .ToDictionary(same => same.First().Id, same => same.Key, StringComparer.Ordinal);
 
     private static string CountMachines(ClusterOverview overview)
     {

@@ -67,12 +67,15 @@ internal static class WhyCommand
     private static string Write(PlacementReport report, IReadOnlyCollection<MachineEntry> machines, Terminal? terminal)
     {
         string summary = $"{report.UnitName}: {report.Summary}\n{(report.Stop is null ? "" : $"{report.Stop}\n")}";
+        bool hasHosts = terminal is not null && machines.Any(machine => machine.Name.Length > 0);
+        string[] sizes = report.Machines.Any(machine => machine.Use is not null) ? ["RESERVED", "MEMORYMAX", "CPUQUOTA"] : [];
         string[][] rows =
         [
-            ["MACHINE", "UNITS", .. report.Machines.Any(machine => machine.Use is not null) ? (string[])["RESERVED", "MEMORYMAX", "CPUQUOTA"] : [], "REASON"],
+            ["MACHINE", .. hasHosts ? (string[])["HOST"] : [], "UNITS", .. sizes, "REASON"],
             .. report.Machines.Select(machine => (string[])
             [
                 MachineLegend.Of(machine.MachineId, machines, isFull: false),
+                .. hasHosts ? (string[])[MachineLegend.HostOf(machine.MachineId, machines)] : [],
                 machine.Units.ToString(System.Globalization.CultureInfo.InvariantCulture),
                 .. machine.Use is { } use ? Numbers(use) : [],
                 machine.Obstacle ?? (machine.MachineId == report.MachineId ? "it is here" : "fits"),

@@ -1,0 +1,158 @@
+using System.Net;
+using System.Net.Http.Json;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Coreutil.Fleet;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Api.Client;
+using Coreutil.Fleet.Api.Server;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Settings;
+using Coreutil.Tests.Applets.Fleetctl;
+using Coreutil.Tests.Etcd.Client;
+using Coreutil.Tests.Fleet.Registry;
+using Coreutil.Tests.Shared;
+
+namespace Coreutil.Tests.Fleet.Api.Server;
+
+// docs/overview.md, "Who changed what", with a whole fleetd and whole command lines.
+public sealed class CallerTests : IAsyncLifetime
+{
+    private readonly FakeMachine _machine = new();
+    private readonly string _directory = Directory.CreateTempSubdirectory("caller").FullName;
+    private readonly Uri _plain = new($"http://127.0.0.1:{FreePorts.Next()}");
+    private readonly Uri _secure = new($"https://127.0.0.1:{FreePorts.Next()}");
+    private LoopbackServer? _store;
+    private FleetDaemon? _daemon;
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    private string Socket => $"unix://{_directory}/fleet.sock";
+
+    private string Pair => $"{_directory}/pair.pem";
+
+    public async ValueTask InitializeAsync()
+    {
+        _store = await FakeKeysServer.StartAsync(_machine.Keys);
+        await File.WriteAllTextAsync($"{_directory}/secret.key", "a key that protects nothing but this test", Cancel);
+        await File.WriteAllTextAsync($"{_directory}/a.service", "[Service]\nExecStart=/bin/a\n", Cancel);
+        await File.WriteAllTextAsync(Pair, MakePair("CN=root@n1"), Cancel);
+        var config = new FleetConfig
+        {
+            EtcdServers = [_store.Url],
+            EtcdRequestTimeout = TimeSpan.FromSeconds(10),
+            MachineId = FakeMachine.Id,
+            PublicIp = "127.0.0.1",
+            StateDirectory = _directory,
+            Listen = [new(Socket), new($"{_plain}?insecure=true"), _secure],
+            TlsCertFile = Pair,
+            TlsKeyFile = Pair,
+            TlsClientCaFile = Pair,
+            SecretKeyFile = $"{_directory}/secret.key",
+            CredentialsDirectory = $"{_directory}/credentials",
+            DockerEndpoint = new($"unix://{_directory}/docker.sock"),
+        };
+        _daemon = await FleetDaemon.StartAsync(
+            config, _machine.Manager, _ => Task.CompletedTask, _machine.Log, TimeProvider.System, Cancel);
+        await Eventually.IsTrueAsync(() => _machine.Keys[_machine.Layout.Assignment(FakeMachine.Id)] is not null, "no engine leads");
+        await UntilAsync("list-machines", "127.0.0.1");
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _daemon!.DisposeAsync();
+        await _store!.DisposeAsync();
+        await _machine.DisposeAsync();
+        Directory.Delete(_directory, recursive: true);
+    }
+
+    [Fact]
+    public async Task Each_command_that_changes_something_is_listed_with_its_user()
+    {
+        string host = Dns.GetHostName();
+        await _machine.Registry.WriteNotesAsync("m9", "http://192.0.2.9", Cancel);
+        await RunAsync($"drain --dry-run {host}", $"drain {host}", "undrain 127.0.0.1", "forget-machine m9");
+        await RunAsync($"secret set one {Pair}", $"secret set one {Pair}", "secret rm one", $"start {_directory}/a.service");
+        await File.WriteAllTextAsync($"{_directory}/a.service", "[Service]\nExecStart=/bin/b\n", Cancel);
+        await RunAsync("restart a", "stop a", $"deploy --dry-run {_directory}/a.service", $"deploy --wait 0s {_directory}/a.service");
+        await RunAsync("rollback --wait 0s", "unload a", "load a", "destroy a");
+
+        string listed = await UntilAsync("history --changes -o json --fields change,unit,host", "destroy");
+
+        string[] ofMachines = [$"drain,,{host}", $"undrain,,{host}", "forget-machine,,", "secret set one,,", "secret rm one,,"];
+        string[] ofUnit = ["submit", "start", "restart", "stop", "deploy 1", "rollback 1 (deployment 2)", "unload", "load", "destroy"];
+        var rows = System.Text.Json.Nodes.JsonNode.Parse(listed)!.AsArray().Select(row => $"{row!["change"]},{row["unit"]},{row["host"]}");
+        Assert.Equal([.. ofMachines, .. ofUnit.Select(what => $"{what},a.service,{(what == "restart" ? host : "")}")], rows);
+        string user = (await UntilAsync("history --no-legend --fields by 1", "@")).TrimEnd();
+        Assert.EndsWith($"@{host}", user, StringComparison.Ordinal);
+        Assert.Equal(string.Concat(ofUnit.Select(_ => $"{user}\n")), await UntilAsync("history --changes --no-legend --fields by a", "@"));
+        Assert.Equal(1, _machine.Log.Count($"Change by {user}: stop Unit(a.service)"));
+    }
+
+    [Fact]
+    public async Task A_client_on_the_network_is_its_certificate_or_its_address_whatever_it_claims()
+    {
+        using var certified = new FleetApiClient(_secure, new() { CaFile = Pair, CertFile = Pair, KeyFile = Pair });
+        using var plain = new HttpClient { DefaultRequestHeaders = { { "X-Forwarded-For", "192.0.2.1" }, { "From", "ann@n1" } } };
+        using var patch = JsonContent.Create(new[] { new { op = "add", path = "/m1/metadata/zone", value = "a\nb", by = "ann@n1" } });
+
+        await certified.DrainAsync(FakeMachine.Id, StopLimits.Default, Cancel);
+        await Assert.ThrowsAsync<FleetApiException>(() => certified.DrainAsync("m7", StopLimits.Default, Cancel));
+        (await plain.PatchAsync(new Uri(_plain, "/fleet/v1/machines"), patch, Cancel)).EnsureSuccessStatusCode().Dispose();
+
+        Assert.Equal(
+            """[{"by":"cert:root@n1","change":"drain"},{"by":"127.0.0.1","change":"metadata zone=a?b"}]""" + "\n",
+            await UntilAsync("history --changes -o json --fields by,change", "metadata"));
+    }
+
+    private static string MakePair(string subject)
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest(subject, key, HashAlgorithmName.SHA256);
+        var names = new SubjectAlternativeNameBuilder();
+        names.AddIpAddress(IPAddress.Loopback);
+        request.CertificateExtensions.Add(names.Build());
+        using var made = request.CreateSelfSigned(DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch.AddYears(100));
+        return $"{made.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}\n";
+    }
+
+    private async Task RunAsync(params string[] commands)
+    {
+        foreach (string command in commands)
+        {
+            var (code, screen) = await FleetctlAsync(command);
+            Assert.True(code == 0, $"{command}: {screen.Error}");
+        }
+    }
+
+    private async Task<string> UntilAsync(string command, string expected)
+    {
+        Screen screen = new();
+        for (int attempt = 0; attempt < 600 && !screen.Output.Contains(expected, StringComparison.Ordinal); attempt++)
+        {
+            await Task.Delay(attempt == 0 ? 0 : 50, Cancel);
+            (_, screen) = await FleetctlAsync(command);
+        }
+
+        Assert.True(screen.Output.Contains(expected, StringComparison.Ordinal), $"{command}: {screen.Output}{screen.Error}");
+        return screen.Output;
+    }
+
+    private async Task<(int Code, Screen Screen)> FleetctlAsync(string command)
+    {
+        var screen = new Screen();
+        var context = screen.Context with { Time = TimeProvider.System };
+        string[] words = ["fleetctl", $"--endpoint={Socket}", .. command.Split(' ')];
+        return (await Multicall.RunAsync(AppletTable.All, context, words, Cancel).Soon(), screen);
+    }
+}
+
+public sealed class CallerNameTests
+{
+    [Theory]
+    [InlineData(0u, 1000u, 1000u)]
+    [InlineData(0u, uint.MaxValue, 0u)]
+    [InlineData(1001u, 1000u, 1001u)]
+    public void The_login_user_counts_only_for_root(uint user, uint loginUser, uint person) =>
+        Assert.Equal(person, CallerName.ChoosePerson(user, loginUser));
+}
