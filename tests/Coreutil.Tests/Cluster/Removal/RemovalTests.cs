@@ -5,7 +5,9 @@ using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Supplies;
+using Coreutil.Tests.Applets.Fleetd;
 using Coreutil.Units.Files;
+
 using static Coreutil.Tests.Cluster.TestNodes;
 
 namespace Coreutil.Tests.Cluster.Removal;
@@ -149,7 +151,10 @@ public sealed class RemovalTests : IAsyncDisposable
         Assert.Equal(["a", "b"], (await store.Members!.ListAsync(Cancel)).Select(member => member.Name).Order());
 
         // The dead machine returns, learns of its removal, and ends.
-        Assert.Equal(0, await NodeCommand.RunAsync(Context(TextWriter.Null, TextWriter.Null), dead, Cancel).Soon());
+        await using var unitd = new MemoryUnitd(Path.Combine(dead.DataDirectory, "unitd"));
+        var log = new SharedText();
+        await NodeCommand.RunAsync(Context(TextWriter.Null, log), dead, Cancel).Soon();
+        Assert.Contains("removed from the cluster", log.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
