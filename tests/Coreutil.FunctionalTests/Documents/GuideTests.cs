@@ -12,7 +12,7 @@ public sealed class GuideTests
 
     [Fact]
     public Task One_machine_grows_to_three_and_is_operated() =>
-        FollowAsync(3, _ => Task.CompletedTask, "docs/first-steps.md", "docs/cluster.md", "docs/operation.md", "docs/troubleshooting.md");
+        FollowAsync(4, _ => Task.CompletedTask, "docs/first-steps.md", "docs/cluster.md", "docs/operation.md", "docs/troubleshooting.md");
 
     [Fact]
     public Task Every_way_of_installation_works() => FollowAsync(3, async network =>
@@ -21,11 +21,8 @@ public sealed class GuideTests
     }, "docs/install.md");
 
     [Fact]
-    public Task The_keys_of_fleet_are_protected() => FollowAsync(2, async network =>
-    {
-        await network["n1"].ShellAsync($"useradd -m ann && {SetUp}");
-        await network["n2"].ShellAsync("/root/release/install.sh /root/release");
-    }, "docs/security.md");
+    public Task The_keys_of_fleet_are_protected() =>
+        FollowAsync(1, network => network["n1"].ShellAsync($"useradd -m ann && {SetUp}"), "docs/security.md");
 
     [Fact]
     public Task Keys_templates_and_programs_migrate() => FollowAsync(1, async network =>
