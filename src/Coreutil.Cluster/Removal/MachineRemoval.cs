@@ -19,6 +19,7 @@ public sealed class MachineRemoval(
 {
     /// <summary>Longer than the usual <c>agent_ttl</c>, and than the usual time that systemd gives a unit to stop.</summary>
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan _longestElection = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan _longestDial = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(200);
 
@@ -40,7 +41,7 @@ public sealed class MachineRemoval(
         }
 
         report($"{machine.Label} does not answer: waiting until its registration expires");
-        await UntilAsync("the registration expires", async () => await ReadBeatAsync(machine, cancel) != beat, cancel);
+        await UntilAsync("the registration expires", async () => await ReadBeatAsync(machine, cancel) != beat, _patience, cancel);
         return await ReadBeatAsync(machine, cancel) is not null;
     }
 
@@ -150,7 +151,7 @@ public sealed class MachineRemoval(
     private async Task RemoveMemberAsync(Member member, CancellationToken cancel)
     {
         string failure = "";
-        if (!await UntilAsync("etcd has removed the member", TryRemoveAsync, cancel))
+        if (!await UntilAsync("etcd has removed the member", TryRemoveAsync, _longestElection, cancel))
         {
             throw new JoinException($"etcd has not removed member {member.IdText} ({failure}): run this command again");
         }
@@ -196,13 +197,13 @@ public sealed class MachineRemoval(
 
     /// <summary>Asks fleetd, because it refuses to forget a machine that it still lists.</summary>
     private Task<bool> UntilGoneAsync(ListedMachine machine, CancellationToken cancel) => UntilAsync(
-        $"{machine.Label} has left", async () => (await fleet.ListMachinesAsync(cancel)).All(other => other.Id != machine.Id), cancel);
+        $"{machine.Label} has left", async () => (await fleet.ListMachinesAsync(cancel)).All(other => other.Id != machine.Id), _patience, cancel);
 
     /// <summary>Returns false if the time is over.</summary>
-    private async Task<bool> UntilAsync(string goal, Func<Task<bool>> isReached, CancellationToken cancel)
+    private async Task<bool> UntilAsync(string goal, Func<Task<bool>> isReached, TimeSpan limit, CancellationToken cancel)
     {
         using var step = progress?.Begin(() => PlainText.Of($"Waiting until {goal}"));
-        for (long begun = time.GetTimestamp(); time.GetElapsedTime(begun) < _patience; await Task.Delay(_pause, time, cancel))
+        for (long begun = time.GetTimestamp(); time.GetElapsedTime(begun) < limit; await Task.Delay(_pause, time, cancel))
         {
             try
             {
@@ -211,7 +212,7 @@ public sealed class MachineRemoval(
                     return true;
                 }
             }
-            catch (FleetApiException) when (time.GetElapsedTime(begun) < _patience / 2)
+            catch (FleetApiException) when (time.GetElapsedTime(begun) < limit / 2)
             {
                 // fleetd refuses requests while etcd elects a leader.
             }

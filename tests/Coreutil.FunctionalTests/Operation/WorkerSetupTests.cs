@@ -31,6 +31,7 @@ public sealed class WorkerSetupTests(ITestOutputHelper output)
         await CheckClosedPortsAsync(first, worker);
 
         await dying.CrashAsync();
+        await first.UntilAsync("! etcdctl --strict cluster-health");
         await RefuseAsync(first, "coreutil setup remove n2", "etcd would stop without n2 (10.0.0.2)");
         await TimeAsync("removal of a member that has just died", () => first.ShellAsync("coreutil setup remove 10.0.0.3"));
         string said = "";

@@ -57,6 +57,9 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
         if (drains && await removal.IsAliveAsync(machine, cancel))
         {
             await DrainAsync(fleet, machine);
+
+            // A drain takes time, and can be undone. Another member may have failed meanwhile.
+            RemovalPlan.Make(await ClusterFacts.ReadAsync(store, place.Applet, cancel), machine.Id, store.Own, isForced, place.Applet);
             await removal.DismissAsync(machine, cancel);
         }
         else if (machine.Host is not { State: not HostState.Present })
