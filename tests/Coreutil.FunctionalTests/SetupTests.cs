@@ -101,6 +101,8 @@ public sealed class SetupTests
 
         await RefuseWithoutChangeAsync("runuser -u ann -- coreutil setup", "only root can set up a machine");
         await RefuseWithoutChangeAsync("flock /run/coreutil-setup.lock coreutil setup", "another 'coreutil setup' runs");
+        await RefuseWithoutChangeAsync("coreutil setup --metrics 10.0.0.77:9101", "choose an address of this machine and a free port");
+        await RefuseWithoutChangeAsync("coreutil setup --etcd-user a --etcd-password-file /etc/hostname", "set up with --etcd URLS");
         await RefuseWithoutChangeAsync("coreutil setup invite", "this machine is not set up yet: run 'coreutil setup' first");
         await RefuseWithoutChangeAsync($"NODE_TOKEN={new string('a', 96)} coreutil setup --join 10.0.0.9:2381", "10.0.0.9");
         await host.ShellAsync("printf '[Service]\\nExecStart=/usr/bin/etcd\\n' >/usr/lib/systemd/system/etcd.service");

@@ -86,7 +86,14 @@ public sealed class MachineRemoval(
     /// <exception cref="JoinException">The machine still writes to the store.</exception>
     public async Task ForgetAsync(ListedMachine machine, CancellationToken cancel)
     {
-        if (!await UntilGoneAsync(machine, cancel))
+        ulong? beat = await ReadBeatAsync(machine, cancel);
+        if (!await UntilGoneAsync(machine, cancel) && await ReadBeatAsync(machine, cancel) == beat)
+        {
+            // The machine has chosen the time to live of its registration, and must not stay listed by that.
+            await TryDeleteAsync(store.Paths.MachineObject(machine.Id), cancel);
+        }
+
+        if (await ReadBeatAsync(machine, cancel) is not null || !await UntilGoneAsync(machine, cancel))
         {
             throw new JoinException(
                 $"{machine.Label} still sends heartbeats, so it has credentials for etcd: stop its fleetd or change them, "

@@ -1,5 +1,8 @@
+using System.Net;
+using System.Net.Sockets;
 using Coreutil.CloudInit;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Cluster.Setup;
 
@@ -49,6 +52,23 @@ public static class Requirements
         File.Exists(LocalMachine.MachineIdFile) && File.ReadAllText(LocalMachine.MachineIdFile).Trim() is { Length: > 0 } id
             ? id
             : throw new SetupException($"{LocalMachine.MachineIdFile} has no ID: run systemd-machine-id-setup");
+
+    /// <summary>fleetd would not start with an address that it cannot open, and the machine would drop out of the cluster.</summary>
+    /// <param name="present">The address that fleetd may have open now.</param>
+    /// <exception cref="SetupException">The address cannot be opened.</exception>
+    public static void CheckMetrics(IPEndPoint wanted, string? present)
+    {
+        bool isOwnPort = MetricsAddress.TryParse(present ?? "", out var open, out _) && open.Port == wanted.Port;
+        try
+        {
+            using var trial = new TcpListener(wanted.Address, isOwnPort ? 0 : wanted.Port);
+            trial.Start();
+        }
+        catch (SocketException refused)
+        {
+            throw new SetupException($"--metrics {wanted}: {refused.Message}; choose an address of this machine and a free port", refused);
+        }
+    }
 
     public static string? FindUnit(string name) => _unitDirectories.Select(directory => Path.Combine(directory, name)).FirstOrDefault(File.Exists);
 

@@ -24,6 +24,8 @@ public sealed record SetupResult(IPAddress Address, bool RunsConfd)
 /// <param name="progress">Shows the running step on a terminal.</param>
 public sealed class SetupSteps(string executable, Action<string> report, ProgressLine? progress, TimeProvider time)
 {
+    private const string MetricsVariable = "FLEET_METRICS_LISTEN";
+
     private static readonly ImmutableSortedDictionary<string, string> _noVariables = ImmutableSortedDictionary<string, string>.Empty;
 
     private readonly ClusterDirectory _cluster = new(InstalledServices.ClusterDirectory);
@@ -46,6 +48,12 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         if (IPAddress.IsLoopback(member.Address) || !LocalAddress.All().Contains(member.Address))
         {
             report($"warning: other machines may not reach this one at {member.Address}; --address chooses another address");
+        }
+
+        if (choices.Metrics is { Length: > 0 } metrics)
+        {
+            string? present = VariableLines.Get(VariableLines.Read(InstalledServices.FleetVariables), MetricsVariable);
+            Requirements.CheckMetrics(IPEndPoint.Parse(metrics), present);
         }
 
         var addresses = AddressVariables(member.Address, _cluster.Address);
@@ -119,7 +127,7 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         }
 
         SetFleetVariable("FLEET_METADATA", choices.Metadata);
-        SetFleetVariable("FLEET_METRICS_LISTEN", choices.Metrics);
+        SetFleetVariable(MetricsVariable, choices.Metrics);
         SetFleetVariable("FLEET_SOCKET_GROUP", choices.Group);
     }
 

@@ -49,6 +49,7 @@ public sealed class FleetOptionsTests
         { "memory=2K", "Memory", "2048" },
         { "fence_margin=7s", "FenceMargin", "00:00:07" },
         { "docker_endpoint=unix:///a", "DockerEndpoint", "unix:///a" },
+        { "roster_file=/a", "RosterFile", "/a" },
         { "secret_key_file=/a", "SecretKeyFile", "/a" },
         { "credentials_dir=/a", "CredentialsDirectory", "/a" },
         { "fetch_dir=/a", "FetchDirectory", "/a" },
