@@ -35,7 +35,8 @@ public sealed class FleetDaemon : IAsyncDisposable
         (_config, _opened, _manager, _lock, _log, _time) = (config, config, manager, locked, log, time);
 
     /// <summary>True if the daemon has ended because this machine was removed from the cluster.</summary>
-    public bool IsRemoved => _server.Task is { IsCompletedSuccessfully: true, Result.Completion.Exception.InnerException: MachineRemovedException };
+    public bool IsRemoved =>
+        _server.Task is { IsCompletedSuccessfully: true, Result.Completion.Exception.InnerException: MachineRemovedException };
 
     /// <summary>Opens the API, then starts all other parts.</summary>
     /// <param name="config">The configuration.</param>

@@ -36,7 +36,7 @@ public sealed class FleetServer : IAsyncDisposable
     private readonly HostRecorder _hosts;
     private readonly ChangeRecorder _changes;
 
-    // The loops that follow the members of etcd.
+    // The loops that follow the members of etcd, and the roster.
     private readonly List<Func<CancellationToken, Task>> _memberLoops = [];
 
     private readonly CancellationTokenSource _stopWatches = new();
@@ -53,13 +53,14 @@ public sealed class FleetServer : IAsyncDisposable
         var key = worker is null ? ReadSecretKey(config) : null;
         _id = ReadMachine().Id;
         _http = Connect(config, log, onRequest, roster);
-        EtcdClientOptions tls = new() { Endpoints = [], CaFile = config.TlsClientCaFile, CertFile = config.TlsCertFile, KeyFile = config.TlsKeyFile };
+        var tls = TlsOf(config);
         _forwarder = new(tls with { Servers = roster?.Machines });
         _containers = new(config.DockerEndpoint, time, log);
-        var home = new RegistryHome(_http, new(config.EtcdKeyPrefix), config.EtcdApi, time);
-        var keys = new GuardedKeys(home.Keys(isMember: true), _http.Choice, config.AgentTtl, time);
         var paths = new RegistryKeys(config.EtcdKeyPrefix);
-        var shared = roster is not null && config.TlsKeyFile is { } keyFile ? new SharedKeys(keys, paths, new(File.ReadAllText(keyFile)), time) : null;
+        var home = new RegistryHome(_http, paths, config.EtcdApi, time);
+        var keys = new GuardedKeys(home.Keys(isMember: true), _http.Choice, config.AgentTtl, time);
+        var ownKey = roster is not null && config.TlsKeyFile is { } keyFile ? new MachineKey(File.ReadAllText(keyFile)) : null;
+        var shared = ownKey is null ? null : new SharedKeys(keys, paths, ownKey, time);
         var secretKeys = key is null ? null : new SecretKeys(key, shared);
         _member = new(config, ReadMachine, new(keys, manager, _containers, time, log)
         {
@@ -69,10 +70,10 @@ public sealed class FleetServer : IAsyncDisposable
         var registry = _member.Registry;
 
         // EngineLease.IsHeld does not fit here, because it is false during each renewal.
-        _events = new(registry, keys, new(config.EtcdKeyPrefix), () => Metrics.Current.LeaderSince > 0, _id, time, log);
-        _hosts = new(registry, keys, new(config.EtcdKeyPrefix), () => Metrics.Current.LeaderSince > 0, time);
+        _events = new(registry, keys, paths, () => Metrics.Current.LeaderSince > 0, _id, time, log);
+        _hosts = new(registry, keys, paths, () => Metrics.Current.LeaderSince > 0, time);
         _changes = new(registry, keys, paths, time, log) { OnlyLogs = worker is not null };
-        var hosts = new MemberHosts(_http, keys, new(config.EtcdKeyPrefix));
+        var hosts = new MemberHosts(_http, keys, paths);
         if (worker is null)
         {
             _memberLoops.Add(cancel => hosts.RunAsync(_member.Registered, ReadMachine, time, cancel));
@@ -107,7 +108,8 @@ public sealed class FleetServer : IAsyncDisposable
         MachineState ReadMachine()
         {
             var machine = LocalMachine.Read(config, instance);
-            return machine with { ApiAddress = AdvertisedAddress.Of(config, machine.PublicIp), SecretKeyId = key?.Id ?? worker?.SecretKeyId };
+            string? keyId = key?.Id ?? worker?.SecretKeyId;
+            return machine with { ApiAddress = AdvertisedAddress.Of(config, machine.PublicIp), SecretKeyId = keyId };
         }
     }
 
@@ -283,6 +285,10 @@ public sealed class FleetServer : IAsyncDisposable
             await first;
         }
     }
+
+    /// <summary>Returns the certificate with which this machine calls the fleetd of others.</summary>
+    private static EtcdClientOptions TlsOf(FleetConfig config) =>
+        new() { Endpoints = [], CaFile = config.TlsClientCaFile, CertFile = config.TlsCertFile, KeyFile = config.TlsKeyFile };
 
     private static SecretKey? ReadSecretKey(FleetConfig config)
     {

@@ -96,7 +96,8 @@ public sealed class SetupTests
     {
         await using var network = await HostNetwork.StartAsync();
         var host = await network.BootAsync(1, binds: $"{Published.Binary}:/usr/bin/coreutil");
-        const string Changes = "find /etc/systemd /opt /var/lib/coreutil -newer /root/mark -not -type d -not -name claim -not -name candidate.pem 2>/dev/null; true";
+        const string Changes = "find /etc/systemd /opt /var/lib/coreutil -newer /root/mark "
+            + "-not -type d -not -name claim -not -name candidate.pem 2>/dev/null; true";
         await host.ShellAsync("touch /root/mark; useradd ann; sleep 1");
 
         await RefuseWithoutChangeAsync("runuser -u ann -- coreutil setup", "only root can set up a machine");

@@ -39,13 +39,21 @@ public sealed partial class WorkerProxy : IAsyncDisposable
         _roster = _file.Roster;
         _servers = new(key => _roster.RefuseMember(key));
         var tls = config.PeerTls;
-        _tls = new() { Endpoints = [], CaFile = tls.TrustedCaFile, CertFile = tls.CertificateFile, KeyFile = tls.KeyFile, Servers = _servers };
+        _tls = new()
+        {
+            Endpoints = [],
+            CaFile = tls.TrustedCaFile,
+            CertFile = tls.CertificateFile,
+            KeyFile = tls.KeyFile,
+            Servers = _servers,
+        };
     }
 
     private ImmutableArray<string> Endpoints => [.. _roster.Members.Select(member => member.PeerUrl)];
 
     /// <exception cref="EtcdStartException">A port cannot be opened, or the saved members cannot be read.</exception>
-    public static async Task<WorkerProxy> StartAsync(EtcdConfig config, RosterFile file, ILogger log, TimeProvider time, CancellationToken cancel)
+    public static async Task<WorkerProxy> StartAsync(
+        EtcdConfig config, RosterFile file, ILogger log, TimeProvider time, CancellationToken cancel)
     {
         WorkerProxy worker;
         try

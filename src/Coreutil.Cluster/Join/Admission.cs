@@ -36,7 +36,7 @@ internal sealed class Admission(ClusterMember member, ClusterDirectory cluster, 
         {
             return offer.HasMember && !roster.IsClosed
                 ? new(cluster.Authority, (await AddMemberAsync(asked, known, cancel)).InitialCluster)
-                : throw new JoinException("the new machine has an earlier release of coreutil, which this cluster cannot admit: upgrade it");
+                : throw new JoinException("this cluster admits no earlier release of coreutil: upgrade the new machine");
         }
 
         // The machine chooses only what describes it, and not its rights.
@@ -60,7 +60,8 @@ internal sealed class Admission(ClusterMember member, ClusterDirectory cluster, 
     public async Task<List<string>> FindJoinedAsync(CancellationToken cancel)
     {
         var voters = _members.IsEmpty ? [] : await Members.ListVotersAsync(cancel);
-        List<string> joined = [.. voters.Where(known => HasStarted(known) && _members.Contains(known.IdText)).Select(known => known.PeerHost)];
+        var started = voters.Where(known => HasStarted(known) && _members.Contains(known.IdText));
+        List<string> joined = [.. started.Select(known => known.PeerHost)];
         foreach (var host in _others)
         {
             if (await store.Roster.IsRunningAsync(host.Id, cancel))
@@ -76,7 +77,7 @@ internal sealed class Admission(ClusterMember member, ClusterDirectory cluster, 
     public async Task<string[]> RemoveUnstartedAsync(string[] peerUrls, CancellationToken cancel)
     {
         var known = peerUrls.Length == 0 || store.Members is null ? [] : await Members.ListAsync(cancel);
-        Member[] unstarted = [.. known.Where(other => !HasStarted(other) && other.PeerUrls.Intersect(peerUrls, StringComparer.Ordinal).Any())];
+        Member[] unstarted = [.. known.Where(other => !HasStarted(other) && other.PeerUrls.Any(peerUrls.Contains))];
         foreach (var other in unstarted)
         {
             await Members.RemoveAsync(other.IdText, cancel);
@@ -90,7 +91,8 @@ internal sealed class Admission(ClusterMember member, ClusterDirectory cluster, 
 
     private void CheckMember(JoinRequest asked, ImmutableArray<Member> known)
     {
-        if (AreNamesMachineIds && known.FirstOrDefault(other => other.Name == asked.Name && !other.PeerUrls.Contains(asked.PeerUrl)) is { } twin)
+        var twin = known.FirstOrDefault(other => other.Name == asked.Name && !other.PeerUrls.Contains(asked.PeerUrl));
+        if (AreNamesMachineIds && twin is not null)
         {
             throw Twin($"member {twin.IdText} at {twin.PeerUrls[0]}", twin.PeerHost);
         }
@@ -98,15 +100,16 @@ internal sealed class Admission(ClusterMember member, ClusterDirectory cluster, 
         if (known.FirstOrDefault(other => other.PeerUrls.Contains(asked.PeerUrl)) is { } self && HasStarted(self))
         {
             throw new JoinException(
-                $"member {self.IdText} at {asked.PeerUrl} has run already; if its data is lost, run '{RemovalOf(self.PeerHost)}' on a member, "
-                + "and join again");
+                $"member {self.IdText} at {asked.PeerUrl} has run already; if its data is lost, "
+                + $"run '{RemovalOf(self.PeerHost)}' on a member, and join again");
         }
     }
 
     /// <summary>A machine must not take over the ID or the key of another one, because it would get that one's units and secrets.</summary>
     private async Task CheckHostAsync(Host host, Roster roster, ImmutableArray<Member> known, CancellationToken cancel)
     {
-        if (!host.IsWellFormed || !MachineKey.IsPublic(host.Key) || roster.Hosts.Values.Any(other => other.Key == host.Key && other.Id != host.Id))
+        bool isKeyTaken = roster.Hosts.Values.Any(other => other.Key == host.Key && other.Id != host.Id);
+        if (!host.IsWellFormed || !MachineKey.IsPublic(host.Key) || isKeyTaken)
         {
             throw new JoinException("the new machine has sent an unusable ID, address or key: check its machine ID");
         }
@@ -143,7 +146,8 @@ internal sealed class Admission(ClusterMember member, ClusterDirectory cluster, 
         }
 
         _members = _members.Add(self.IdText);
-        return (self.IdText, string.Join(',', known.Select(other => $"{(other.Id == self.Id ? asked.Name : other.IdText)}={other.PeerUrls[0]}")));
+        var entries = known.Select(other => $"{(other.Id == self.Id ? asked.Name : other.IdText)}={other.PeerUrls[0]}");
+        return (self.IdText, string.Join(',', entries));
     }
 
     /// <summary>Checks that the new member can be reached. Otherwise it would never get the log, and would not report why.</summary>
@@ -167,10 +171,11 @@ internal sealed class Admission(ClusterMember member, ClusterDirectory cluster, 
             using var way = new Socket(SocketType.Stream, ProtocolType.Tcp);
             await way.ConnectAsync(url.DnsSafeHost, url.Port, limit.Token);
         }
-        catch (Exception failure) when (failure is SocketException || (failure is OperationCanceledException && !cancel.IsCancellationRequested))
+        catch (Exception failure) when (failure is SocketException or OperationCanceledException && !cancel.IsCancellationRequested)
         {
             throw new JoinException(
-                $"{member.Address} cannot connect to {url.Authority} ({(failure is SocketException ? failure.Message : "no answer")}): open this port on the new machine, or name another address of it with --address",
+                $"{member.Address} cannot connect to {url.Authority} ({(failure is SocketException ? failure.Message : "no answer")}): "
+                + "open this port on the new machine, or name another address of it with --address",
                 failure);
         }
     }

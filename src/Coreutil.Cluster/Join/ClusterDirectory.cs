@@ -30,7 +30,9 @@ public sealed class ClusterDirectory(string dataDirectory)
     /// <summary>The address where other machines reach this one. Null: the node has always been alone and has invited no machine.</summary>
     public IPAddress? Address => Read("address") is { } text && IPAddress.TryParse(text, out var address) ? address : null;
 
-    /// <summary>The members at the time of the join. Empty without a built-in member. Null: the machine may begin its own cluster.</summary>
+    /// <summary>
+    /// The members at the time of the join. Empty without a built-in member. Null: the machine may begin its own cluster.
+    /// </summary>
     public string? JoinedCluster => Read("joined");
 
     /// <summary>

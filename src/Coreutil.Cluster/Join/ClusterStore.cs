@@ -93,7 +93,8 @@ public sealed class ClusterStore : IDisposable
         }
 
         var members = Members is null ? [] : await Members.ListAsync(cancel);
-        string[] missing = [.. members.Where(member => roster.Members.All(host => host.MemberId != member.IdText)).Select(member => member.PeerHost)];
+        var registered = roster.Members.Select(host => host.MemberId).ToHashSet();
+        string[] missing = [.. members.Where(member => !registered.Contains(member.IdText)).Select(member => member.PeerHost)];
         if (missing.Length == 0)
         {
             await Roster.CloseAsync(cancel);

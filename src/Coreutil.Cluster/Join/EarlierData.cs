@@ -5,7 +5,9 @@ internal static class EarlierData
 {
     private static readonly string[] _fleetRecords = ["registry", "launched"];
 
-    /// <summary>Gives a directory a free name beside it, because it may be the last copy of that cluster. Returns the name, or null.</summary>
+    /// <summary>
+    /// Gives a directory a free name beside it, because it may be the last copy of that cluster. Returns the name, or null.
+    /// </summary>
     public static string? MoveAside(string directory)
     {
         if (!Directory.Exists(directory))

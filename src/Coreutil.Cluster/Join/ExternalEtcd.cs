@@ -5,8 +5,8 @@ using Coreutil.Etcd.Client;
 namespace Coreutil.Cluster.Join;
 
 /// <summary>
-/// An etcd 3 that takes the place of the built-in members. The values are the contents of the user's files, so that a joining machine can get
-/// them too.
+/// An etcd 3 that takes the place of the built-in members. The values are the contents of the user's files, so that a joining
+/// machine can get them too.
 /// </summary>
 /// <param name="Urls">The client URLs, with commas between them.</param>
 public sealed record ExternalEtcd(
@@ -84,26 +84,4 @@ public sealed record ExternalEtcd(
         (null, not null) => "the client certificate",
         _ => "no credentials",
     };
-}
-
-/// <summary>The options for an external etcd that the user has given. Null: not given.</summary>
-public sealed record EtcdChoices(string? Urls, string? Authorities, string? Certificate, string? Key, string? User, string? Password)
-{
-    public static EtcdChoices None { get; } = new(null, null, null, null, null, null);
-
-    /// <summary>Returns the saved settings with the given changes, or null if the cluster has built-in members.</summary>
-    /// <exception cref="JoinException">The result is incomplete.</exception>
-    public ExternalEtcd? Over(ExternalEtcd? saved)
-    {
-        if ((Urls ?? saved?.Urls) is not { } urls)
-        {
-            return this == None ? null : throw new JoinException("the options --etcd-... are for a cluster that was set up with --etcd URLS");
-        }
-
-        // The password of one user is no guess for another.
-        string? password = Password ?? (User is null || User == saved?.User ? saved?.Password : null);
-        var etcd = new ExternalEtcd(
-            urls, Authorities ?? saved?.Authorities, Certificate ?? saved?.Certificate, Key ?? saved?.Key, User ?? saved?.User, password);
-        return etcd.User is null == etcd.Password is null ? etcd : throw new JoinException("--etcd-user and --etcd-password-file go together");
-    }
 }

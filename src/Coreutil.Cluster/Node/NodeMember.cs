@@ -31,7 +31,8 @@ public sealed class NodeMember(NodeRequest request)
 
         if (Files.Roster is { Own.IsWorker: true, Own: var own } && own.ApiUrl != request.Member.ApiUrl.OriginalString)
         {
-            throw new JoinException($"the cluster knows this worker at {own.Address} with --port {own.Port}: remove it, and let it join again");
+            throw new JoinException(
+                $"the cluster knows this worker at {own.Address} with --port {own.Port}: remove it, and let it join again");
         }
 
         Files.Prepare(request.Member, ReadMachineId(), new FleetConfig().EtcdKeyPrefix);
@@ -99,7 +100,8 @@ public sealed class NodeMember(NodeRequest request)
         await JoinClient.JoinAsync(Files, request.Member, ReadMachineId(), target, cancel);
         if (Files.Etcd is not null)
         {
-            throw new JoinException("this cluster has an external etcd, which a node cannot use: remove this machine, and use 'coreutil setup'");
+            throw new JoinException(
+                "this cluster has an external etcd, which a node cannot use: remove this machine, and use 'coreutil setup'");
         }
     }
 

@@ -53,7 +53,8 @@ public sealed record ClusterFacts(Roster Roster, RegistrySnapshot Registry, Immu
     {
         var host = Roster.Hosts.GetValueOrDefault(id);
         var (address, name) = Registry.HostOf(id);
-        var presence = Registry.Machines.ContainsKey(id) ? Presence.Present : Registry.LostMachines.Contains(id) ? Presence.Lost : Presence.Away;
+        var presence =
+            Registry.Machines.ContainsKey(id) ? Presence.Present : Registry.LostMachines.Contains(id) ? Presence.Lost : Presence.Away;
         return new(new(id, host?.Address ?? member?.Member.PeerHost ?? address, name, presence), host, member);
     }
 }

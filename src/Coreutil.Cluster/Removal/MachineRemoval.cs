@@ -10,8 +10,8 @@ using Coreutil.Fleet.Hosts;
 namespace Coreutil.Cluster.Removal;
 
 /// <summary>
-/// Takes a drained or dead machine out of the cluster. Its entry in the roster stays, so a second run finds the machine and repeats the steps,
-/// each of which does no harm when it is done already.
+/// Takes a drained or dead machine out of the cluster. Its entry in the roster stays, so a second run finds the machine and repeats
+/// the steps, each of which does no harm when it is done already.
 /// </summary>
 /// <param name="report">Receives a line for each step and each warning.</param>
 public sealed class MachineRemoval(
@@ -62,7 +62,9 @@ public sealed class MachineRemoval(
         report($"warning: {machine.Label} has not stopped its remaining units: run /usr/lib/coreutil/stop-services there");
     }
 
-    /// <summary>Removes the member and revokes the key. Returns the addresses of the members that keep the revocation from counting.</summary>
+    /// <summary>
+    /// Removes the member and revokes the key. Returns the addresses of the members that keep the revocation from counting.
+    /// </summary>
     public async Task<string[]> RevokeAsync(ListedMachine machine, CancellationToken cancel)
     {
         if (machine.Member?.Member is { } member)
@@ -117,7 +119,8 @@ public sealed class MachineRemoval(
     public async Task<string[]> ReplaceKeyAsync(ListedMachine machine, CancellationToken cancel)
     {
         var facts = await ClusterFacts.ReadAsync(store, place.Applet, cancel);
-        var outsiders = facts.Registry.Machines.Values.Where(other => other.SecretKeyId is not null && !facts.Roster.Hosts.ContainsKey(other.Id));
+        var outsiders =
+            facts.Registry.Machines.Values.Where(other => other.SecretKeyId is not null && !facts.Roster.Hosts.ContainsKey(other.Id));
         if (outsiders.FirstOrDefault() is { } outsider)
         {
             throw new JoinException(
@@ -203,8 +206,12 @@ public sealed class MachineRemoval(
     }
 
     /// <summary>Asks fleetd, because it refuses to forget a machine that it still lists.</summary>
-    private Task<bool> UntilGoneAsync(ListedMachine machine, CancellationToken cancel) => UntilAsync(
-        $"{machine.Label} has left", async () => (await fleet.ListMachinesAsync(cancel)).All(other => other.Id != machine.Id), _patience, cancel);
+    private Task<bool> UntilGoneAsync(ListedMachine machine, CancellationToken cancel)
+    {
+        return UntilAsync($"{machine.Label} has left", IsGoneAsync, _patience, cancel);
+
+        async Task<bool> IsGoneAsync() => (await fleet.ListMachinesAsync(cancel)).All(other => other.Id != machine.Id);
+    }
 
     /// <summary>Returns false if the time is over.</summary>
     private async Task<bool> UntilAsync(string goal, Func<Task<bool>> isReached, TimeSpan limit, CancellationToken cancel)

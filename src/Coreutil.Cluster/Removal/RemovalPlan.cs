@@ -18,7 +18,8 @@ public sealed record RemovalPlan(ListedMachine Machine, ImmutableArray<string> W
         var machine = Find(facts, text);
         if (machine.Id == own.Id)
         {
-            throw new JoinException("a machine cannot remove itself, because it would know the new key for secrets: run this on another member");
+            throw new JoinException(
+                "a machine cannot remove itself, because it would know the new key for secrets: run this on another member");
         }
 
         return new(machine, [.. CheckQuorum(facts, machine, applet), .. CheckStickyUnits(facts, machine, isForced)]);

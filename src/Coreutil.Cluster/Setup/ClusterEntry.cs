@@ -67,7 +67,9 @@ internal static class ClusterEntry
 
     /// <summary>An external etcd may run on this machine, under the same name as ours.</summary>
     private static string[] OwnServices() =>
-        [.. ((string[])[DaemonUnits.Fleet, DaemonUnits.Etcd]).Where(name => Requirements.FindUnit(name) is not { } path || Requirements.IsOurs(path))];
+        Requirements.FindUnit(DaemonUnits.Etcd) is { } path && !Requirements.IsOurs(path)
+            ? [DaemonUnits.Fleet]
+            : [DaemonUnits.Fleet, DaemonUnits.Etcd];
 
     private static async Task LeaveOldClusterAsync(EtcdConfig store, FleetConfig fleet, Action<string> report, CancellationToken cancel)
     {
@@ -80,7 +82,8 @@ internal static class ClusterEntry
 
         await CheckStoppedAsync(fleet, OwnServices(), cancel);
         report("stopped the services and units of the earlier cluster");
-        string[] directories = OwnServices().Contains(DaemonUnits.Etcd) ? [store.WalDirectory, Path.Combine(store.DataDirectory, "member")] : [];
+        bool isStoreOurs = OwnServices().Contains(DaemonUnits.Etcd);
+        string[] directories = isStoreOurs ? [store.WalDirectory, Path.Combine(store.DataDirectory, "member")] : [];
         foreach (string aside in directories.Select(EarlierData.MoveAside).OfType<string>())
         {
             report($"moved its data to {aside}");
@@ -159,7 +162,8 @@ internal static class ClusterEntry
         {
             string other = services.Length > 0 ? ", or add --force" : "";
             throw new SetupException(
-                $"units of an earlier cluster still run here: run 'systemctl stop {string.Join(' ', units)}', then run this command again{other}");
+                $"units of an earlier cluster still run here: run 'systemctl stop {string.Join(' ', units)}', "
+                + $"then run this command again{other}");
         }
     }
 }

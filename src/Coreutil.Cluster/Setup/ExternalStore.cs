@@ -11,7 +11,8 @@ internal static class ExternalStore
 {
     /// <param name="hasData">The built-in etcd of this machine has data.</param>
     /// <exception cref="SetupException">The etcd cannot be used.</exception>
-    public static async Task PrepareAsync(ClusterDirectory cluster, EtcdChoices choices, bool hasData, string prefix, CancellationToken cancel)
+    public static async Task PrepareAsync(
+        ClusterDirectory cluster, EtcdChoices choices, bool hasData, string prefix, CancellationToken cancel)
     {
         if (choices.Over(cluster.Etcd) is not { } etcd)
         {

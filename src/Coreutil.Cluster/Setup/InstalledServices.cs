@@ -60,8 +60,11 @@ internal static class InstalledServices
     }
 
     /// <summary>Returns only the settings of etcd.</summary>
-    public static ConfigUnit Store(ClusterMember member, ClusterDirectory cluster) =>
-        new() { Name = DaemonUnits.Etcd, DropIns = [(DropIn, StoreSettings(cluster) + (cluster.IsWorker ? "" : PeerSettings(member, cluster)))] };
+    public static ConfigUnit Store(ClusterMember member, ClusterDirectory cluster)
+    {
+        string settings = StoreSettings(cluster) + (cluster.IsWorker ? "" : PeerSettings(member, cluster));
+        return new() { Name = DaemonUnits.Etcd, DropIns = [(DropIn, settings)] };
+    }
 
     private static bool HasOwnEtcd() => Requirements.FindUnit(DaemonUnits.Etcd) is { } path && Requirements.IsOurs(path);
 
@@ -97,7 +100,9 @@ internal static class InstalledServices
         Environment=ETCD_ROOT_FOR_PEERS=true
 
         """
-        + (cluster.JoinedCluster is { } joined ? $"Environment=ETCD_INITIAL_CLUSTER_STATE=existing\nEnvironment=ETCD_INITIAL_CLUSTER={joined}\n" : "");
+        + (cluster.JoinedCluster is { } joined
+            ? $"Environment=ETCD_INITIAL_CLUSTER_STATE=existing\nEnvironment=ETCD_INITIAL_CLUSTER={joined}\n"
+            : "");
 
     private static string FleetSettings(ClusterMember member, ClusterDirectory cluster) =>
         $"""

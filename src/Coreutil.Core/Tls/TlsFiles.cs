@@ -18,7 +18,9 @@ public sealed record TlsSettings(string CertificateFile, string KeyFile, string 
     /// <summary>Judges the servers of a client. Null: the authorities decide.</summary>
     public KeyFilter? Servers { get; init; }
 
-    /// <summary>A client begins no handshake before this task has ended, because <see cref="Servers"/> is not up to date until then.</summary>
+    /// <summary>
+    /// A client begins no handshake before this task has ended, because <see cref="Servers"/> is not up to date until then.
+    /// </summary>
     public Task Ready { get; init; } = Task.CompletedTask;
 
     public bool IsEmpty => CertificateFile.Length == 0 && KeyFile.Length == 0;

@@ -18,7 +18,8 @@ internal sealed class MemberStore(LocalMember member) : IMemberStore
 
     public string? Read(string key) => Find(key)?.Value;
 
-    public IEnumerable<KeyValuePair<string, string>> ReadAll(string directory) => Find(directory) is { } node ? FilesOf(directory, node) : [];
+    public IEnumerable<KeyValuePair<string, string>> ReadAll(string directory) =>
+        Find(directory) is { } node ? FilesOf(directory, node) : [];
 
     public ulong VersionOf(string key) => Find(key)?.ChangedIndex ?? 0;
 

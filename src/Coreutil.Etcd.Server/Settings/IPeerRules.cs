@@ -10,7 +10,9 @@ public interface IPeerRules
     /// <summary>Workers write below this key only as <see cref="MayWrite"/> allows, even if no key is protected.</summary>
     string GuardedKey { get; }
 
-    /// <summary>Starts to follow the store, which has applied its log. The rules hold from the call on, and not only from its end.</summary>
+    /// <summary>
+    /// Starts to follow the store, which has applied its log. The rules hold from the call on, and not only from its end.
+    /// </summary>
     Task RunAsync(IMemberStore store, CancellationToken cancel);
 
     PeerRights RightsOf(ShownKey key);

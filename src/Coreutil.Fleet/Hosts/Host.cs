@@ -5,7 +5,9 @@ using Coreutil.Core.Tls;
 
 namespace Coreutil.Fleet.Hosts;
 
-/// <summary>A machine that <c>coreutil setup</c> or <c>coreutil node</c> has admitted. Only root of a member can change this record.</summary>
+/// <summary>
+/// A machine that <c>coreutil setup</c> or <c>coreutil node</c> has admitted. Only root of a member can change this record.
+/// </summary>
 /// <param name="Id">The ID of the machine in the fleet.</param>
 /// <param name="Port">The first of its four ports.</param>
 /// <param name="Key">Its public key, as a SubjectPublicKeyInfo in base64. Empty for a removed machine that had registered none.</param>
@@ -31,7 +33,8 @@ public sealed record Host(
     /// <summary>The ID becomes a part of keys, so it must be one visible component.</summary>
     [JsonIgnore]
     public bool IsWellFormed =>
-        Id.Length is > 0 and <= 128 && char.IsAsciiLetterOrDigit(Id[0]) && Id.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-')
+        Id.Length is > 0 and <= 128 && char.IsAsciiLetterOrDigit(Id[0])
+        && Id.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-')
         && IPAddress.TryParse(Address, out _) && Port is > 0 and <= IPEndPoint.MaxPort - 3 && Base64.IsValid(Key);
 
     private string UrlOf(int port) => $"https://{new IPEndPoint(IPAddress.Parse(Address), port)}";

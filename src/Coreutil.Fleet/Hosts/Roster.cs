@@ -31,7 +31,8 @@ public sealed class Roster
         Host[] ordered = [.. hosts.OrderBy(host => !host.IsRemoved)];
         Hosts = ImmutableSortedDictionary.Create<string, Host>(StringComparer.Ordinal)
             .SetItems(ordered.Select(host => KeyValuePair.Create(host.Id, host)));
-        _byFingerprint = ImmutableDictionary<string, Host>.Empty.SetItems(ordered.Select(host => KeyValuePair.Create(host.Fingerprint, host)));
+        _byFingerprint = ImmutableDictionary<string, Host>.Empty
+            .SetItems(ordered.Select(host => KeyValuePair.Create(host.Fingerprint, host)));
         IsClosed = isClosed;
     }
 
@@ -82,7 +83,9 @@ public sealed class Roster
     public string? RefuseMember(ShownKey key) =>
         StandingOf(key) == Standing.Worker ? $"its key belongs to the worker at {Find(key)!.Address}" : RefuseMachine(key);
 
-    private static Host? ReadHost(string json) => OperationJson.TryRead(json, HostsJson.Default.Host) is { IsWellFormed: true } host ? host : null;
+    private static Host? ReadHost(string json) =>
+        OperationJson.TryRead(json, HostsJson.Default.Host) is { IsWellFormed: true } host ? host : null;
 
-    private static bool IsSameAddress(string called, string address) => IPAddress.TryParse(called, out var ip) && ip.Equals(IPAddress.Parse(address));
+    private static bool IsSameAddress(string called, string address) =>
+        IPAddress.TryParse(called, out var ip) && ip.Equals(IPAddress.Parse(address));
 }

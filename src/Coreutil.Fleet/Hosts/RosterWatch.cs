@@ -89,7 +89,9 @@ public sealed class RosterWatch
         }
     }
 
-    /// <summary>A machine that was cut off during its removal cannot read the roster any more. The members answer it with "410 Gone".</summary>
+    /// <summary>
+    /// A machine that was cut off during its removal cannot read the roster any more. The members answer it with "410 Gone".
+    /// </summary>
     private static async Task ThrowIfToldAsync(EtcdHttpClient http, CancellationToken cancel)
     {
         try

@@ -40,7 +40,8 @@ public sealed class WorkerRights(Host worker, RegistryKeys paths, Func<string, s
         && state.SecretKeyId == worker.SecretKeyId;
 
     /// <summary>A unit that the engine has taken away still counts until the worker has reported its end.</summary>
-    private bool Has(string unit) => read(paths.Target(unit)) == worker.Id || read(paths.State(unit, worker.Id)) is not null || IsGlobal(unit);
+    private bool Has(string unit) =>
+        read(paths.Target(unit)) == worker.Id || read(paths.State(unit, worker.Id)) is not null || IsGlobal(unit);
 
     private bool IsGlobal(string unit)
     {

@@ -59,7 +59,8 @@ public sealed class RegistryKeys(string prefix)
     /// <summary>Workers are apart, because each worker reads the members again and again.</summary>
     public string RosterMembers => $"{Roster}/members";
 
-    public string RosterEntry(string machineId, bool isWorker) => isWorker ? $"{Roster}/workers/{machineId}" : $"{RosterMembers}/{machineId}";
+    public string RosterEntry(string machineId, bool isWorker) =>
+        isWorker ? $"{Roster}/workers/{machineId}" : $"{RosterMembers}/{machineId}";
 
     /// <summary>The keys for secrets that have replaced the first one.</summary>
     public string SecretKeys => $"{Root}/x-keys";

@@ -106,7 +106,9 @@ public sealed record FleetConfig
     /// <summary>The file from which the key for secrets is derived. Null: <see cref="DefaultSecretKeyFile"/>, if it exists.</summary>
     public string? SecretKeyFile { get; init; }
 
-    /// <summary>The file of <c>coreutil setup</c> that describes this machine. With it, only present machines are accepted in TLS.</summary>
+    /// <summary>
+    /// The file of <c>coreutil setup</c> that describes this machine. With it, only present machines are accepted in TLS.
+    /// </summary>
     public string? RosterFile { get; init; }
 
     /// <summary>The directory for the plain values of secrets. It should be in memory.</summary>

@@ -39,7 +39,8 @@ public sealed class KeyReplacement(IKeysApi keys, RegistryKeys paths, SecretKey 
         var names = (await ListValuesAsync(cancel)).Select(value => value.Version.Name).Distinct();
         if (workerId is not null)
         {
-            names = names.Intersect((await keys.ListFilesAsync(paths.GivenSecrets(workerId), cancel)).Select(file => Path.GetFileName(file.Key)));
+            var given = await keys.ListFilesAsync(paths.GivenSecrets(workerId), cancel);
+            names = names.Intersect(given.Select(file => Path.GetFileName(file.Key)));
         }
 
         return [.. names.Order(StringComparer.Ordinal)];

@@ -27,7 +27,7 @@ internal sealed class MemberSecrets(RosterWatch roster, EtcdClientOptions tls) :
 
                 failures.Add($"{member.ApiUrl}: {(await reply.Content.ReadAsStringAsync(cancel)).Trim()}");
             }
-            catch (Exception silent) when (silent is HttpRequestException || (silent is TaskCanceledException && !cancel.IsCancellationRequested))
+            catch (Exception silent) when (silent is HttpRequestException or TaskCanceledException && !cancel.IsCancellationRequested)
             {
                 failures.Add($"{member.ApiUrl} does not answer");
             }

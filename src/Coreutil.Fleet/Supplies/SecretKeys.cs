@@ -19,7 +19,8 @@ public sealed class SecretKeys(SecretKey first, SharedKeys? shared = null)
     public async Task<SealedSecret> SealAsync(SecretVersion version, byte[] value, DateTimeOffset now, CancellationToken cancel)
     {
         string? keyId = shared is null ? null : await shared.FindCurrentIdAsync(cancel);
-        var key = await FindAsync(keyId, cancel) ?? throw new InvalidDataException($"this machine lacks the present key for secrets; {Advice}");
+        var key =
+            await FindAsync(keyId, cancel) ?? throw new InvalidDataException($"this machine lacks the present key for secrets; {Advice}");
         return new(now, key.Seal(version, value), keyId);
     }
 

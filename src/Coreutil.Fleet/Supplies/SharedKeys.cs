@@ -25,7 +25,8 @@ public sealed class SharedKeys(IKeysApi keys, RegistryKeys paths, MachineKey own
     private readonly string _fingerprint = ShownKey.FingerprintOf(Convert.FromBase64String(own.Public));
 
     /// <summary>Returns null while the first key is in use.</summary>
-    public async Task<string?> FindCurrentIdAsync(CancellationToken cancel) => (await keys.FindAsync(paths.CurrentSecretKey, cancel))?.Value;
+    public async Task<string?> FindCurrentIdAsync(CancellationToken cancel) =>
+        (await keys.FindAsync(paths.CurrentSecretKey, cancel))?.Value;
 
     /// <summary>Returns null if the store has no envelope that this member can open.</summary>
     public async Task<SecretKey?> FindAsync(string keyId, CancellationToken cancel) =>

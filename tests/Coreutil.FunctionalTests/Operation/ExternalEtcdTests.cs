@@ -10,7 +10,9 @@ public sealed class ExternalEtcdTests
     private const string Url = "https://10.0.0.9:2379";
     private const string Tls = "--etcd-ca-file /tls/ca.pem --etcd-cert-file /tls/client.pem --etcd-key-file /tls/client.key";
 
-    /// <summary>Starts the etcd on host 9, with the users fleet and edge. Returns the bind that gives a host the files below /tls.</summary>
+    /// <summary>
+    /// Starts the etcd on host 9, with the users fleet and edge. Returns the bind that gives a host the files below /tls.
+    /// </summary>
     internal static async Task<string> StartEtcdAsync(HostNetwork network)
     {
         string directory = Directory.CreateDirectory(network.Directory["tls"]).FullName;
@@ -47,7 +49,8 @@ public sealed class ExternalEtcdTests
         string release = $"{await Published.Release}:/root/release";
         var hosts = await Task.WhenAll(Enumerable.Range(1, 3).Select(number => network.BootAsync(number, binds: [release, tls])));
         var (first, second, worker) = (hosts[0], hosts[1], hosts[2]);
-        await Task.WhenAll(hosts.Select(host => host.ShellAsync($"/root/release/install.sh /root/release {(host == second ? "--without-etcd" : "")}")));
+        const string Install = "/root/release/install.sh /root/release";
+        await Task.WhenAll(first.ShellAsync(Install), second.ShellAsync($"{Install} --without-etcd"), worker.ShellAsync(Install));
         const string Setup = $"coreutil setup --etcd {Url} {Tls} --etcd-user fleet --etcd-password-file";
 
         await RefuseAsync(first, $"{Setup} /tls/edge.password", $"cannot use {Url} with the password of the user fleet");
@@ -60,9 +63,10 @@ public sealed class ExternalEtcdTests
 
         await first.ShellAsync("""
             set -e
-            ! systemctl is-active etcd
+            if systemctl is-active etcd; then exit 1; fi
             printf hush | fleetctl secret set token
-            printf '[Service]\nExecStartPre=/bin/echo begins\nExecStart=/bin/sleep 1000\n[X-Fleet]\nGlobal=true\nCredential=token\n' >/all.service
+            printf '[Service]\nExecStartPre=/bin/echo begins\nExecStart=/bin/sleep 1000\n' >/all.service
+            printf '[X-Fleet]\nGlobal=true\nCredential=token\n' >>/all.service
             fleetctl start /all.service
             set -a; . /var/lib/coreutil/cluster/etcd/environment
             etcdctl --no-sync set /app/a 1
@@ -70,7 +74,7 @@ public sealed class ExternalEtcdTests
         await worker.ShellAsync("""
             set -e
             [ ! -e /var/lib/coreutil/cluster/authority.pem ]
-            ! grep -rF '$c' /var/lib/coreutil /etc/systemd || exit
+            if grep -rF '$c' /var/lib/coreutil /etc/systemd; then exit 1; fi
             printf '[template]\nsrc = "a"\ndest = "/run/a"\nkeys = ["/app"]\n' >/etc/confd/conf.d/a.toml
             echo '{{getv "/app/a"}}' >/etc/confd/templates/a
             systemctl restart confd
@@ -81,7 +85,8 @@ public sealed class ExternalEtcdTests
         string removal = await first.ShellAsync("coreutil setup remove n3");
         Assert.Contains("change them with 'fleetctl secret set': token\n", removal, StringComparison.Ordinal);
         Assert.Contains("the password of the user edge and the client certificate", removal, StringComparison.Ordinal);
-        await worker.ShellAsync("! systemctl is-active all && ! curl -sk --cert /var/lib/coreutil/cluster/member.pem https://10.0.0.1:2382/fleet/v1/units");
+        await worker.ShellAsync("! systemctl is-active all");
+        await worker.ShellAsync("! curl -sk --cert /var/lib/coreutil/cluster/member.pem https://10.0.0.1:2382/fleet/v1/units");
 
         // A later setup needs no options, and the secret opens with the new key.
         await second.RestartAsync();

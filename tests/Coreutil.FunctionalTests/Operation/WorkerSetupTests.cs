@@ -7,7 +7,7 @@ namespace Coreutil.FunctionalTests.Operation;
 /// <summary>Workers and removals on five hosts with a real systemd. The output has the seconds of each task.</summary>
 public sealed class WorkerSetupTests(ITestOutputHelper output)
 {
-    private const string Files = "C=/var/lib/coreutil/cluster";
+    private const string CurlAsMachine = "curl -sSk --cert /var/lib/coreutil/cluster/member.pem";
 
     [Fact]
     public async Task Two_workers_join_three_members_and_machines_are_removed_dead_or_alive()
@@ -46,8 +46,8 @@ public sealed class WorkerSetupTests(ITestOutputHelper output)
 
         // The dead member returns, and the cluster stays closed for it until it joins again.
         await dying.RestartAsync();
-        await RefuseAsync(dying, $"{Files}; curl -fsS --cacert $C/trusted.pem --cert $C/member.pem https://10.0.0.1:2380/v2/keys/ || exit 1", "410");
-        await dying.ShellAsync($"{Files}; ! curl -s --cacert $C/trusted.pem --cert $C/member.pem https://10.0.0.1:2382/fleet/v1/units");
+        await RefuseAsync(dying, $"{CurlAsMachine} -f https://10.0.0.1:2380/v2/keys/ || exit 1", "410");
+        await dying.ShellAsync($"! {CurlAsMachine} https://10.0.0.1:2382/fleet/v1/units");
         string join = (await InviteAsync(first, 1))[0];
         await RefuseAsync(dying, join, "add --force");
         await TimeAsync("return of a removed member", () => dying.ShellAsync($"{join} --force"));

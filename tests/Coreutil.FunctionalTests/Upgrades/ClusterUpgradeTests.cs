@@ -57,9 +57,11 @@ public sealed class ClusterUpgradeTests
     private static async Task RemovalRevokesAsync(NspawnHost member, NspawnHost leaving)
     {
         const string Call = "curl -fsk --cert /var/lib/coreutil/cluster/member.pem";
-        const string OpenPorts = $"for url in 2380/v2/keys/ 2382/fleet/v1/units; do {Call} https://10.0.0.1:$url >/dev/null && echo; done | wc -l";
+        const string OpenPorts =
+            $"for url in 2380/v2/keys/ 2382/fleet/v1/units; do {Call} https://10.0.0.1:$url >/dev/null && echo; done | wc -l";
         Assert.Equal("2\n", await leaving.ShellAsync(OpenPorts));
-        Assert.EndsWith("'fleetctl secret set': word\n", await member.ShellAsync("coreutil setup remove 10.0.0.3"), StringComparison.Ordinal);
+        Assert.EndsWith(
+            "'fleetctl secret set': word\n", await member.ShellAsync("coreutil setup remove 10.0.0.3"), StringComparison.Ordinal);
         Assert.Equal("0\n", await leaving.ShellAsync(OpenPorts));
     }
 

@@ -76,7 +76,8 @@ internal sealed class TestNodes : IAsyncDisposable
         var unitd = new MemoryUnitd(Path.Combine(request.DataDirectory, "unitd"));
         var running = NodeCommand.RunAsync(Context(TextWriter.Null, log), request, stop.Token);
         _running.Add(request.DataDirectory, new(running, unitd, log, stop));
-        await Eventually.IsTrueAsync(() => log.ToString().Contains("node: up on ", StringComparison.Ordinal) || running.IsCompleted, log.ToString);
+        await Eventually.IsTrueAsync(
+            () => log.ToString().Contains("node: up on ", StringComparison.Ordinal) || running.IsCompleted, log.ToString);
         Assert.False(running.IsCompleted, log.ToString());
         return request;
     }

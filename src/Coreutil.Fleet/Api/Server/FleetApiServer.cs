@@ -48,13 +48,16 @@ internal sealed class FleetApiServer : IAsyncDisposable
             kestrel.Limits.MaxRequestBodySize = null;
             foreach (var socket in PassedSocket.Of(config))
             {
-                kestrel.ListenHandle((ulong)SocketFile.Duplicate(socket.Descriptor), listen => Prepare(listen, socket.IsTls ? tls : null, refused, socket.IsReadOnly, roster));
+                kestrel.ListenHandle(
+                    (ulong)SocketFile.Duplicate(socket.Descriptor),
+                    listen => Prepare(listen, socket.IsTls ? tls : null, refused, socket.IsReadOnly, roster));
             }
 
             foreach (var address in addresses)
             {
                 ListenOptionsText.TryRead(address, out var options);
-                Listen(kestrel, address, listen => Prepare(listen, address.Scheme == "https" ? tls : null, refused, options.IsReadOnly, roster));
+                var ownTls = address.Scheme == "https" ? tls : null;
+                Listen(kestrel, address, listen => Prepare(listen, ownTls, refused, options.IsReadOnly, roster));
             }
         });
         var server = builder.Build();

@@ -16,7 +16,8 @@ internal static class ListCommand
     public static Command Create(AppletContext context, string applet, Func<ParseResult, ClusterPlace> findPlace)
     {
         var command = new Command("list", "list the members, the workers and the removed machines");
-        command.SetAction((parsed, cancel) => ClusterCommand.TryAsync(context, applet, () => RunAsync(context, findPlace(parsed), cancel), cancel));
+        command.SetAction(
+            (parsed, cancel) => ClusterCommand.TryAsync(context, applet, () => RunAsync(context, findPlace(parsed), cancel), cancel));
         return command;
     }
 
@@ -27,7 +28,8 @@ internal static class ListCommand
         ListedMachine[] machines = [.. facts.Machines.OrderBy(RoleOf).ThenBy(machine => machine.Label, StringComparer.Ordinal)];
         string[][] rows = [["MACHINE", "ADDRESS", "NAME", "ROLE", "STATE", "KEY"], .. machines.Select(RowOf)];
         await context.Out.WriteAsync(context.OutTerminal?.Table(rows, hasHeading: true) ?? ColumnWriter.Format(rows));
-        string[] missing = [.. machines.Where(machine => machine is { Member: not null, Host: null }).Select(machine => machine.Known.Address)];
+        var unregistered = machines.Where(machine => machine is { Member: not null, Host: null });
+        string[] missing = [.. unregistered.Select(machine => machine.Known.Address)];
         if (!facts.Roster.IsClosed)
         {
             string advice = Unregistered.Advise(missing.Length > 0 ? missing : [store.Own.Address], place.Applet);
@@ -37,8 +39,12 @@ internal static class ListCommand
 
     private static string[] RowOf(ListedMachine machine) =>
     [
-        $"{machine.Id[..Math.Min(IdLength, machine.Id.Length)]}...", OrDash(machine.Known.Address), OrDash(machine.Known.Name), RoleOf(machine),
-        StateOf(machine), machine.Host switch { null => "none", { IsRemoved: true } => "revoked", _ => "registered" },
+        $"{machine.Id[..Math.Min(IdLength, machine.Id.Length)]}...",
+        OrDash(machine.Known.Address),
+        OrDash(machine.Known.Name),
+        RoleOf(machine),
+        StateOf(machine),
+        machine.Host switch { null => "none", { IsRemoved: true } => "revoked", _ => "registered" },
     ];
 
     private static string OrDash(string text) => text.Length > 0 ? text : "-";

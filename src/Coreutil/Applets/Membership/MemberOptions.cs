@@ -12,7 +12,8 @@ internal sealed class MemberOptions(string applet)
 {
     public Option<string> Address { get; } = new("--address") { Description = "address where other members reach this machine (default: that of the default route)" };
 
-    public Option<string> Join { get; } = new("--join") { Description = "join the cluster of the machine at HOST:PORT, which has invited this one" };
+    public Option<string> Join { get; } =
+        new("--join") { Description = "join the cluster of the machine at HOST:PORT, which has invited this one" };
 
     public Option<string> Token { get; } = new("--token")
     {
@@ -23,9 +24,11 @@ internal sealed class MemberOptions(string applet)
 
     public Option<bool> Force { get; } = new("--force") { Description = "with --join: leave an earlier cluster, and move its data aside" };
 
-    public Option<string> Metrics { get; } = new("--metrics") { Description = "serve /metrics for Prometheus at ADDRESS:PORT, and nothing else" };
+    public Option<string> Metrics { get; } =
+        new("--metrics") { Description = "serve /metrics for Prometheus at ADDRESS:PORT, and nothing else" };
 
-    public Option<string> Group { get; } = new("--group") { Description = "let this group use fleetctl, which makes it root on all machines" };
+    public Option<string> Group { get; } =
+        new("--group") { Description = "let this group use fleetctl, which makes it root on all machines" };
 
     public static Option<bool> CreateWorker() =>
         new("--worker") { Description = "invite a machine that runs units, but is no member of etcd and cannot change the cluster" };
@@ -72,7 +75,12 @@ internal sealed class MemberOptions(string applet)
             return Refuse($"--group {group} is not in /etc/group: create it with groupadd, or give its number");
         }
 
-        return new(target, address, metadata) { IsForced = parsed.GetValue(Force), Metrics = endpoint?.ToString() ?? metrics, Group = group };
+        return new(target, address, metadata)
+        {
+            IsForced = parsed.GetValue(Force),
+            Metrics = endpoint?.ToString() ?? metrics,
+            Group = group,
+        };
 
         MemberChoices? Refuse(string reason)
         {

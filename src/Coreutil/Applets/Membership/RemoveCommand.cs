@@ -29,8 +29,12 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
         command.SetAction((parsed, cancel) => ClusterCommand.TryAsync(context, applet, () => RunAsync(parsed, cancel), cancel));
         return command;
 
-        Task RunAsync(ParseResult parsed, CancellationToken cancel) => new RemoveCommand(context, findPlace(parsed), parsed.GetValue(force), cancel)
-            .RemoveAsync(parsed.GetRequiredValue(machine), drains: !parsed.GetValue(now), asks: context.IsInputTerminal && !parsed.GetValue(yes));
+        Task RunAsync(ParseResult parsed, CancellationToken cancel)
+        {
+            var removal = new RemoveCommand(context, findPlace(parsed), parsed.GetValue(force), cancel);
+            bool asks = context.IsInputTerminal && !parsed.GetValue(yes);
+            return removal.RemoveAsync(parsed.GetRequiredValue(machine), drains: !parsed.GetValue(now), asks);
+        }
     }
 
     private async Task RemoveAsync(string text, bool drains, bool asks)
@@ -41,7 +45,7 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
             throw new JoinException("this machine is a worker, and only members can remove a machine: run this command on a member");
         }
 
-        var (machine, warnings) = RemovalPlan.Make(await ClusterFacts.ReadAsync(store, place.Applet, cancel), text, store.Own, isForced, place.Applet);
+        var (machine, warnings) = await PlanAsync(store, text);
         foreach (string warning in warnings)
         {
             Report($"warning: {warning}");
@@ -59,7 +63,7 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
             await DrainAsync(fleet, machine);
 
             // A drain takes time, and can be undone. Another member may have failed meanwhile.
-            RemovalPlan.Make(await ClusterFacts.ReadAsync(store, place.Applet, cancel), machine.Id, store.Own, isForced, place.Applet);
+            await PlanAsync(store, machine.Id);
             await removal.DismissAsync(machine, cancel);
         }
         else if (machine.Host is not { State: not HostState.Present })
@@ -78,6 +82,9 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
 
         await ConcludeAsync(machine, await removal.ReplaceKeyAsync(machine, cancel));
     }
+
+    private async Task<RemovalPlan> PlanAsync(ClusterStore store, string text) =>
+        RemovalPlan.Make(await ClusterFacts.ReadAsync(store, place.Applet, cancel), text, store.Own, isForced, place.Applet);
 
     private async Task<bool> IsConfirmedAsync(ListedMachine machine)
     {
@@ -106,8 +113,8 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
         catch (FleetApiException halted)
         {
             throw new JoinException(
-                $"{machine.Label} stays in the cluster, because its drain has failed: {halted.Message}; remove the cause and run this command "
-                + $"again, add --force, or go back with 'fleetctl undrain {machine.Id}'",
+                $"{machine.Label} stays in the cluster, because its drain has failed: {halted.Message}; "
+                + $"remove the cause and run this command again, add --force, or go back with 'fleetctl undrain {machine.Id}'",
                 halted);
         }
     }
@@ -117,7 +124,8 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
         await context.Out.WriteLineAsync($"Removed {machine.Label}, and revoked its key.");
         if (secrets.Length > 0)
         {
-            await context.Out.WriteLineAsync($"It may know these secrets, so change them with 'fleetctl secret set': {string.Join(", ", secrets)}");
+            await context.Out.WriteLineAsync(
+                $"It may know these secrets, so change them with 'fleetctl secret set': {string.Join(", ", secrets)}");
         }
 
         if (place.Files.Etcd is { } etcd)

@@ -44,7 +44,8 @@ internal static class SetupApplet
         var machines = new Option<int>("--machines") { Description = "how many machines to invite", DefaultValueFactory = _ => 1 };
         var worker = MemberOptions.CreateWorker();
         var etcd = new EtcdOptions();
-        var invite = new Command("invite", "print the command that adds another machine, and wait until it has joined") { machines, worker };
+        var invite =
+            new Command("invite", "print the command that adds another machine, and wait until it has joined") { machines, worker };
         Array.ForEach(etcd.Credentials, invite.Add);
         invite.SetAction(async (parsed, cancel) =>
         {

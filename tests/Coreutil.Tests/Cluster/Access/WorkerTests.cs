@@ -85,7 +85,8 @@ public sealed class WorkerTests : IAsyncDisposable
         using var apiPort = new EtcdHttpClient(WithKeyOf(worker, member.Member.ApiUrl.OriginalString));
         await SendAsync(apiPort, HttpMethod.Put, "/fleet/v1/units/a.service", "{}", 403);
         using var own = ApiOf(worker);
-        var refusal = await Assert.ThrowsAsync<FleetApiException>(() => own.PutUnitAsync("a.service", "launched", [new("Service", "ExecStart", "/a")], Cancel));
+        var refusal = await Assert.ThrowsAsync<FleetApiException>(
+            () => own.PutUnitAsync("a.service", "launched", [new("Service", "ExecStart", "/a")], Cancel));
         Assert.Contains("run the command on a member", refusal.Message, StringComparison.Ordinal);
         Assert.Contains("only members can invite", (await RunAsync(worker, "invite")).Error, StringComparison.Ordinal);
     }
@@ -110,7 +111,8 @@ public sealed class WorkerTests : IAsyncDisposable
         var first = await _nodes.StartAsync(_nodes.Request("a"));
         var worker = await _nodes.JoinAsync(first, "w", isWorker: true);
         var second = await _nodes.JoinAsync(first, "b");
-        await Eventually.IsTrueAsync(() => _nodes[worker].Log.ToString().Contains(second.Member.PeerUrl, StringComparison.Ordinal), "no news");
+        var log = _nodes[worker].Log;
+        await Eventually.IsTrueAsync(() => log.ToString().Contains(second.Member.PeerUrl, StringComparison.Ordinal), log.ToString);
 
         var removal = await RunAsync(second, $"remove {IdOf(first)}");
         Assert.True(removal.Code == 0, removal.Error);
@@ -149,7 +151,10 @@ public sealed class WorkerTests : IAsyncDisposable
     private async Task StartOnAsync(IFleetApi api, string unit, NodeRequest node, string secret)
     {
         await api.PutUnitAsync(
-            unit, "launched", [new("Service", "ExecStart", "/a"), new("X-Fleet", "MachineID", IdOf(node)), new("X-Fleet", "Credential", secret)], Cancel);
+            unit,
+            "launched",
+            [new("Service", "ExecStart", "/a"), new("X-Fleet", "MachineID", IdOf(node)), new("X-Fleet", "Credential", secret)],
+            Cancel);
         await Eventually.IsTrueAsync(() => _nodes[node].Unitd.Manager.IsActive(unit), _nodes[node].Log.ToString);
         await UntilAsync(async () => (await api.FindUnitAsync(unit, Cancel))?.CurrentState == "launched");
     }

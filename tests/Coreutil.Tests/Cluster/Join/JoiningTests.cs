@@ -136,7 +136,8 @@ public sealed class JoiningTests : IAsyncDisposable
     }
 
     private static async Task<string> RefusalAsync(ClusterMember member, JoinTarget target, string claim) =>
-        (await Assert.ThrowsAsync<JoinException>(() => JoinClient.JoinAsync(member, member.AsHost(claim, MachineKey.Make()), target, claim, Cancel))).Message;
+        (await Assert.ThrowsAsync<JoinException>(
+            () => JoinClient.JoinAsync(member, member.AsHost(claim, MachineKey.Make()), target, claim, Cancel))).Message;
 
     private NodeRequest Request(string name) => _nodes.Request(name);
 

@@ -105,7 +105,8 @@ public sealed class RemovalTests : IAsyncDisposable
         await StartAsync(api, "a.service", new("X-Fleet", "Credential", "password"), new("X-Fleet", "MachineID", IdOf(again)));
 
         await Eventually.IsTrueAsync(() => _nodes[again].Unitd.Manager.IsActive("a.service"), _nodes[again].Log.ToString);
-        Assert.Equal(2, (await RunAsync(first, "list")).Output.Split('\n').Count(line => line.Contains("member", StringComparison.Ordinal)));
+        Assert.Equal(
+            2, (await RunAsync(first, "list")).Output.Split('\n').Count(line => line.Contains("member", StringComparison.Ordinal)));
     }
 
     [Fact]
@@ -118,7 +119,8 @@ public sealed class RemovalTests : IAsyncDisposable
         await StartAsync(api, "w@2.service");
         await StartAsync(api, "db.service", new("X-Fleet", "Sticky", "true"), new("X-Fleet", "MachineID", IdOf(worker)));
         var (here, there) = (_nodes[first].Unitd.Manager, _nodes[worker].Unitd.Manager);
-        await Eventually.IsTrueAsync(() => there.IsActive("db.service") && (there.IsActive("w@1.service") || there.IsActive("w@2.service")), "no units");
+        await Eventually.IsTrueAsync(
+            () => there.IsActive("db.service") && (there.IsActive("w@1.service") || there.IsActive("w@2.service")), "no units");
         var (moving, failed) = there.IsActive("w@1.service") ? ("w@1.service", "w@2.service") : ("w@2.service", "w@1.service");
         await Eventually.IsTrueAsync(() => here.IsActive(failed), "the other instance does not run");
         here.Become(failed, "failed", "failed");
