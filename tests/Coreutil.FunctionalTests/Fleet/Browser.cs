@@ -68,6 +68,37 @@ internal sealed class Browser(Daemon process) : IAsyncDisposable
         }
     }
 
+    /// <summary>Clicks with the mouse on the first visible button with this text, when there is one.</summary>
+    /// <param name="count">2 sends the second half of a double click.</param>
+    public async Task ClickAsync(string scope, string text, int count = 1)
+    {
+        string findCentre = $$"""
+            (() => {
+              const isMeant = button => button.checkVisibility() && button.textContent === '{{text}}';
+              const button = [...document.querySelectorAll('{{scope}} button')].find(isMeant);
+              button?.scrollIntoView({ block: 'center' });
+              const box = button?.getBoundingClientRect();
+              return box ? JSON.stringify([box.x + box.width / 2, box.y + box.height / 2]) : '';
+            })()
+            """;
+        var waited = Stopwatch.StartNew();
+        string centre;
+        while ((centre = await EvaluateAsync(findCentre)).Length == 0)
+        {
+            Assert.True(waited.Elapsed < _patience, $"{scope} has no button {text}");
+            await Task.Delay(100);
+        }
+
+        var point = JsonNode.Parse(centre)!;
+        var (x, y) = ((double)point[0]!, (double)point[1]!);
+        foreach (string type in (string[])["mousePressed", "mouseReleased"])
+        {
+            await CallAsync(
+                "Input.dispatchMouseEvent",
+                new() { ["type"] = type, ["x"] = x, ["y"] = y, ["button"] = "left", ["clickCount"] = count });
+        }
+    }
+
     public Task TypeAsync(string text) => PressAsync([.. text.Select(letter => $"{letter}")]);
 
     /// <summary>Returns the page as a screen reader gets it, as <c>role: name</c>.</summary>

@@ -37,14 +37,27 @@ internal sealed class FleetCluster : IAsyncDisposable
     public static Task<FleetCluster> StartAsync(TemporaryDirectory directory, int machines = 3, params string[] arguments) =>
         StartAsync(directory, StoreKind.BuiltIn, machines, arguments);
 
-    public static async Task<FleetCluster> StartAsync(TemporaryDirectory directory, StoreKind store, int machines = 3, params string[] arguments)
+    public static Task<FleetCluster> StartAsync(
+        TemporaryDirectory directory, StoreKind store, int machines = 3, params string[] arguments) =>
+        StartAsync(directory, store, machines, hasNames: false, arguments);
+
+    /// <summary>If the test runs as root, the machines have the host names n1, n2 and so on.</summary>
+    public static Task<FleetCluster> StartNamedAsync(TemporaryDirectory directory, int machines, params string[] arguments) =>
+        StartAsync(directory, StoreKind.BuiltIn, machines, hasNames: Environment.IsPrivilegedProcess, arguments);
+
+    private static async Task<FleetCluster> StartAsync(
+        TemporaryDirectory directory, StoreKind store, int machines, bool hasNames, string[] arguments)
     {
         var cluster = new FleetCluster(directory, store);
         await cluster.StartEtcdAsync();
         cluster.Machines =
         [
             .. Enumerable.Range(1, machines).Select(number => new FleetMachine(
-                directory[$"m{number}"], string.Create(CultureInfo.InvariantCulture, $"{number}{new string('a', 31)}"), cluster.Etcd, [$"--metadata=number={number}", .. arguments])),
+                directory[$"m{number}"], string.Create(CultureInfo.InvariantCulture, $"{number}{new string('a', 31)}"), cluster.Etcd,
+                [$"--metadata=number={number}", .. arguments])
+            {
+                HostName = hasNames ? $"n{number}" : null,
+            }),
         ];
         foreach (var machine in cluster.Machines)
         {

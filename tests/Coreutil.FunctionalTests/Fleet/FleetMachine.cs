@@ -27,14 +27,21 @@ internal sealed class FleetMachine : IAsyncDisposable
 
     public int Port { get; }
 
+    /// <summary>Gives fleetd a host name of its own, which needs root. Null: it has the name of this host.</summary>
+    public string? HostName { get; init; }
+
     public string Socket => Path.Combine(_directory, "fleet.sock");
 
     public string Log => _daemon?.Log ?? _ended;
 
     public Daemon Process => _daemon ?? throw new InvalidOperationException("not started");
 
-    public async Task StartAsync(params string[] arguments) => _daemon = await Daemon.StartAsync(
-        Published.Link("fleetd"), [.. _arguments, .. arguments], () => Task.FromResult(File.Exists(Socket)));
+    public async Task StartAsync(params string[] arguments)
+    {
+        string[] naming = HostName is null ? [] : ["unshare", "--uts", "sh", "-ec", "hostname \"$0\"; exec \"$@\"", HostName];
+        string[] command = [.. naming, Published.Link("fleetd"), .. _arguments, .. arguments];
+        _daemon = await Daemon.StartAsync(command[0], command[1..], () => Task.FromResult(File.Exists(Socket)));
+    }
 
     /// <summary>Waits until the cluster knows the machine. The machine's own API reports this.</summary>
     public Task UntilRegisteredAsync() => Process.UntilAsync(

@@ -59,7 +59,10 @@ public sealed class MemberStatusTests : IDisposable
     private async Task<FleetMachine> StartMachineAsync(ClusterMember member, params string[] arguments)
     {
         string[] slow = ["--agent-ttl=30s", "--engine-reconcile-interval=4", "--etcd-request-timeout=5"];
-        var machine = new FleetMachine(_directory[member.Name], member.Name, member.ClientUrl, [.. slow, .. arguments]);
+        var machine = new FleetMachine(_directory[member.Name], member.Name, member.ClientUrl, [.. slow, .. arguments])
+        {
+            HostName = Environment.IsPrivilegedProcess ? member.Name : null,
+        };
         await machine.StartAsync();
         return machine;
     }

@@ -6,7 +6,7 @@ using System.Text.RegularExpressions;
 namespace Coreutil.FunctionalTests.Fleet;
 
 // "fleetctl status" and the web page, as docs/overview.md describes them.
-public sealed class OverviewTests : IAsyncLifetime
+public sealed partial class OverviewTests : IAsyncLifetime
 {
     private const string Service = "[Service]\nExecStart=/bin/sh -c 'echo \"<b>hello</b> from %n\"; exec sleep 1000'\n";
 
@@ -67,7 +67,7 @@ public sealed class OverviewTests : IAsyncLifetime
     public async Task The_page_follows_three_machines_and_works_by_keyboard_with_a_screen_reader_and_in_both_colour_schemes()
     {
         await using var browser = await Browser.StartAsync(_directory["profile"]);
-        await using var cluster = await FleetCluster.StartAsync(_directory, 3, _slow);
+        await using var cluster = await FleetCluster.StartNamedAsync(_directory, 3, _slow);
         await browser.OpenAsync($"http://127.0.0.1:{cluster[0].Port}/");
         await browser.UntilAsync("#counts", "Machines up 3 Machines lost 0 Units wanted 0");
 
@@ -92,7 +92,7 @@ public sealed class OverviewTests : IAsyncLifetime
 
         await browser.PhotographAsync("overview-3.png");
         await OpenUnitAsync(browser, "db.");
-        await browser.UntilAsync("#obstacles", "disk=ssd is required: 1aaaaaaa/127.0.0.1, 2aaaaaaa");
+        await browser.UntilAsync("#obstacles", $"disk=ssd is required: {NameOf(cluster[0])}, {NameOf(cluster[1])}");
         await browser.PressAsync("Escape");
 
         // The log comes from another machine, and its markup stays text.
@@ -100,9 +100,13 @@ public sealed class OverviewTests : IAsyncLifetime
         string unit = await browser.EvaluateAsync("document.querySelector('dialog h2').textContent");
         await browser.UntilAsync("#log", $"<b>hello</b> from {unit}");
         Assert.Contains($"dialog: {unit}", await browser.ReadAccessibleAsync());
-        await browser.PressAsync("Shift+Tab", "Enter");
+        await browser.UntilAsync("#unit .actions", "Restart Stop");
+        await browser.PressAsync("Tab", "Tab", "Enter");
+        await browser.UntilAsync("#question[open] :focus", "Cancel");
+        await browser.PressAsync("Tab", "Enter");
         await browser.UntilAsync("#state", "stopped");
         Assert.Empty(await cluster[1].MainPidsAsync(unit));
+        await browser.UntilAsync("#unit :focus", "Start");
         await browser.PressAsync("Enter");
         await browser.UntilAsync("#state", "running");
         await browser.PressAsync("Escape");
@@ -128,7 +132,8 @@ public sealed class OverviewTests : IAsyncLifetime
         await using var browser = await Browser.StartAsync(_directory["profile"]);
         var (reader, writer) = ($"http://127.0.0.1:{FreePorts.Next()}", $"http://127.0.0.1:{FreePorts.Next()}");
         await using var cluster = await FleetCluster.StartAsync(_directory, 1, [.. _slow, $"--listen=unix://{_directory["m1"]}/fleet.sock,{reader}?readonly=true,{writer}?insecure=true"]);
-        (await cluster[0].FleetctlAsync("start", await cluster.WriteUnitAsync("a.service", Service))).Of("start");
+        string global = await cluster.WriteUnitAsync("a.service", $"{Service}[X-Fleet]\nGlobal=true\n");
+        (await cluster[0].FleetctlAsync("start", global)).Of("start");
         const string Stop = "/fleet/v1/x-units/a.service/stop";
         const string TryStop = $"fetch('{Stop}', {{ method: 'POST' }}).then(reply => reply.status)";
 
@@ -136,7 +141,15 @@ public sealed class OverviewTests : IAsyncLifetime
         await browser.UntilAsync("#connection", "Live, read-only");
         await OpenUnitAsync(browser, "a.service");
         await browser.UntilAsync("#log", "hello");
-        Assert.Equal(["button: Close"], (await browser.ReadAccessibleAsync()).Where(node => node.StartsWith("button", StringComparison.Ordinal)));
+        await browser.UntilAsync("#file", "ExecStart=");
+        Assert.Equal(["button: Close"], await ReadButtonsAsync(browser));
+        await browser.PressAsync("Escape");
+        await browser.EvaluateAsync("document.querySelector('#filter').value = ''");
+        (await cluster[0].FleetctlAsync("drain", cluster[0].Id)).Of("drain");
+        await browser.UntilAsync("#machines", "drained");
+        await browser.ClickAsync("#machines", Dns.GetHostName());
+        await browser.UntilAsync("#drain-progress", "complete");
+        Assert.Equal(["button: Close", "button: Show its units"], (await ReadButtonsAsync(browser)).Order(StringComparer.Ordinal));
         Assert.Equal("403", await browser.EvaluateAsync(TryStop));
         Assert.Contains("TrustedHTML", await browser.EvaluateAsync("document.body.innerHTML = '<b>'"), StringComparison.Ordinal);
 
@@ -155,12 +168,15 @@ public sealed class OverviewTests : IAsyncLifetime
     public async Task With_a_thousand_machines_the_page_and_status_stay_small_and_show_trouble_first()
     {
         await using var browser = await Browser.StartAsync(_directory["profile"]);
-        await using var cluster = await FleetCluster.StartAsync(_directory, 1, [.. _slow, "--agent-ttl=10m"]);
+        await using var cluster = await FleetCluster.StartNamedAsync(_directory, 1, [.. _slow, "--agent-ttl=10m"]);
         (await cluster[0].FleetctlAsync("start", await cluster.WriteUnitAsync("exporter.service", $"{Service}[X-Fleet]\nGlobal=true\n"))).Of("start");
         using var http = new HttpClient();
         await Parallel.ForAsync(1, 1000, new ParallelOptions { MaxDegreeOfParallelism = 16 }, async (number, _) =>
         {
-            await SetAsync($"machines/{Id(number)}/object", $$"""{"PublicIP":"10.0.{{number / 250}}.{{(number % 250) + 1}}","Metadata":{"rack":"r{{number / 40}}"},"x-instance":"1"}""");
+            await SetAsync($"machines/{Id(number)}/object", $$"""
+                {"PublicIP":"10.0.{{number / 250}}.{{(number % 250) + 1}}","Metadata":{"rack":"r{{number / 40}}"},
+                 "x-instance":"1","x-hostname":"node{{number}}"}
+                """);
             await PublishAsync(number, "active", "running");
         });
         await browser.PreferAsync("dark");
@@ -173,11 +189,11 @@ public sealed class OverviewTests : IAsyncLifetime
         await browser.UntilAsync("#connection", "Live");
         await PublishAsync(777, "failed", "failed");
 
-        await browser.UntilAsync("#units tbody tr", $"failed {Id(777)[..8]}/10.0.3.28");
-        await browser.UntilAsync("#machines tbody tr", "10.0.3.28 up 0 of 1");
+        await browser.UntilAsync("#units tbody tr", "failed node777");
+        await browser.UntilAsync("#machines tbody tr", "node777 10.0.3.28 up 0 of 1");
         await browser.UntilAsync("#events", "failed");
         await browser.PhotographAsync("overview-1000.png");
-        Assert.Equal("true", await browser.EvaluateAsync("document.querySelectorAll('*').length < 500"));
+        Assert.Equal("true", await browser.EvaluateAsync("document.querySelectorAll('*').length < 600"));
         await browser.PressAsync("/", "Tab", "Tab", "Enter");
         await browser.UntilAsync("#found", "units: 11 to 20 of 1,000");
         await browser.TypeAsync("/rack=r24");
@@ -197,6 +213,12 @@ public sealed class OverviewTests : IAsyncLifetime
             reply.EnsureSuccessStatusCode();
         }
     }
+
+    /// <summary>Machines that share the name of this host are told apart by their IDs.</summary>
+    private static string NameOf(FleetMachine machine) => machine.HostName ?? $"{Dns.GetHostName()}/{machine.Id[..8]}";
+
+    private static async Task<IEnumerable<string>> ReadButtonsAsync(Browser browser) =>
+        (await browser.ReadAccessibleAsync()).Where(node => node.StartsWith("button", StringComparison.Ordinal));
 
     private static async Task OpenUnitAsync(Browser browser, string filter)
     {

@@ -5,8 +5,8 @@ namespace Coreutil.Fleet.Api.Server;
 
 /// <summary>
 /// Protects the API from web pages that run in a browser with access to it. A foreign page cannot change anything. It also cannot read anything through a host
-/// name that an attacker pointed to this machine (DNS rebinding). fleetd's own page can start and stop units. It cannot submit one, because another program may
-/// have served a page at the same local port before.
+/// name that an attacker pointed to this machine (DNS rebinding). fleetd's own page can start, stop and restart units, and
+/// drain machines. It cannot submit a unit, because another program may have served a page at the same local port before.
 /// </summary>
 internal static class BrowserRequests
 {
@@ -17,7 +17,8 @@ internal static class BrowserRequests
         bool isChangeByPage = !isRead && request.Headers.Origin.Count > 0;
         if (isChangeByPage && !IsOwnButton(request))
         {
-            return $"only fleetd's own web page can change anything, and it can only start and stop units (Origin: {request.Headers.Origin})";
+            const string Rights = "it can only start, stop and restart units, and drain machines";
+            return $"only fleetd's own web page can change anything, and {Rights} (Origin: {request.Headers.Origin})";
         }
 
         // A foreign page cannot read the answer, but it could occupy streams. Its links still work.
@@ -35,5 +36,7 @@ internal static class BrowserRequests
     public static bool IsBrowser(HttpRequest request) => request.Headers.UserAgent.ToString().StartsWith("Mozilla/", StringComparison.Ordinal);
 
     private static bool IsOwnButton(HttpRequest request) =>
-        request.Headers.Origin == $"{request.Scheme}://{request.Host}" && request.Path.Value?.Split('/') is ["", "fleet", "v1", "x-units", _, "start" or "stop"];
+        request.Headers.Origin == $"{request.Scheme}://{request.Host}"
+        && request.Path.Value?.Split('/') is ["", "fleet", "v1", .. var resource]
+        && resource is ["x-units", _, "start" or "stop"] or ["x-restarts" or "x-drained", _];
 }

@@ -18,6 +18,7 @@ internal static class WebPage
             "/" when BrowserRequests.IsBrowser(request) && request.Headers.Accept.ToString().Contains("text/html", StringComparison.Ordinal) => ("index.html", "text/html"),
             "/x-page.css" => ("page.css", "text/css"),
             "/x-page.js" => ("page.js", "text/javascript"),
+            { } path when path.StartsWith("/x-page/", StringComparison.Ordinal) => (path[1..], "text/javascript"),
             _ => (null, null),
         };
         if (file is null || request.Method != "GET")
@@ -25,7 +26,12 @@ internal static class WebPage
             return false;
         }
 
-        await using var content = typeof(WebPage).Assembly.GetManifestResourceStream($"page/{file}") ?? throw new InvalidOperationException($"{file} is not in the program");
+        await using var content = typeof(WebPage).Assembly.GetManifestResourceStream($"page/{file}");
+        if (content is null)
+        {
+            return false;
+        }
+
         http.Response.ContentType = $"{type}; charset=utf-8";
         http.Response.ContentLength = content.Length;
         http.Response.Headers.ContentSecurityPolicy = Policy;

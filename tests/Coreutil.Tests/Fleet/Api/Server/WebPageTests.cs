@@ -15,7 +15,14 @@ public sealed class WebPageTests
     [InlineData("evil.example", "http://evil.example", "x-units/a.service/stop", false)] // DNS rebinding
     [InlineData("localhost:8080", "http://localhost:8080", "units/a.service", false)]
     [InlineData("localhost:8080", "http://localhost:8080", "x-registry/adopt", false)]
-    public void Only_the_own_page_changes_anything_and_it_only_starts_and_stops(string host, string origin, string resource, bool isAllowed)
+    [InlineData("localhost:8080", "http://localhost:8080", "x-restarts/a.service", true)]
+    [InlineData("localhost:8080", "http://localhost:8081", "x-restarts/a.service", false)]
+    [InlineData("localhost:8080", "http://localhost:8080", "x-drained/m1", true)]
+    [InlineData("localhost:8080", "http://localhost:8081", "x-drained/m1", false)]
+    [InlineData("localhost:8080", "http://localhost:8080", "x-units/a.service/restart", false)] // asks no StopRule
+    [InlineData("localhost:8080", "http://localhost:8080", "x-deployments", false)]
+    [InlineData("localhost:8080", "http://localhost:8080", "x-secrets/password", false)]
+    public void Only_the_own_page_changes_anything_and_it_submits_nothing(string host, string origin, string resource, bool isAllowed)
     {
         var http = new DefaultHttpContext { Request = { Method = "POST", Scheme = "http", Host = new(host), Path = $"/fleet/v1/{resource}", Headers = { Origin = origin } } };
 
@@ -39,6 +46,14 @@ public sealed class WebPageTests
     [InlineData("Java/1.8", "text/html,*/*", false)]
     public async Task Only_a_browser_gets_the_page(string agent, string accept, bool isPage) => Assert.Equal(
         isPage, await WebPage.TryAnswerAsync(new DefaultHttpContext { Request = { Method = "GET", Path = "/", Headers = { UserAgent = agent, Accept = accept } } }));
+
+    [Theory]
+    [InlineData("/x-page.js", true)]
+    [InlineData("/x-page/table.js", true)]
+    [InlineData("/x-page/none.js", false)]
+    [InlineData("/x-page/", false)]
+    public async Task Only_the_modules_of_the_page_are_served(string path, bool isServed) =>
+        Assert.Equal(isServed, await WebPage.TryAnswerAsync(new DefaultHttpContext { Request = { Method = "GET", Path = path } }));
 
     [Fact]
     public async Task Streams_are_limited_and_closed_ones_make_room()
