@@ -33,8 +33,7 @@ public sealed record Host(
     /// <summary>The ID becomes a part of keys, so it must be one visible component.</summary>
     [JsonIgnore]
     public bool IsWellFormed =>
-        Id.Length is > 0 and <= 128 && char.IsAsciiLetterOrDigit(Id[0])
-        && Id.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-')
+        Id is [not ('_' or '.'), ..] and { Length: <= 255 } && !Id.Any(letter => letter is '/' || char.IsControl(letter))
         && IPAddress.TryParse(Address, out _) && Port is > 0 and <= IPEndPoint.MaxPort - 3 && Base64.IsValid(Key);
 
     private string UrlOf(int port) => $"https://{new IPEndPoint(IPAddress.Parse(Address), port)}";

@@ -11,7 +11,8 @@ public sealed class WorkerRightsTests
     private const string GlobalText = "[X-Fleet]\nGlobal=true\n";
     private static readonly RegistryKeys _paths = new("/fleet");
     private static readonly Host _worker = new("w", "10.0.0.4", 2379, "", IsWorker: true, SecretKeyId: "k");
-    private static readonly MachineState _machine = new() { Id = "w", Instance = "i", IsEngineDisabled = true, SecretKeyId = "k" };
+    private static readonly MachineState _machine =
+        new() { Id = "w", IsNative = true, Instance = "i", IsEngineDisabled = true, SecretKeyId = "k" };
     private static readonly StoredUnit _global = new(UnitText.HashOf(GlobalText), GlobalText);
 
     private static readonly Dictionary<string, string> _store = new()
