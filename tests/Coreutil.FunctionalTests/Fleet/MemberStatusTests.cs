@@ -43,6 +43,7 @@ public sealed class MemberStatusTests : IDisposable
         (await first.FleetctlAsync("start", _directory["nightly.timer"])).Of("start");
         await UntilAsync(first, ["status"], "1 failed");
         await browser.UntilAsync("#units tbody tr", "nightly.service failed");
+        await browser.UntilAsync("#timers tbody", "nightly.timer failed");
         await browser.PhotographAsync("overview-trouble.png");
 
         await cluster.Members[2].SignalAsync("CONT");
