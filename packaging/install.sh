@@ -6,7 +6,7 @@ umask 022
 usage() {
   cat <<'TEXT'
 usage: install.sh SOURCE [--sha256 SUM] [--without-etcd] [--root DIR [--arch NAME]]
-       install.sh --uninstall [--root DIR]
+       install.sh --uninstall [--purge] [--root DIR]
 
 SOURCE is the .tar.gz of coreutil, a directory with it, or its URL.
 The files go to /usr, or to /opt if /usr is read-only.
@@ -16,6 +16,7 @@ The files go to /usr, or to /opt if /usr is read-only.
   --root DIR      work below DIR, and touch no service
   --arch NAME     x86-64 or arm64, if DIR is for another kind of machine
   --uninstall     stop the services and remove the programs; the data stays
+  --purge         also delete the cluster's keys, and their copies in /var/backups/coreutil
 TEXT
 }
 
@@ -134,7 +135,47 @@ install_all() {
   if [ -z "$root" ] && $has_etcd; then echo "'coreutil setup' starts the services, or restarts them after an upgrade."; fi
 }
 
+# The Debian package gets the next two functions from package.sh, because a purge runs after the package's files are gone.
+delete_keys() {
+  backups=$root/var/backups/coreutil
+  # The drop-ins name the certificates, so the services would not start with them.
+  set -- "$root"/var/lib/coreutil/cluster* "$root/var/lib/coreutil/restoring" "$root/run/fleet/credentials" "$backups"/.unfinished-* \
+    "$root"/etc/systemd/system/etcd.service.d/10-setup.conf "$root"/etc/systemd/system/fleet.service.d/10-setup.conf
+  for backup in "$backups"/*; do
+    if [ -f "$backup/backup.json" ]; then set -- "$@" "$backup/cluster" "$backup/settings"; fi
+  done
+  for path; do
+    [ -e "$path" ] || continue
+    # The slash reaches the content of a link.
+    if [ -d "$path" ]; then find "$path/" -mindepth 1 -delete; fi
+    rm -rf "$path"
+    echo "Deleted $path"
+  done
+}
+
+# mention_keys COMMAND: names the command that deletes the keys, if there are any.
+mention_keys() {
+  if [ -d "$root/var/lib/coreutil/cluster" ]; then
+    echo "The keys of the cluster stay in $root/var/lib/coreutil and in its backups: '$1' deletes them."
+  fi
+}
+
+purge_all() {
+  # A purge may follow a removal, but must not take the keys of a program that was installed in another way.
+  if [ -f "$list" ] || exists "$root/usr/bin/coreutil" || exists "$root/opt/bin/coreutil"; then remove_program; fi
+  delete_keys
+  reload
+  echo "coreutil and the keys of its cluster were removed. The data of etcd stays in $root/var/lib."
+}
+
 uninstall_all() {
+  remove_program
+  reload
+  echo "coreutil was removed. Settings in $root/etc and data in $root/var/lib are unchanged."
+  mention_keys 'install.sh --uninstall --purge'
+}
+
+remove_program() {
   [ -f "$list" ] || fail "$list does not exist: coreutil was not installed by this script"
   if [ -z "$root" ] && [ -x "/$prefix/lib/coreutil/stop-services" ]; then
     "/$prefix/lib/coreutil/stop-services" || fail "not all services have stopped: nothing was removed"
@@ -142,11 +183,9 @@ uninstall_all() {
   remove_all <"$list"
   rm "$list"
   rmdir "${list%/*}" "$root/$prefix/share/doc/coreutil/docs" "$root/$prefix/share/doc/coreutil" 2>/dev/null || true
-  reload
-  echo "coreutil was removed. Settings in $root/etc and data in $root/var/lib are unchanged."
 }
 
-source='' sum='' root='' architecture='' has_etcd=true action=install_all
+source='' sum='' root='' architecture='' has_etcd=true purges=false action=install_all
 while [ $# -gt 0 ]; do
   case $1 in
     --sha256 | --root | --arch) [ -n "${2:-}" ] || fail "$1 needs a value" ;;
@@ -157,12 +196,17 @@ while [ $# -gt 0 ]; do
     --arch) architecture=$2; shift ;;
     --without-etcd) has_etcd=false ;;
     --uninstall) action=uninstall_all ;;
+    --purge) purges=true ;;
     -h | --help) usage; exit ;;
     -*) fail "unknown option $1: see install.sh --help" ;;
     *) [ -z "$source" ] || fail "more than one source: $source $1"; source=$1 ;;
   esac
   shift
 done
+if $purges; then
+  [ "$action" = uninstall_all ] || fail "--purge needs --uninstall"
+  action=purge_all
+fi
 [ -n "$root" ] || [ "$(id -u)" = 0 ] || fail "permission denied: run this as root"
 
 # The list names the installed files, one per line and relative to the root.

@@ -186,10 +186,16 @@ public sealed partial class EtcdServer : IAsyncDisposable
     /// <summary>Takes the member's identity from the data directory. The plan is used only for a new member.</summary>
     private async Task<(LocalMember Member, MemberPorts Ports)> OpenAsync(BootstrapPlan? plan, CancellationToken cancel)
     {
+        if (RemovalRecord.Exists(_config))
+        {
+            throw new EtcdStartException(RemovalRecord.Explanation);
+        }
+
         _data = DataDirectory.Open(_config);
         if (_config.ForcesNewCluster && plan is null)
         {
             ForcedCluster.Make(_data, _config, _log);
+            File.Delete(RemovalRecord.PathOf(_config));
         }
 
         _walDirectory = new WalDirectory(_data.WalPath);
@@ -300,6 +306,11 @@ public sealed partial class EtcdServer : IAsyncDisposable
         try
         {
             await Task.WhenAny(member.Loop.Removed, member.Transport.Removed).WaitAsync(_stopping.Token);
+            if (_config.PeerRules is not null)
+            {
+                RemovalRecord.Write(_config, _log);
+            }
+
             // Keep running for a second, so that this member can pass the news on to the other members.
             await Task.Delay(TimeSpan.FromSeconds(1), _time, _stopping.Token);
             if (AdminConfig.IsSet(member.Store.View))

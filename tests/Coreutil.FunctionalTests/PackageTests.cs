@@ -153,9 +153,9 @@ public sealed class PackageTests : IDisposable
 
     // The other machines take the units over. They would run twice.
     [Theory]
-    [InlineData("/release/install.sh /release", "/release/install.sh --uninstall")]
-    [InlineData("dpkg --install /release/*.deb", "dpkg --purge coreutil")]
-    public async Task A_removal_stops_the_units_of_fleet_and_keeps_the_keys(string install, string remove)
+    [InlineData("/release/install.sh /release", "/release/install.sh --uninstall", "/release/install.sh --uninstall --purge")]
+    [InlineData("dpkg --install /release/*.deb", "dpkg --remove coreutil", "dpkg --purge coreutil")]
+    public async Task A_removal_stops_the_units_of_fleet_and_only_a_purge_deletes_the_keys(string install, string remove, string purge)
     {
         await using var network = await HostNetwork.StartAsync();
         var host = await network.BootAsync(1, binds: $"{await Published.Release}:/release");
@@ -166,11 +166,18 @@ public sealed class PackageTests : IDisposable
             fleetctl start /a.timer /a.slow.service
             """);
 
-        await host.ShellAsync(remove);
+        Assert.Contains("The keys of the cluster stay in /var/lib/coreutil", await host.ShellAsync(remove), StringComparison.Ordinal);
 
+        Assert.Equal("inactive\n", (await host.RunAsync("systemctl is-active coreutil-backup.timer")).Output);
         Assert.Equal("", (await host.RunAsync("pgrep -lx 'sleep|coreutil'")).Output);
         await host.ShellAsync($"{install} && coreutil setup");
         Assert.Equal("v\nactive\n", await host.UntilAsync("etcdctl get /k && systemctl is-active a"));
+
+        const string Keys = "grep -rl 'PRIVATE KEY' /var/lib/coreutil /var/lib/private /var/lib/fleet /var/backups /etc/systemd";
+        await host.ShellAsync($"coreutil setup backup && cp -a /var/lib/coreutil/cluster{{,.before-restore}} && {Keys}");
+        Assert.Contains("Deleted /var/lib/coreutil/cluster\n", await host.ShellAsync(purge), StringComparison.Ordinal);
+        Assert.Equal("", (await host.RunAsync(Keys)).Output);
+        await host.ShellAsync($"{install} && coreutil setup restore /var/backups/coreutil && etcdctl get /k");
     }
 
     /// <summary>Runs install.sh beside an archive of each architecture. Its program has only the field e_machine, and a name.</summary>

@@ -2,6 +2,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using Coreutil.Core.Files;
+using Coreutil.Core.Linux;
 using Coreutil.Core.Tls;
 using Coreutil.Fleet.Hosts;
 
@@ -50,6 +51,9 @@ public sealed class ClusterDirectory(string dataDirectory)
 
     public string EtcdDirectory => PathOf("etcd");
 
+    /// <summary>The members that a restore has left behind, and the keys that they accept.</summary>
+    public string OldMembersDirectory => PathOf("old-members");
+
     /// <summary>Null if the cluster has built-in members.</summary>
     public ExternalEtcd? Etcd => ExternalEtcd.Read(EtcdDirectory);
 
@@ -80,6 +84,9 @@ public sealed class ClusterDirectory(string dataDirectory)
             Publish(member.Address);
         }
     }
+
+    /// <summary>True if both directories trust the same authority. A worker has only its certificate.</summary>
+    public bool HasSameAuthority(ClusterDirectory other) => Read("trusted.pem") is { } own && own == other.Read("trusted.pem");
 
     public void Publish(IPAddress address) => Write("address", address.ToString());
 
@@ -119,6 +126,8 @@ public sealed class ClusterDirectory(string dataDirectory)
     /// </summary>
     public void Join(JoinReply reply, MachineKey key, IPAddress address, JoinToken token)
     {
+        // The cluster that this machine joins may be the one that its restore has left behind.
+        HeldPath.Delete(OldMembersDirectory);
         Write("joined", reply.InitialCluster);
         Publish(address);
         Write(MemberName, key.Pem);

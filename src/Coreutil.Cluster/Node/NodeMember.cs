@@ -158,7 +158,7 @@ public sealed class NodeMember(NodeRequest request)
     };
 
     /// <summary>Returns the ID of this machine in the cluster, which is selected at the first start.</summary>
-    private string ReadMachineId()
+    internal string ReadMachineId()
     {
         string path = Path.Combine(request.DataDirectory, "machine-id");
         if (!File.Exists(path))

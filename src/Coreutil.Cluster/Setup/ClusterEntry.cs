@@ -66,7 +66,7 @@ internal static class ClusterEntry
     }
 
     /// <summary>An external etcd may run on this machine, under the same name as ours.</summary>
-    private static string[] OwnServices() =>
+    public static string[] OwnServices() =>
         Requirements.FindUnit(DaemonUnits.Etcd) is { } path && !Requirements.IsOurs(path)
             ? [DaemonUnits.Fleet]
             : [DaemonUnits.Fleet, DaemonUnits.Etcd];
@@ -107,7 +107,9 @@ internal static class ClusterEntry
         return FleetConfigReader.Read(VariableLines.Read(FleetConfig.DefaultFile), FleetConfig.DefaultFile, Find, new Dictionary<string, string>());
 
         string? Find(string name) =>
-            name is "FLEET_UNITS_DIRECTORY" or "FLEET_STATE_DIR" or "FLEET_ETCD_KEY_PREFIX" ? VariableLines.Get(variables, name) : null;
+            name is "FLEET_UNITS_DIRECTORY" or "FLEET_STATE_DIR" or "FLEET_ETCD_KEY_PREFIX" or "FLEET_SECRET_KEY_FILE"
+                ? VariableLines.Get(variables, name)
+                : null;
     }
 
     /// <summary>Only a lone member can get a new address or its first certificate. Other machines would no longer reach it.</summary>

@@ -1,16 +1,27 @@
 using Coreutil.Cluster.Join;
+using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Cluster.Setup;
 
 /// <summary>The cluster of a machine that is set up.</summary>
 public static class LocalCluster
 {
+    /// <summary>The directory that holds the folder <c>cluster</c>.</summary>
+    public const string Root = InstalledServices.ClusterDirectory;
+
+    /// <summary>Returns null for a fleetd that <c>coreutil setup</c> has not configured.</summary>
+    public static ClusterPlace? Of(FleetConfig config) =>
+        config.RosterFile?.StartsWith($"{Root}/", StringComparison.Ordinal) == true ? PlaceOf(new(Root)) : null;
+
     /// <exception cref="SetupException">This machine is not set up.</exception>
     public static ClusterPlace Find()
     {
         var cluster = new ClusterDirectory(InstalledServices.ClusterDirectory);
         return cluster.Address is null
             ? throw new SetupException("this machine is not set up yet: run 'coreutil setup' first")
-            : new(cluster, InstalledServices.StoreSocket, new($"unix://{InstalledServices.FleetSocket}"), "setup");
+            : PlaceOf(cluster);
     }
+
+    private static ClusterPlace PlaceOf(ClusterDirectory cluster) =>
+        new(cluster, InstalledServices.StoreSocket, new($"unix://{InstalledServices.FleetSocket}"), "setup");
 }

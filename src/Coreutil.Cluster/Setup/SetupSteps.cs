@@ -68,7 +68,8 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         WriteSettings(choices, external);
         bool startsConfd = PrepareConfd();
         string? program = isPackaged ? null : UnpackagedProgram.Location;
-        await ApplyAsync(InstalledServices.For(member, _cluster, program, startsConfd), addresses, cancel);
+        var units = InstalledServices.For(member, _cluster, program, startsConfd).AddRange(BackupTimer.For(_cluster.IsWorker, program));
+        await ApplyAsync(units, addresses, cancel);
         if (_cluster.JoinedCluster is null)
         {
             // The cluster exists now. If this machine loses its data, its etcd must not begin a second cluster with the same ID.
@@ -89,7 +90,7 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
     }
 
     /// <summary>Returns true if a package has installed the program and its units.</summary>
-    private bool CheckProgram(bool needsEtcd)
+    internal bool CheckProgram(bool needsEtcd)
     {
         bool isPackaged = Requirements.HasPackagedUnits(needsEtcd);
         if (isPackaged && executable != InstalledServices.PackagedProgram)

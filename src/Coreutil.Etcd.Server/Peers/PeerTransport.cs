@@ -147,7 +147,7 @@ internal sealed partial class PeerTransport : IPeerTransport, IAsyncDisposable
         await gone.DisposeAsync();
     }
 
-    private void OnRemoved() => _removed.TrySetResult();
+    public void OnRemoved() => _removed.TrySetResult();
 
     [LoggerMessage(EventId = 93, Level = LogLevel.Information, Message = "rafthttp: added peer {Id} at {Urls}")]
     private static partial void LogAdded(ILogger logger, NodeId id, string urls);

@@ -1,6 +1,10 @@
+using System.Collections.Immutable;
 using Coreutil.Core.Files;
+using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Settings;
+using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 
@@ -85,6 +89,34 @@ public static class DataDirectoryBackup
         }
     }
 
+    /// <summary>Reads and checks all data of a backup or of a member, which may be running. Returns the members that it records.</summary>
+    /// <exception cref="EtcdStartException">The data is damaged or incomplete.</exception>
+    public static ImmutableArray<Member> ReadMembers(string dataDirectory, string walDirectory)
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                var stored = ReadComplete(WalOf(dataDirectory, walDirectory), Path.Combine(dataDirectory, "member", "snap"));
+                var machine = new StoreStateMachine(stored.Snapshot, StoreSnapshot.HistoryWindow, TimeProvider.System);
+                foreach (var entry in stored.Log.Entries)
+                {
+                    AppliedEntry.Apply(machine, entry);
+                }
+
+                return machine.Members;
+            }
+            catch (IOException failure) when (failure is FileNotFoundException or WalException && attempt < Attempts)
+            {
+                // A running member changes its files.
+            }
+            catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+            {
+                throw new EtcdStartException($"cannot read {dataDirectory}: {failure.Reason()}", failure);
+            }
+        }
+    }
+
     /// <summary>Returns the log that continues the copied snapshot.</summary>
     private static LogReader CopySnapshot(string segments, string snapshots, string snapshotsCopy)
     {
@@ -92,7 +124,7 @@ public static class DataDirectoryBackup
         {
             try
             {
-                var log = ReadComplete(segments, snapshots);
+                var log = ReadComplete(segments, snapshots).Log;
                 if (log.After.Index > 0)
                 {
                     string name = SnapshotFile.NameOf(log.After);
@@ -109,13 +141,13 @@ public static class DataDirectoryBackup
         }
     }
 
-    private static LogReader ReadComplete(string segments, string snapshots)
+    private static StoredData ReadComplete(string segments, string snapshots)
     {
         using var directory = new WalDirectory(segments);
         var stored = StoredData.Read(snapshots, directory);
         if (stored.Fault is not { } fault)
         {
-            return stored.Log.Segments.Count > 0 ? stored.Log : throw new IOException($"{segments} holds no log");
+            return stored.Log.Segments.Count > 0 ? stored : throw new IOException($"{segments} holds no log");
         }
 
         string upstream = stored.Log.Writer.Length == 0 ? " Use the upstream etcdctl for a data directory of upstream etcd." : "";

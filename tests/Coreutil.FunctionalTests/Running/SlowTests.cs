@@ -25,6 +25,7 @@ internal static class SlowTests
         new(Pace.Long, typeof(StoryTests), Turn: nameof(NodePorts)),
         new(Pace.Long, typeof(PatroniTests)),
         new(Pace.Long, typeof(SetupTests)),
+        new(Pace.Long, typeof(BackupTests)),
         new(Pace.Usual, typeof(NodeTests), Turn: nameof(NodePorts)),
         new(Pace.Usual, typeof(ReleasedStateTests), nameof(ReleasedStateTests.A_node_keeps_its_keys_its_units_and_its_authority),
             Turn: nameof(NodePorts)),

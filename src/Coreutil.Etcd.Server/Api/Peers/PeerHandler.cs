@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using Coreutil.Core.Tls;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Api.Admin;
 using Coreutil.Etcd.Server.Auth;
@@ -18,6 +19,7 @@ internal sealed class PeerHandler(
 {
     private const string MachinesPath = "/v2/admin/machines/";
     private const string RemovePath = "/remove/";
+    private const string DismissPath = "/coreutil/dismiss/";
 
     public Task HandleAsync(HttpContext context) => (context.Request.Path.Value ?? "/") switch
     {
@@ -33,6 +35,8 @@ internal sealed class PeerHandler(
         "/raft" or "/raft/snapshot" => Reply.ByMethodAsync(context, ("POST", () => streams.RefuseOriginalAsync(context))),
         var path when path.StartsWith("/raft/stream/", StringComparison.Ordinal) => Reply.ByMethodAsync(context, ("GET", () => streams.RefuseOriginalAsync(context))),
         var path when path.StartsWith("/raft/", StringComparison.Ordinal) => streams.RefuseOriginalAsync(context),
+        var path when path.StartsWith(DismissPath, StringComparison.Ordinal) =>
+            Reply.ByMethodAsync(context, ("POST", () => DismissAsync(context, path[DismissPath.Length..]))),
         var path when path.StartsWith("/coreutil/", StringComparison.Ordinal) => streams.HandleAsync(context, path),
         var path when path.StartsWith(MachinesPath, StringComparison.Ordinal) => MachineAsync(context, path[MachinesPath.Length..]),
         var path when path.StartsWith(RemovePath, StringComparison.Ordinal) => Reply.ByMethodAsync(context, ("DELETE", () => RemoveAsync(context, path[RemovePath.Length..]))),
@@ -49,6 +53,21 @@ internal sealed class PeerHandler(
 
         LocalRoot.Grant(context);
         return clients(context);
+    }
+
+    /// <summary>
+    /// Ends this member for good, because its cluster was restored without it. It needs no quorum. Only a key that the roster knows as a
+    /// member's gets here, and such a key could remove this member anyway.
+    /// </summary>
+    private Task DismissAsync(HttpContext context, string id)
+    {
+        if (context.Features.Get<ShownKey>() is null || id != member.Self.IdText)
+        {
+            return Reply.NotFoundAsync(context);
+        }
+
+        member.Transport.OnRemoved();
+        return Reply.TextAsync(context, StatusCodes.Status200OK, "this member ends");
     }
 
     private Task MachineAsync(HttpContext context, string name) => Reply.ByMethodAsync(

@@ -1,4 +1,5 @@
 using System.Net;
+using Coreutil.Cluster.Backups;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Setup;
 using Coreutil.Core.CommandLine;
@@ -37,7 +38,8 @@ internal static class FleetdCommand
                 config, manager, stop => LocalUnitManager.EnsureRunningAsync(context, config, manager, new(IPAddress.Loopback, 2379), stop), log, context.Time, cancel);
             string file = request.ConfigFile ?? FleetConfig.DefaultFile;
             using var signals = new FleetdSignals(daemon, () => minimum.Follow(Reread(context, request, log)), file, context.Out, log);
-            await Task.WhenAny(daemon.WaitForFailureAsync(cancel), signals.RunAsync(cancel));
+            Task[] oldMembers = LocalCluster.Of(config) is { } place ? [new OldMemberWatch(place, log, context.Time).RunAsync(cancel)] : [];
+            await Task.WhenAny([daemon.WaitForFailureAsync(cancel), signals.RunAsync(cancel), .. oldMembers]);
             if (cancel.IsCancellationRequested)
             {
                 log.LogStopping();

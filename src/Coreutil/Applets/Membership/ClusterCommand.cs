@@ -1,9 +1,11 @@
 using Coreutil.CloudInit;
+using Coreutil.Cluster.Backups;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Setup;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Tls;
+using Coreutil.Etcd.Server.Settings;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Settings;
 
@@ -25,6 +27,7 @@ internal static class ClusterCommand
             return ExitCode.Interrupted;
         }
         catch (Exception failure) when (ClusterStore.IsFailure(failure) || failure is SetupException or JoinException or CloudInitException
+            or BackupException or EtcdStartException
             or FleetStartException or FleetApiException or TlsFilesException or IOException or UnauthorizedAccessException)
         {
             await context.Error.WriteLineAsync($"{applet}: {(Permission.IsDenied(failure) ? failure.Reason() : failure.Message)}");

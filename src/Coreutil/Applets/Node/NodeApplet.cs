@@ -38,12 +38,15 @@ internal static class NodeApplet
         var worker = MemberOptions.CreateWorker();
         var invite = new Command("invite", "print the command that adds another machine to this node's cluster") { worker };
         invite.SetAction((parsed, cancel) => InviteCommand.RunAsync(context, DirectoryOf(parsed), parsed.GetValue(worker), cancel));
+        var backups = new NodeBackupCommands(context, Declaration.Name, DirectoryOf);
         var root = new Command(Declaration.Name, Declaration.Summary)
         {
             data, name, member.Address, port, listen, member.Join, member.Token, member.Force, confdir, member.Metadata, member.Metrics,
             member.Group, leaves, invite,
             RemoveCommand.Create(context, Declaration.Name, FindPlace),
             ListCommand.Create(context, Declaration.Name, FindPlace),
+            backups.CreateBackup(),
+            backups.CreateRestore(),
         };
         root.SetAction(async (parsed, cancel) =>
         {

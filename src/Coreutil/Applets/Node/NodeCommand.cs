@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using Coreutil.Applets.Fleetd;
+using Coreutil.Cluster.Backups;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Node;
 using Coreutil.Confd;
@@ -35,7 +36,7 @@ internal static partial class NodeCommand
             return ExitCode.Success;
         }
         catch (Exception refused) when (refused is JoinException or EtcdStartException or FleetStartException or UnitdException
-            or ConfdException or IOException or UnauthorizedAccessException)
+            or BackupException or ConfdException or IOException or UnauthorizedAccessException)
         {
             await context.Error.WriteLineAsync($"node: {refused.Reason()}");
             return ExitCode.Failure;
@@ -52,6 +53,7 @@ internal static partial class NodeCommand
             throw new FleetStartException(refusal);
         }
 
+        RestorePlan.RefuseIfInterrupted(request.DataDirectory);
         var member = new NodeMember(request);
         await member.PrepareAsync(cancel);
         await using var store = await NodeStore.StartAsync(member, logs.CreateLogger("etcd"), context.Time, cancel);
@@ -66,8 +68,9 @@ internal static partial class NodeCommand
                 request, member.Files, stop => member.OpenForMembersAsync(store.Server!, fleet, stop), log, context.Time);
             await invitations.ListenAsync(cancel);
             LogUp(log, request.Member.Address, string.Join(',', request.ClientPorts), config.Listen[0]);
+            var oldMembers = new OldMemberWatch(NodeRequest.PlaceIn(request.DataDirectory), log, context.Time);
             await RunUntilFirstEndAsync(
-                [store.WaitForEndAsync, fleet.WaitForFailureAsync, invitations.RunAsync, RunConfdAsync], cancel);
+                [store.WaitForEndAsync, fleet.WaitForFailureAsync, invitations.RunAsync, oldMembers.RunAsync, RunConfdAsync], cancel);
         }
         catch (MachineRemovedException)
         {

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using Coreutil.Applets.Membership;
+using Coreutil.Cluster.Backups;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Setup;
 using Coreutil.Core.CommandLine;
@@ -31,6 +32,8 @@ internal static class SetupApplet
             CreateInvite(context),
             RemoveCommand.Create(context, Declaration.Name, FindPlace),
             ListCommand.Create(context, Declaration.Name, FindPlace),
+            BackupCommand.Create(context, Declaration.Name, BackupSteps.SetupDirectory, BackUpAsync),
+            RestoreSetupCommand.Create(context, Declaration.Name),
         };
         Array.ForEach(etcd.All, root.Add);
         root.SetAction(async (parsed, cancel) => member.TryRead(parsed, context) is { } choices
@@ -62,6 +65,12 @@ internal static class SetupApplet
             return await TryAsync(context, () => InviteCommand.RunAsync(context, count, isWorker, etcd.Read(parsed), cancel), cancel);
         });
         return invite;
+    }
+
+    private static Task<BackupResult> BackUpAsync(BackupSteps steps, ParseResult parsed, string? directory, CancellationToken cancel)
+    {
+        FindPlace(parsed);
+        return steps.RunForSetupAsync(directory, cancel);
     }
 
     private static ClusterPlace FindPlace(ParseResult parsed)

@@ -1,3 +1,4 @@
+using Coreutil.Cluster.Backups;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Setup;
 using Coreutil.Core.CommandLine;
@@ -9,8 +10,15 @@ internal static class SetupCommand
 {
     internal static async Task RunAsync(AppletContext context, MemberChoices choices, CancellationToken cancel)
     {
+        RestorePlan.RefuseIfInterrupted(LocalCluster.Root);
         var steps = new SetupSteps(context.ExecutablePath, Report, context.Progress, context.Time);
-        var result = await steps.RunAsync(choices, cancel);
+        await PrintAsync(context, await steps.RunAsync(choices, cancel));
+
+        void Report(string step) => context.Error.WriteLine($"setup: {step}");
+    }
+
+    internal static async Task PrintAsync(AppletContext context, SetupResult result)
+    {
         string daemons = (result.HasMember, result.RunsConfd) switch
         {
             (true, true) => "etcd, fleet and confd",
@@ -25,7 +33,5 @@ internal static class SetupCommand
             await context.Out.WriteLineAsync(
                 "confd would replace files: check 'confd -onetime -diff', then run 'systemctl enable --now confd'.");
         }
-
-        void Report(string step) => context.Error.WriteLine($"setup: {step}");
     }
 }

@@ -1,0 +1,109 @@
+using System.Collections.Immutable;
+using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Fleet.Recovery;
+
+/// <summary>A machine that a restored registry knows.</summary>
+/// <param name="Address">Empty if the registry does not tell it.</param>
+/// <param name="Api">The address of its fleetd for other machines, or null.</param>
+/// <param name="StickyUnits">The wanted units that cannot leave the machine.</param>
+public sealed record RecordedMachine(string Id, string Address, Uri? Api, ImmutableArray<string> StickyUnits);
+
+/// <summary>
+/// Changes a restored registry before any fleetd uses it. The engine would otherwise move no unit, because most machines have vanished
+/// together.
+/// </summary>
+public sealed class RestoredRegistry(IKeysApi keys, RegistryKeys layout)
+{
+    private static readonly TimeSpan _patience = TimeSpan.FromMinutes(5);
+
+    private Dictionary<string, MirroredKey> _listing = [];
+    private RegistrySnapshot _snapshot = RegistrySnapshot.Empty;
+
+    /// <summary>Reads the registry, and returns the machines that have not left it. Call it before the other methods.</summary>
+    public async Task<ImmutableArray<RecordedMachine>> ReadAsync(CancellationToken cancel)
+    {
+        _listing = RegistryTree.Flatten(await ListAsync(cancel), layout.Root);
+        var view = new RegistryView();
+        view.Replace(_listing);
+        _snapshot = view.Snapshot();
+        var sticky = _snapshot.Jobs.Values
+            .Where(job => job.Requirements.IsSticky && job.TargetState != TargetState.Inactive && job.TargetMachine is not null)
+            .ToLookup(job => job.TargetMachine!, job => job.Name, StringComparer.Ordinal);
+        var ids = _snapshot.Machines.Keys.Union(_snapshot.LostMachines).Union(sticky.Select(units => units.Key));
+        return [.. ids.Order(StringComparer.Ordinal).Select(id => Describe(id, [.. sticky[id]]))];
+    }
+
+    /// <summary>Lets the units of a machine move at once. Its address stays on record.</summary>
+    public async Task ForgetAsync(RecordedMachine machine, DateTimeOffset lastSeen, CancellationToken cancel)
+    {
+        await keys.SetAsync(layout.MachineGone(machine.Id), "true", new(), cancel);
+        await NoteAbsenceAsync(machine, lastSeen, cancel);
+        await DeleteAsync(layout.MachineHold(machine.Id), cancel);
+        await DeleteAsync(layout.Assignment(machine.Id), cancel);
+        foreach (var state in _snapshot.States.Where(state => state.MachineId == machine.Id))
+        {
+            await DeleteAsync(layout.State(state.UnitName, machine.Id), cancel);
+        }
+    }
+
+    /// <summary>Keeps the units of a machine assigned to it until it registers again or is forgotten, because they may still run.</summary>
+    public async Task HoldAsync(RecordedMachine machine, DateTimeOffset lastSeen, CancellationToken cancel)
+    {
+        await keys.SetAsync(layout.MachineHold(machine.Id), Holds.Write(Holds.Forever), new(), cancel);
+        await NoteAbsenceAsync(machine, lastSeen, cancel);
+    }
+
+    /// <summary>Lets the restored machine register and lead without a wait, and take units also if it was drained.</summary>
+    public async Task HandOverAsync(string machineId, CancellationToken cancel)
+    {
+        await DeleteAsync(layout.MachineObject(machineId), cancel);
+        await DeleteAsync(layout.Drained(machineId), cancel);
+        await DeleteAsync(layout.Lease, cancel);
+        await DeleteAsync(layout.Members, cancel);
+    }
+
+    private RecordedMachine Describe(string id, ImmutableArray<string> stickyUnits)
+    {
+        string apiText = _listing.GetValueOrDefault(RegistryTree.RelativeName(layout.MachineApi(id), layout.Root)!).Value;
+        var api = Uri.TryCreate(apiText, UriKind.Absolute, out var parsed) ? parsed : null;
+        var (address, _) = _snapshot.HostOf(id);
+        return new(id, address.Length > 0 ? address : api?.DnsSafeHost ?? "", api, stickyUnits);
+    }
+
+    private async Task NoteAbsenceAsync(RecordedMachine machine, DateTimeOffset lastSeen, CancellationToken cancel)
+    {
+        await DeleteAsync(layout.MachineObject(machine.Id), cancel);
+        if (_snapshot.Absent.GetValueOrDefault(machine.Id)?.LastSight is null)
+        {
+            await keys.SetAsync(layout.MachineLost(machine.Id), RegistryJson.WriteLastSight(new(lastSeen, machine.Address)), new(), cancel);
+        }
+    }
+
+    private async Task<KeyNode?> ListAsync(CancellationToken cancel)
+    {
+        try
+        {
+            return (await keys.GetAsync(layout.Tree, new(IsRecursive: true, IsQuorum: true, Patience: _patience), cancel)).Node;
+        }
+        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
+        {
+            return null;
+        }
+    }
+
+    private async Task DeleteAsync(string key, CancellationToken cancel)
+    {
+        try
+        {
+            await keys.DeleteAsync(key, new(IsRecursive: true), cancel);
+        }
+        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
+        {
+            // The key has expired, or was never written.
+        }
+    }
+}

@@ -1,0 +1,49 @@
+using System.CommandLine;
+using Coreutil.Cluster.Backups;
+using Coreutil.Core.CommandLine;
+
+namespace Coreutil.Applets.Membership;
+
+/// <summary>Makes a backup. Standard output contains only its path, so that a script can copy it.</summary>
+internal static class BackupCommand
+{
+    /// <summary>Receives the directory, or null for the usual one.</summary>
+    public delegate Task<BackupResult> Run(BackupSteps steps, ParseResult parsed, string? directory, CancellationToken cancel);
+
+    public static Command Create(AppletContext context, string applet, string usualDirectory, Run run)
+    {
+        var directory = DirectoryArgument($"the directory that collects the backups (default: {usualDirectory})");
+        var keep = new Option<int?>("--keep") { Description = "delete this machine's older backups in DIR, so that this many stay" };
+        var command = new Command("backup", "save the store and the keys of the cluster in a new folder of DIR") { directory, keep };
+        command.SetAction(async (parsed, cancel) =>
+        {
+            if (parsed.GetValue(keep) < 1)
+            {
+                await context.Error.WriteLineAsync($"{applet}: --keep must be at least 1, because the new backup stays");
+                return ExitCode.Usage;
+            }
+
+            return await ClusterCommand.TryAsync(context, applet, () => RunAsync(parsed, cancel), cancel);
+        });
+        return command;
+
+        async Task RunAsync(ParseResult parsed, CancellationToken cancel)
+        {
+            var steps = new BackupSteps(parsed.GetValue(keep), context.Progress, context.Time);
+            var result = await run(steps, parsed, FullPathOf(parsed.GetValue(directory)), cancel);
+            Array.ForEach(result.Deleted, old => context.Error.WriteLine($"{applet}: deleted {old}"));
+            await context.Out.WriteLineAsync(result.Location);
+        }
+    }
+
+    public static Argument<string?> DirectoryArgument(string description) =>
+        new("DIR") { Description = description, Arity = ArgumentArity.ZeroOrOne };
+
+    /// <exception cref="BackupException">The argument is empty, as from a variable that is not set.</exception>
+    public static string? FullPathOf(string? directory) => directory switch
+    {
+        null => null,
+        "" => throw new BackupException("DIR is empty: name a directory, or leave the argument out"),
+        _ => Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory)),
+    };
+}
