@@ -1,3 +1,4 @@
+using System.Net;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Hosts;
@@ -9,6 +10,8 @@ namespace Coreutil.Cluster.Join;
 /// <summary>The store of a prepared machine, as root uses it. It is the built-in etcd, or an external one.</summary>
 public sealed class ClusterStore : IDisposable
 {
+    private const string Removed = "this machine was removed from the cluster: invite it again, and add --force to the printed command";
+
     private readonly ClusterDirectory _cluster;
     private readonly EtcdClientOptions _options;
     private readonly ApiVersion _api;
@@ -62,7 +65,7 @@ public sealed class ClusterStore : IDisposable
         var known = (await Roster.ReadAsync(cancel)).Hosts.GetValueOrDefault(own.Id);
         if (known is { State: not HostState.Present } && (known.Key, known.MemberId) == (own.Key, own.MemberId))
         {
-            throw new JoinException("this machine was removed from the cluster: invite it again, and add --force to the printed command");
+            throw new JoinException(Removed);
         }
 
         if (known != own)
@@ -71,6 +74,18 @@ public sealed class ClusterStore : IDisposable
         }
 
         await CloseRosterIfCompleteAsync(cancel);
+    }
+
+    /// <exception cref="JoinException">The store says that this machine was removed.</exception>
+    public async Task RefuseIfRemovedAsync(CancellationToken cancel)
+    {
+        var probe = await Http.SendAsync(new(HttpMethod.Get, "/version"), cancel);
+        bool isShutOut = probe.Status == (int)HttpStatusCode.Gone;
+        var entry = isShutOut || !Own.IsWorker ? null : (await Roster.ReadAsync(cancel)).Hosts.GetValueOrDefault(Own.Id);
+        if (isShutOut || entry is { State: not HostState.Present })
+        {
+            throw new JoinException(Removed);
+        }
     }
 
     /// <summary>Updates this member's peer URL in the cluster, because the other members connect to it.</summary>

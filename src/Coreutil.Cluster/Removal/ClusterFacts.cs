@@ -29,6 +29,7 @@ public sealed record ClusterFacts(Roster Roster, RegistrySnapshot Registry, Immu
     {
         try
         {
+            await store.RefuseIfRemovedAsync(cancel);
             using var registry = store.OpenRegistry();
             var roster = await store.Roster.ReadAsync(cancel);
             var members = store.Members is null ? [] : await new ClusterHealth(store.Http).CheckAsync(cancel);

@@ -10,6 +10,9 @@ namespace Coreutil.Cluster.Removal;
 /// <param name="Warnings">What the user should know before agreeing.</param>
 public sealed record RemovalPlan(ListedMachine Machine, ImmutableArray<string> Warnings)
 {
+    /// <summary>The length of the IDs that lists show.</summary>
+    private const int ShortestId = 8;
+
     /// <param name="text">The ID, address or name of the machine.</param>
     /// <param name="own">The machine that runs the command.</param>
     /// <exception cref="JoinException">The removal is refused.</exception>
@@ -29,10 +32,16 @@ public sealed record RemovalPlan(ListedMachine Machine, ImmutableArray<string> W
     private static ListedMachine Find(ClusterFacts facts, string text)
     {
         var machines = facts.Machines.ToDictionary(machine => machine.Id, StringComparer.Ordinal);
-        var directory = new MachineDirectory(machines.Values.Select(machine => machine.Known));
+
+        // A slip such as "2" for "n2" must not select the machine whose ID begins with it.
+        var meant = machines.Values.Select(machine => machine.Known).Where(known => text.Length >= ShortestId || HasNameOrAddress(known, text));
+        var directory = new MachineDirectory(meant);
         var match = directory.Find(text, known => machines[known.Id].Host is not { IsRemoved: true });
         return match.Machine is { } found ? machines[found.Id] : throw new JoinException(match.Refusal!);
     }
+
+    private static bool HasNameOrAddress(KnownMachine machine, string text) =>
+        machine.Id == text || new MachineDirectory([machine with { Id = "" }]).Find(text).Machine is not null;
 
     private static string[] CheckQuorum(ClusterFacts facts, ListedMachine machine, string applet)
     {

@@ -15,12 +15,21 @@ internal sealed class StartedServices(ClusterMember member, ClusterDirectory clu
     /// <summary>Tells the cluster the address and the key of this member. The member that has invited a worker has registered it.</summary>
     public async Task RegisterAsync(CancellationToken cancel)
     {
+        using var store = new ClusterStore(cluster, member.RootSocket, time);
+        try
+        {
+            await store.RefuseIfRemovedAsync(cancel);
+        }
+        catch (EtcdUnavailableException)
+        {
+            // The following steps wait for the store.
+        }
+
         if (cluster.IsWorker)
         {
             return;
         }
 
-        using var store = new ClusterStore(cluster, member.RootSocket, time);
         string? memberId = store.Members is null ? null : await BecomeVoterAsync(cancel);
         for (long begun = time.GetTimestamp(); ; await Task.Delay(_interval, time, cancel))
         {

@@ -43,8 +43,9 @@ internal sealed class AccessCheck(AuthStore store, Passwords passwords, bool has
             return true;
         }
 
-        bool isOpen = !hasProtectedKeys && caller.Worker is null;
-        return store.IsEnabled ? await HasRoleAsync(caller, role => role.Name == AuthRole.Root) : !isWrite || isOpen;
+        // Even a read shows the hashes of passwords, which must not leave the members.
+        bool isOpen = caller.Worker is null && (!isWrite || !hasProtectedKeys);
+        return store.IsEnabled ? await HasRoleAsync(caller, role => role.Name == AuthRole.Root) : isOpen;
     }
 
     private async ValueTask<bool> HasRoleAsync(Caller caller, Func<AuthRole, bool> isWanted) =>

@@ -39,6 +39,7 @@ public sealed class WorkerSetupTests(ITestOutputHelper output)
         Assert.EndsWith("Removed n5 (10.0.0.5), and revoked its key.\n", said, StringComparison.Ordinal);
         Assert.Equal("inactive\n", await leaving.UntilAsync("systemctl is-active all | grep -x inactive"));
         await leaving.UntilAsync("systemctl show -p SubState fleet | grep -x SubState=failed");
+        await RefuseAsync(leaving, "coreutil setup", "this machine was removed from the cluster");
 
         // The worker has followed the members, and gets its secret under the new key after a boot.
         await worker.RestartAsync();

@@ -10,6 +10,8 @@ internal static class Administration
     private const string NeedsRoot =
         "keys are protected (--protected-keys), so only root may change members, users and roles: use the socket of --root-socket, or the user root if authentication is on";
 
+    private const string NeedsMember = "a worker may not manage members, users and roles, or make a backup: run the command on a member";
+
     /// <summary>False if the request was refused. The answer has then been sent.</summary>
     public static async Task<bool> MayAsync(HttpContext context, AccessCheck access)
     {
@@ -18,7 +20,8 @@ internal static class Administration
             return true;
         }
 
-        await (access.IsEnabled ? Reply.UnauthorizedAsync(context) : Reply.MessageAsync(context, StatusCodes.Status403Forbidden, NeedsRoot));
+        string reason = Caller.Of(context).Worker is null ? NeedsRoot : NeedsMember;
+        await (access.IsEnabled ? Reply.UnauthorizedAsync(context) : Reply.MessageAsync(context, StatusCodes.Status403Forbidden, reason));
         return false;
     }
 }

@@ -81,6 +81,8 @@ public sealed class WorkerTests : IAsyncDisposable
         await RefuseAsync(keys.DeleteAsync("/_coreos.com", new(IsRecursive: true), Cancel));
         await RefuseAsync(keys.SetAsync($"{Root}/machines/{IdOf(worker)}/x-hold", null, new(IsDirectory: true), Cancel));
         await SendAsync(peerPort, HttpMethod.Post, "/v2/members", """{"peerURLs":["https://127.0.0.1:1"]}""", hasUsers ? 401 : 403);
+        await SendAsync(peerPort, HttpMethod.Get, "/v2/backup", null, hasUsers ? 401 : 403);
+        await SendAsync(peerPort, HttpMethod.Get, "/v2/members", null, 200);
         await SendAsync(peerPort, HttpMethod.Get, "/coreutil/health", null, 404);
         using var apiPort = new EtcdHttpClient(WithKeyOf(worker, member.Member.ApiUrl.OriginalString));
         await SendAsync(apiPort, HttpMethod.Put, "/fleet/v1/units/a.service", "{}", 403);
