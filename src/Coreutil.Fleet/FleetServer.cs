@@ -52,7 +52,7 @@ public sealed class FleetServer : IAsyncDisposable
         var worker = roster?.Own is { IsWorker: true } own ? own : null;
         var key = worker is null ? ReadSecretKey(config) : null;
         _id = ReadMachine().Id;
-        _http = Connect(config, log, onRequest, roster);
+        _http = new(StoreOf(config, log, roster) with { OnRequest = onRequest });
         var tls = TlsOf(config);
         _forwarder = new(tls with { Servers = roster?.Machines });
         _containers = new(config.DockerEndpoint, time, log);
@@ -303,11 +303,8 @@ public sealed class FleetServer : IAsyncDisposable
         }
     }
 
-    private static EtcdHttpClient Connect(
-        FleetConfig config, ILogger log, Action<EtcdRequest, Uri>? onRequest, RosterWatch? roster) => new(new()
+    private static EtcdClientOptions StoreOf(FleetConfig config, ILogger log, RosterWatch? roster) => new()
     {
-        OnRequest = onRequest,
-
         // An etcd with an authority of its own is not in the roster.
         Servers = config.EtcdCaFile == config.TlsClientCaFile ? roster?.Members : null,
 
@@ -321,5 +318,5 @@ public sealed class FleetServer : IAsyncDisposable
         CertFile = config.EtcdCertFile,
         KeyFile = config.EtcdKeyFile,
         OnUnusableFiles = log.TlsFilesUnusable,
-    });
+    };
 }

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Etcd.Server.V2;
 

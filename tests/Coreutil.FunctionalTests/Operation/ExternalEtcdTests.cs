@@ -1,5 +1,4 @@
 using Coreutil.FunctionalTests.Units;
-using Coreutil.Tests.Shared;
 using static Coreutil.FunctionalTests.SetupTests;
 
 namespace Coreutil.FunctionalTests.Operation;

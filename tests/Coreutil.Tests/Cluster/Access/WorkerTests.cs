@@ -5,6 +5,7 @@ using Coreutil.Cluster.Node;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Tests.Applets.Fleetd;
 using static Coreutil.Tests.Cluster.TestNodes;
@@ -150,7 +151,7 @@ public sealed class WorkerTests : IAsyncDisposable
         (HttpStatusCode)status,
         (HttpStatusCode)(await http.SendAsync(new(method, path) { Json = json, Patience = TimeSpan.FromMinutes(1) }, Cancel)).Status);
 
-    private async Task StartOnAsync(IFleetApi api, string unit, NodeRequest node, string secret)
+    private async Task StartOnAsync(FleetApiClient api, string unit, NodeRequest node, string secret)
     {
         await api.PutUnitAsync(
             unit,

@@ -3,7 +3,6 @@ using Coreutil.Applets.Node;
 using Coreutil.Cluster.Backups;
 using Coreutil.Cluster.Node;
 using Coreutil.Etcd.Server.Startup;
-using Coreutil.Fleet.Api;
 using Coreutil.Tests.Applets.Fleetd;
 using Coreutil.Tests.Etcd.Server;
 using Coreutil.Units.Files;

@@ -2,7 +2,7 @@ using System.Net;
 using Coreutil.Applets.Node;
 using Coreutil.Cluster.Join;
 using Coreutil.Etcd.Client;
-using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Supplies;
 using Coreutil.Tests.Applets.Fleetd;
@@ -172,6 +172,6 @@ public sealed class RemovalTests : IAsyncDisposable
         await UntilAsync(async () => (await store.Roster.ReadAsync(Cancel)).Hosts[IdOf(second)].IsRemoved);
     }
 
-    private static Task StartAsync(IFleetApi api, string unit, params UnitOption[] options) =>
+    private static Task StartAsync(FleetApiClient api, string unit, params UnitOption[] options) =>
         api.PutUnitAsync(unit, "launched", [new("Service", "ExecStart", "/a"), .. options], Cancel);
 }
