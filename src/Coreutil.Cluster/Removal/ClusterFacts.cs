@@ -56,6 +56,7 @@ public sealed record ClusterFacts(Roster Roster, RegistrySnapshot Registry, Immu
         var (address, name) = Registry.HostOf(id);
         var presence =
             Registry.Machines.ContainsKey(id) ? Presence.Present : Registry.LostMachines.Contains(id) ? Presence.Lost : Presence.Away;
+        name = name.Length > 0 ? name : host?.Name ?? "";
         return new(new(id, host?.Address ?? member?.Member.PeerHost ?? address, name, presence), host, member);
     }
 }

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using Coreutil.Cluster.Join;
 using Coreutil.Core.Terminals;
 using Coreutil.Etcd.Api;
@@ -20,7 +19,6 @@ public sealed class MachineRemoval(
     /// <summary>Longer than the usual <c>agent_ttl</c>, and than the usual time that systemd gives a unit to stop.</summary>
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan _longestElection = TimeSpan.FromSeconds(15);
-    private static readonly TimeSpan _longestDial = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
@@ -35,7 +33,7 @@ public sealed class MachineRemoval(
             return false;
         }
 
-        if (await AnswersAsync(machine.Known.Address, (machine.Host?.Port ?? ClusterMember.DefaultPort) + 3, cancel))
+        if (EntryOf(machine) is { IsWellFormed: true } host && await HostProbe.AskAsync(new(host.ApiUrl), cancel) == PortState.Open)
         {
             return true;
         }
@@ -73,12 +71,9 @@ public sealed class MachineRemoval(
             report($"removed member {member.IdText} of etcd");
         }
 
-        string? memberId = machine.Member?.Member.IdText;
-        var host = machine.Host
-            ?? new(machine.Id, machine.Known.Address, ClusterMember.DefaultPort, Key: "", IsWorker: memberId is null, MemberId: memberId);
-        if (host.IsWellFormed)
+        if (EntryOf(machine) is { IsWellFormed: true } host)
         {
-            await store.Roster.WriteAsync(host with { State = HostState.Removed }, cancel);
+            await store.Roster.WriteAsync(host with { State = HostState.Removed, Name = machine.Known.Name }, cancel);
         }
 
         return await store.CloseRosterIfCompleteAsync(cancel);
@@ -89,6 +84,11 @@ public sealed class MachineRemoval(
     public async Task ForgetAsync(ListedMachine machine, CancellationToken cancel)
     {
         ulong? beat = await ReadBeatAsync(machine, cancel);
+        if (beat is not null)
+        {
+            report($"waiting until the registration of {machine.Label} expires; the key for secrets is replaced then");
+        }
+
         if (!await UntilGoneAsync(machine, cancel) && await ReadBeatAsync(machine, cancel) == beat)
         {
             // The machine has chosen the time to live of its registration, and must not stay listed by that.
@@ -140,21 +140,12 @@ public sealed class MachineRemoval(
         return await store.Secrets.FindKnownAsync(isWorker ? machine.Id : null, cancel);
     }
 
-    private static async Task<bool> AnswersAsync(string address, int port, CancellationToken cancel)
+    /// <summary>Returns the machine's entry of the roster. For a machine that has registered none, it is one without a key.</summary>
+    private static Host EntryOf(ListedMachine machine)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(_longestDial);
-        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-        try
-        {
-            await socket.ConnectAsync(address, port, limit.Token);
-            return true;
-        }
-        catch (Exception silent) when (silent is SocketException or ArgumentException or OperationCanceledException)
-        {
-            cancel.ThrowIfCancellationRequested();
-            return false;
-        }
+        string? memberId = machine.Member?.Member.IdText;
+        return machine.Host
+            ?? new(machine.Id, machine.Known.Address, ClusterMember.DefaultPort, Key: "", IsWorker: memberId is null, MemberId: memberId);
     }
 
     /// <summary>The removal of the leader causes an election, and may be carried out although its answer is lost.</summary>

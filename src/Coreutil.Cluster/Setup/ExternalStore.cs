@@ -52,18 +52,25 @@ internal static class ExternalStore
         catch (TlsFilesException unusable)
         {
             string reason = unusable.InnerException?.Message ?? unusable.Message;
-            throw new SetupException($"cannot use the files of --etcd-ca-file, --etcd-cert-file and --etcd-key-file: {reason}", unusable);
+            throw new SetupException($"--etcd-ca-file, --etcd-cert-file and --etcd-key-file need usable PEM files: {reason}", unusable);
         }
         catch (Exception failure) when (ClusterStore.IsFailure(failure))
         {
-            throw new SetupException(
-                $"cannot use {etcd.Urls} with {etcd.DescribeCredentials()}: {failure.Message}; "
-                + $"fleet needs etcd 3.4 or later, and the right to read and write below {prefix}",
-                failure);
+            string reason = Explain(failure, etcd, prefix);
+            throw new SetupException($"cannot use {etcd.Urls} with {etcd.DescribeCredentials()}: {reason}", failure);
         }
         finally
         {
             staged.Delete(recursive: true);
         }
     }
+
+    private static string Explain(Exception failure, ExternalEtcd etcd, string prefix) => failure switch
+    {
+        EtcdUnavailableException when etcd.Urls.Contains("https:", StringComparison.Ordinal) =>
+            $"{failure.Message}; check the URLs, --etcd-ca-file, and whether etcd demands --etcd-cert-file",
+        EtcdUnavailableException => $"{failure.Message}; check the URLs, and whether they need https",
+        RegistryConflictException => $"{failure.Message}; setup needs the client port of etcd 3.4 or later, and uses its API v3",
+        _ => $"{failure.Message}; check --etcd-user and its password, and its right to read and write below {prefix}",
+    };
 }

@@ -14,9 +14,10 @@ namespace Coreutil.Fleet.Hosts;
 /// <param name="MemberId">The ID of its member of etcd, if it has one.</param>
 /// <param name="SecretKeyId">The ID of the cluster's key for secrets. A worker publishes it without having the key.</param>
 /// <param name="EtcdCredentials">Names what a worker has got for an external etcd, so that its removal can say what to change.</param>
+/// <param name="Name">The host name of a removed machine, because the registry forgets it.</param>
 public sealed record Host(
     string Id, string Address, int Port, string Key, bool IsWorker = false, HostState State = HostState.Present, string? MemberId = null,
-    string? SecretKeyId = null, string? EtcdCredentials = null)
+    string? SecretKeyId = null, string? EtcdCredentials = null, string? Name = null)
 {
     [JsonIgnore]
     public bool IsRemoved => State == HostState.Removed;

@@ -30,23 +30,27 @@ public sealed class WorkerSetupTests(ITestOutputHelper output)
         await CheckServicesAsync(first, worker);
         await CheckClosedPortsAsync(first, worker);
 
-        await dying.CrashAsync();
+        await dying.ShellAsync("ip link set host0 down");
         await first.UntilAsync("! etcdctl --strict cluster-health");
         await RefuseAsync(first, "coreutil setup remove n2", "etcd would stop without n2 (10.0.0.2)");
-        await TimeAsync("removal of a member that has just died", () => first.ShellAsync("coreutil setup remove 10.0.0.3"));
+        await TimeAsync("removal of a member that has just fallen silent", () => first.ShellAsync("coreutil setup remove 10.0.0.3"));
         string said = "";
         await TimeAsync("removal of a worker", async () => said = await first.ShellAsync("coreutil setup remove n5"));
         Assert.EndsWith("Removed n5 (10.0.0.5), and revoked its key.\n", said, StringComparison.Ordinal);
         Assert.Equal("inactive\n", await leaving.UntilAsync("systemctl is-active all | grep -x inactive"));
         await leaving.UntilAsync("systemctl show -p SubState fleet | grep -x SubState=failed");
+        await first.ShellAsync("etcdctl --endpoint unix:///run/etcd-root/etcd.sock rm --recursive /_coreos.com/fleet/x-hosts");
+        await first.ShellAsync("coreutil setup remove n5");
         await RefuseAsync(leaving, "coreutil setup", "this machine was removed from the cluster");
 
         // The worker has followed the members, and gets its secret under the new key after a boot.
         await worker.RestartAsync();
         await worker.UntilAsync("grep -x hush /run/credentials/web.service/token");
 
-        // The dead member returns, and the cluster stays closed for it until it joins again.
-        await dying.RestartAsync();
+        // The silent member returns, and stops its units. The cluster stays closed for it until it joins again.
+        await dying.ShellAsync("systemctl is-active all && ip link set host0 up");
+        await dying.UntilAsync("! systemctl is-active all");
+        await RefuseAsync(dying, "coreutil setup list", "this machine was removed from the cluster");
         await RefuseAsync(dying, $"{CurlAsMachine} -f https://10.0.0.1:2380/v2/keys/ || exit 1", "410");
         await dying.ShellAsync($"! {CurlAsMachine} https://10.0.0.1:2382/fleet/v1/units");
         string join = (await InviteAsync(first, 1))[0];

@@ -43,9 +43,12 @@ internal sealed class MachineForwarder : IDisposable
         {
             reply = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, http.RequestAborted);
         }
-        catch (HttpRequestException unreachable)
+        catch (Exception unreachable) when (unreachable is HttpRequestException or OperationCanceledException
+            && !http.RequestAborted.IsCancellationRequested)
         {
-            await ApiReply.RefuseAsync(http, StatusCodes.Status502BadGateway, $"Machine({machineId}) does not answer on {address}: {unreachable.Message}");
+            string cause = unreachable is HttpRequestException ? unreachable.Message : "no connection in time";
+            string reason = $"Machine({machineId}) does not answer on {address}: {cause}";
+            await ApiReply.RefuseAsync(http, StatusCodes.Status502BadGateway, reason);
             return;
         }
 

@@ -21,6 +21,11 @@ internal static class ClusterCommand
             await run();
             return ExitCode.Success;
         }
+        catch (WrongOptionException wrong)
+        {
+            await context.Error.WriteLineAsync($"{applet}: {wrong.Message}");
+            return ExitCode.Usage;
+        }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested)
         {
             await context.Error.WriteLineAsync($"{applet}: interrupted before all steps were done: run this command again");

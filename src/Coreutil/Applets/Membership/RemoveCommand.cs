@@ -131,8 +131,8 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
         if (place.Files.Etcd is { } etcd)
         {
             await context.Out.WriteLineAsync(
-                $"It can use {etcd.Urls} until you change what it has: {machine.Host?.EtcdCredentials ?? etcd.DescribeCredentials()}. "
-                + "Give the new credentials to 'coreutil setup' on each machine that shares them, then run this command again.");
+                $"For {etcd.Urls} it had {machine.Host?.EtcdCredentials ?? etcd.DescribeCredentials()}. Unless you have done so, shut "
+                + "it out there, give new credentials to 'coreutil setup' on each machine that shares them, and run this command again.");
         }
     }
 

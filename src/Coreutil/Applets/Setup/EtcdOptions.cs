@@ -1,6 +1,6 @@
 using System.CommandLine;
+using Coreutil.Applets.Membership;
 using Coreutil.Cluster.Join;
-using Coreutil.Cluster.Setup;
 using Coreutil.Core.Files;
 
 namespace Coreutil.Applets.Setup;
@@ -20,24 +20,24 @@ internal sealed class EtcdOptions
     public Option[] Credentials => [_certificate, _key, _user, _password];
 
     /// <summary>Reads the files that the options name.</summary>
-    /// <exception cref="SetupException">An option is wrong.</exception>
+    /// <exception cref="WrongOptionException">An option is wrong.</exception>
     public EtcdChoices Read(ParseResult parsed)
     {
         if (parsed.GetValue(_certificate) is null != parsed.GetValue(_key) is null)
         {
-            throw new SetupException($"{_certificate.Name} and {_key.Name} go together");
+            throw new WrongOptionException($"{_certificate.Name} and {_key.Name} go together");
         }
 
         string? user = parsed.GetValue(_user);
         if (user is not null && (user.Length == 0 || user.Contains(':', StringComparison.Ordinal) || user.Any(char.IsControl)))
         {
-            throw new SetupException($"{_user.Name} takes only the name of the user, and {_password.Name} the password");
+            throw new WrongOptionException($"{_user.Name} takes only the name of the user, and {_password.Name} the password");
         }
 
         string? password = ReadFile(parsed, _password)?.TrimEnd('\n');
         if (password is not null && (password.Length == 0 || password.Any(char.IsControl)))
         {
-            throw new SetupException($"{parsed.GetValue(_password)} must have the password as its only line");
+            throw new WrongOptionException($"{parsed.GetValue(_password)} must have the password as its only line");
         }
 
         string? urls = parsed.GetValue(_urls) is { } text ? ReadUrls(text) : null;
@@ -50,10 +50,17 @@ internal sealed class EtcdOptions
         return string.Join(',', words.DefaultIfEmpty("").Select(ReadUrl));
     }
 
-    private static string ReadUrl(string word) =>
-        Uri.TryCreate(word, UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", PathAndQuery: "/", UserInfo: "" }
+    private static string ReadUrl(string word)
+    {
+        if (word.Contains('@', StringComparison.Ordinal))
+        {
+            throw new WrongOptionException("--etcd takes no user or password in a URL: give --etcd-user and --etcd-password-file");
+        }
+
+        return Uri.TryCreate(word, UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", PathAndQuery: "/" }
             ? url.GetLeftPart(UriPartial.Authority)
-            : throw new SetupException($"--etcd {word} is no client URL of etcd, such as https://10.0.0.9:2379");
+            : throw new WrongOptionException($"--etcd {word} is no client URL of etcd, such as https://10.0.0.9:2379");
+    }
 
     private static string? ReadFile(ParseResult parsed, Option<string> option)
     {
@@ -63,7 +70,7 @@ internal sealed class EtcdOptions
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            throw new SetupException($"{option.Name} {parsed.GetValue(option)}: {failure.Reason()}", failure);
+            throw new WrongOptionException($"{option.Name} {parsed.GetValue(option)}: {failure.Reason()}", failure);
         }
     }
 }

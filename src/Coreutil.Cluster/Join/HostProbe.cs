@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 
-namespace Coreutil.Cluster.Backups;
+namespace Coreutil.Cluster.Join;
 
 internal enum PortState
 {
@@ -13,7 +13,7 @@ internal enum PortState
     Open,
 }
 
-/// <summary>Finds out whether a machine of the old cluster is still there.</summary>
+/// <summary>Finds out whether another machine is still there.</summary>
 internal static class HostProbe
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(2);
