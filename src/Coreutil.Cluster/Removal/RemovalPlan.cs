@@ -34,8 +34,8 @@ public sealed record RemovalPlan(ListedMachine Machine, ImmutableArray<string> W
         var machines = facts.Machines.ToDictionary(machine => machine.Id, StringComparer.Ordinal);
 
         // A slip such as "2" for "n2" must not select the machine whose ID begins with it.
-        var meant = machines.Values.Select(machine => machine.Known).Where(known => text.Length >= ShortestId || HasNameOrAddress(known, text));
-        var directory = new MachineDirectory(meant);
+        var all = machines.Values.Select(machine => machine.Known);
+        var directory = new MachineDirectory(text.Length >= ShortestId ? all : all.Where(known => HasNameOrAddress(known, text)));
         var match = directory.Find(text, known => machines[known.Id].Host is not { IsRemoved: true });
         return match.Machine is { } found ? machines[found.Id] : throw new JoinException(match.Refusal!);
     }

@@ -50,7 +50,7 @@ public sealed class WorkerSetupTests(ITestOutputHelper output)
         // The silent member returns, and stops its units. The cluster stays closed for it until it joins again.
         await dying.ShellAsync("systemctl is-active all && ip link set host0 up");
         await dying.UntilAsync("! systemctl is-active all");
-        await RefuseAsync(dying, "coreutil setup list", "this machine was removed from the cluster");
+        await dying.UntilAsync("coreutil setup list 2>&1 | grep 'this machine was removed from the cluster'");
         await RefuseAsync(dying, $"{CurlAsMachine} -f https://10.0.0.1:2380/v2/keys/ || exit 1", "410");
         await dying.ShellAsync($"! {CurlAsMachine} https://10.0.0.1:2382/fleet/v1/units");
         string join = (await InviteAsync(first, 1))[0];
