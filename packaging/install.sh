@@ -140,7 +140,8 @@ delete_keys() {
   backups=$root/var/backups/coreutil
   # The drop-ins name the certificates, so the services would not start with them.
   set -- "$root"/var/lib/coreutil/cluster* "$root/var/lib/coreutil/restoring" "$root/run/fleet/credentials" "$backups"/.unfinished-* \
-    "$root"/etc/systemd/system/etcd.service.d/10-setup.conf "$root"/etc/systemd/system/fleet.service.d/10-setup.conf
+    "$root"/etc/systemd/system/etcd.service.d/10-setup.conf "$root"/etc/systemd/system/fleet.service.d/10-setup.conf \
+    "$root"/etc/systemd/system/confd.service.d/10-setup.conf
   for backup in "$backups"/*; do
     if [ -f "$backup/backup.json" ]; then set -- "$@" "$backup/cluster" "$backup/settings"; fi
   done

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
-using System.Runtime.InteropServices;
 using Coreutil.Core.Linux;
+using Coreutil.Core.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
@@ -13,8 +13,6 @@ namespace Coreutil.Etcd.Server.Auth;
 /// </summary>
 internal sealed class LocalRoot
 {
-    private const int SocketLevel = 1;
-    private const int PeerCredentials = 17;
     private static readonly LocalRoot _mark = new();
 
     /// <summary>Whether a user has full control over this process and its files.</summary>
@@ -22,7 +20,8 @@ internal sealed class LocalRoot
 
     public static ConnectionDelegate Recognize(ConnectionDelegate next) => connection =>
     {
-        if (connection.Features.Get<IConnectionSocketFeature>()?.Socket is { AddressFamily: AddressFamily.Unix } socket && IsTrusted(UserOf(socket)))
+        if (connection.Features.Get<IConnectionSocketFeature>()?.Socket is { AddressFamily: AddressFamily.Unix } socket
+            && IsTrusted(UnixPeer.Of(socket).User))
         {
             connection.Features.Set(_mark);
         }
@@ -32,12 +31,4 @@ internal sealed class LocalRoot
 
     /// <summary>Gives the same rights to a request whose sender has proved in another way that it controls the data.</summary>
     public static void Grant(HttpContext context) => context.Features.Set(_mark);
-
-    /// <summary>SO_PEERCRED returns the client's process, user and group at the time of the connection.</summary>
-    private static uint UserOf(Socket socket)
-    {
-        Span<uint> credentials = stackalloc uint[3];
-        int length = socket.GetRawSocketOption(SocketLevel, PeerCredentials, MemoryMarshal.AsBytes(credentials));
-        return length == credentials.Length * sizeof(uint) ? credentials[1] : throw new SocketException((int)SocketError.ProtocolOption);
-    }
 }

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Net.Sockets;
-using System.Runtime.InteropServices;
 using System.Security.Cryptography.X509Certificates;
 using Coreutil.Core.Linux;
+using Coreutil.Core.Net;
 using Coreutil.Fleet.Machines;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
@@ -15,8 +15,6 @@ namespace Coreutil.Fleet.Api.Server;
 /// </summary>
 internal static class CallerName
 {
-    private const int SocketLevel = 1;
-    private const int PeerCredentials = 17;
     private const uint Root = 0;
     private const uint NoLogin = uint.MaxValue;
 
@@ -25,7 +23,7 @@ internal static class CallerName
     {
         if (http.Features.Get<IConnectionSocketFeature>()?.Socket is { AddressFamily: AddressFamily.Unix } socket)
         {
-            var (process, user) = ReadPeer(socket);
+            var (process, user) = UnixPeer.Of(socket);
             string id = ChoosePerson(user, ReadLoginUser(process)).ToString(CultureInfo.InvariantCulture);
             return $"{ForeignName.Clean(new UserDatabase().TryFindUser(id)?.Name)}@{LocalMachine.ReadHostName()}";
         }
@@ -44,14 +42,6 @@ internal static class CallerName
     /// sudo and su keep the login user of a process. It counts only for root, because any process that has none yet may choose one.
     /// </summary>
     internal static uint ChoosePerson(uint user, uint loginUser) => user == Root && loginUser != NoLogin ? loginUser : user;
-
-    /// <summary>SO_PEERCRED has the process, the user and the group at the time of the connection (unix(7)).</summary>
-    private static (uint Process, uint User) ReadPeer(Socket socket)
-    {
-        Span<uint> credentials = stackalloc uint[3];
-        socket.GetRawSocketOption(SocketLevel, PeerCredentials, MemoryMarshal.AsBytes(credentials));
-        return (credentials[0], credentials[1]);
-    }
 
     private static uint ReadLoginUser(uint process)
     {
