@@ -42,9 +42,16 @@ groups:
         annotations:
           summary: "The machine {{ $labels.name }} at {{ $labels.address }} is missing from the cluster. See 'fleetctl status'."
 
-      # This includes a job and the service of a timer whose last run has failed.
+      # This includes a job and the service of a timer whose last run has failed. The second part bridges the timer's next run, which
+      # would otherwise begin the minute anew each time.
       - alert: FleetUnitFailed
-        expr: max by (job, unit) (fleet_unit_state{state="failed"})
+        expr: |
+          max by (job, unit) (fleet_unit_state{state="failed"})
+          or (
+            max by (job, unit) (max_over_time(fleet_unit_state{state="failed"}[2m]))
+            and max by (job, unit) (fleet_unit_state{state=~"starting|running"})
+            and max by (job, unit) (fleet_unit_wanted) == 0
+          )
         for: 1m
         labels:
           severity: critical
@@ -62,7 +69,7 @@ groups:
           summary: "{{ $labels.unit }} should run, but does not or is not healthy. See 'fleetctl status'."
 
       - alert: FleetUnitRestartsOften
-        expr: max by (job, unit) (increase(fleet_unit_restarts_total[15m])) > 3
+        expr: max by (job, unit) (increase(fleet_unit_restarts_total[15m])) > 3 and on (job, unit) fleet_unit_wanted
         labels:
           severity: warning
         annotations:

@@ -70,6 +70,19 @@ tests:
           - { labels: '{alertname="FleetUnitFailed",job="d",unit="u"}', value: 1 }
       - { expr: *firing, eval_time: 7m }
 
+  - name: a timer that fails every minute fires, until a run succeeds
+    interval: 30s
+    input_series:
+      - { series: 'fleet_unit_state{job="c",instance="a",unit="u",state="starting"}', values: 1 stale 1 stale 1 stale 1 stale }
+      - { series: 'fleet_unit_state{job="c",instance="a",unit="u",state="failed"}', values: _ 1 stale 1 stale 1 stale }
+      - { series: 'fleet_unit_wanted{job="c",instance="a",unit="u"}', values: 0x10 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 3m
+        exp_samples:
+          - { labels: '{alertname="FleetUnitFailed",job="c",unit="u"}', value: 1 }
+      - { expr: *firing, eval_time: 4m }
+
   - name: a wanted unit fires across its states, and the long run of a timer's service does not
     interval: 1m
     input_series:
@@ -86,13 +99,16 @@ tests:
         exp_samples:
           - { labels: '{alertname="FleetUnitNotRunning",job="c",unit="u"}', value: 1 }
 
-  - name: new restarts fire, and old ones and a fresh start do not
+  - name: new restarts fire, and old ones, a fresh start and a destroyed unit do not
     interval: 1m
     input_series:
       - { series: 'fleet_unit_restarts_total{job="c",instance="a",unit="u",machine="m1"}', values: 0+1x10 }
       - { series: 'fleet_unit_restarts_total{job="c",instance="b",unit="u",machine="m1"}', values: 0+1x10 }
       - { series: 'fleet_unit_restarts_total{job="c",instance="a",unit="v",machine="m1"}', values: 50x10 }
       - { series: 'fleet_unit_restarts_total{job="c",instance="a",unit="v",machine="m2"}', values: 50x3 0x7 }
+      - { series: 'fleet_unit_restarts_total{job="c",instance="a",unit="gone",machine="m1"}', values: 0+9x1 stale }
+      - { series: 'fleet_unit_wanted{job="c",instance="a",unit="u"}', values: 0x10 }
+      - { series: 'fleet_unit_wanted{job="c",instance="a",unit="v"}', values: 0x10 }
     promql_expr_test:
       - { expr: *firing, eval_time: 2m }
       - expr: *firing
