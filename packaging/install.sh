@@ -157,7 +157,7 @@ delete_keys() {
 # mention_keys COMMAND: names the command that deletes the keys, if there are any.
 mention_keys() {
   if [ -d "$root/var/lib/coreutil/cluster" ]; then
-    echo "The keys of the cluster stay in $root/var/lib/coreutil and in its backups: '$1' deletes them."
+    echo "The keys of the cluster stay in $root/var/lib/coreutil and in its backups until a purge ('$1')."
   fi
 }
 

@@ -63,7 +63,7 @@ internal sealed record Backup(string Location, BackupManifest? Manifest, Immutab
 
         if (files.FirstOrDefault(name => !sums.ContainsKey(name)) is { } unlisted)
         {
-            return $"{Checksums.FileName} does not list {unlisted}";
+            return $"{Checksums.FileName} does not list {unlisted} (delete that file if a copy has added it)";
         }
 
         string? changed = files.FirstOrDefault(name => Checksums.SumOf(Path.Combine(location, name)) != sums[name]);

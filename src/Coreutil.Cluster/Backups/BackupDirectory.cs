@@ -37,7 +37,7 @@ internal sealed partial class BackupDirectory(string path)
             throw new BackupException($"{path} is a backup or a data directory itself: name a directory in which backups are collected");
         }
 
-        Directory.CreateDirectory(path, PrivateFiles.DirectoryMode);
+        CreateDirectory();
         Array.ForEach(Directory.GetDirectories(path, $"{UnfinishedPrefix(manifest.Machine)}*"), HeldPath.Delete);
         string unfinished = UnfinishedPath(manifest.Machine);
 
@@ -100,6 +100,19 @@ internal sealed partial class BackupDirectory(string path)
         catch (Exception unknown) when (unknown is IOException or UnauthorizedAccessException or BackupException)
         {
             return false;
+        }
+    }
+
+    private void CreateDirectory()
+    {
+        try
+        {
+            Directory.CreateDirectory(path, PrivateFiles.DirectoryMode);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            string cause = File.Exists(path) ? "it is a file" : failure.Reason();
+            throw new BackupException($"cannot create the directory {path} ({cause}): name another one", failure);
         }
     }
 

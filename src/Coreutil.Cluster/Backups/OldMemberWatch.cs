@@ -16,6 +16,7 @@ public sealed partial class OldMemberWatch(ClusterPlace place, ILogger log, Time
 
     private readonly OldMembers _old = new(place.Files);
     private readonly Dictionary<string, long> _warned = new(StringComparer.Ordinal);
+    private OldMember[] _untold = [];
 
     /// <summary>Ends only when it is cancelled.</summary>
     public async Task RunAsync(CancellationToken cancel)
@@ -42,10 +43,14 @@ public sealed partial class OldMemberWatch(ClusterPlace place, ILogger log, Time
         var answers = (await _old.DismissAsync(cancel)).Where(asked => asked.Answer != OldAnswer.None).ToArray();
         string[] present = answers.Length == 0 ? [] : await ListPresentAsync(cancel);
         var isBack = answers.ToLookup(asked => asked.Answer != OldAnswer.Yes && present.Contains(asked.Member.PeerUrl));
-        foreach (var (member, answer) in isBack[false])
+
+        // A member that is just ending fails one call too, so only a second failure in a row counts.
+        foreach (var (member, answer) in isBack[false].Where(asked => asked.Answer == OldAnswer.Yes || _untold.Contains(asked.Member)))
         {
             Warn(OldMembers.Describe(member, answer)!);
         }
+
+        _untold = [.. answers.Where(asked => asked.Answer != OldAnswer.Yes).Select(asked => asked.Member)];
 
         if (isBack[true].Any())
         {

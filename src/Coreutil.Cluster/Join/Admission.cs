@@ -41,7 +41,7 @@ internal sealed class Admission(ClusterMember member, ClusterDirectory cluster, 
 
         // The machine chooses only what describes it, and not its rights.
         var host = new Host(asked.Host.Id, asked.Host.Address, asked.Host.Port, asked.Host.Key, offer.IsWorker);
-        await CheckHostAsync(host, roster, known, cancel);
+        await CheckHostAsync(host, asked, roster, known, cancel);
         var (memberId, initialCluster) = offer.HasMember ? await AddMemberAsync(asked, known, cancel) : (null, "");
         host = offer.IsWorker
             ? host with { SecretKeyId = store.FirstSecretKey.Id, EtcdCredentials = offer.Etcd?.DescribeCredentials() }
@@ -106,7 +106,7 @@ internal sealed class Admission(ClusterMember member, ClusterDirectory cluster, 
     }
 
     /// <summary>A machine must not take over the ID or the key of another one, because it would get that one's units and secrets.</summary>
-    private async Task CheckHostAsync(Host host, Roster roster, ImmutableArray<Member> known, CancellationToken cancel)
+    private async Task CheckHostAsync(Host host, JoinRequest asked, Roster roster, ImmutableArray<Member> known, CancellationToken cancel)
     {
         bool isKeyTaken = roster.Hosts.Values.Any(other => other.Key == host.Key && other.Id != host.Id);
         if (!host.IsWellFormed || !MachineKey.IsPublic(host.Key) || isKeyTaken)
@@ -120,6 +120,11 @@ internal sealed class Admission(ClusterMember member, ClusterDirectory cluster, 
             return;
         }
 
+        if (earlier is { MemberId: null } && await IsSameMachineAsync(host, earlier, asked, cancel))
+        {
+            return;
+        }
+
         // The member of the earlier machine may have been removed a moment ago, or may never have started.
         bool hasLeft = earlier is { IsRemoved: true }
             || (earlier?.MemberId is { } id && !known.Any(other => other.IdText == id && HasStarted(other)));
@@ -128,6 +133,11 @@ internal sealed class Admission(ClusterMember member, ClusterDirectory cluster, 
             throw Twin(earlier is null ? "a running machine" : $"the machine at {earlier.Address}", host.Id);
         }
     }
+
+    /// <summary>A copy of the machine has its key too, but another address, and the original still runs.</summary>
+    private async Task<bool> IsSameMachineAsync(Host host, Host earlier, JoinRequest asked, CancellationToken cancel) =>
+        asked.Proof is { } proof && MachineKey.HasSigned(earlier.Key, asked.TextToSign(), proof)
+        && (host.ApiUrl == earlier.ApiUrl || !await store.Roster.IsRunningAsync(host.Id, cancel));
 
     private JoinException Twin(string other, string name) => new(
         $"{other} has the same machine ID: give the new machine another /etc/machine-id and reboot it, "

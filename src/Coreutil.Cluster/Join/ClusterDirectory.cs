@@ -88,6 +88,19 @@ public sealed class ClusterDirectory(string dataDirectory)
     /// <summary>True if both directories trust the same authority. A worker has only its certificate.</summary>
     public bool HasSameAuthority(ClusterDirectory other) => Read("trusted.pem") is { } own && own == other.Read("trusted.pem");
 
+    /// <summary>Returns null if the machine has no usable key. A join is the cure for a damaged one.</summary>
+    public MachineKey? FindKey()
+    {
+        try
+        {
+            return Key;
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
+
     public void Publish(IPAddress address) => Write("address", address.ToString());
 
     /// <summary>Returns a random number that stays the same until this machine has joined. See <see cref="JoinRequest"/>.</summary>

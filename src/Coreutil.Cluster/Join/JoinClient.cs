@@ -35,17 +35,18 @@ internal static class JoinClient
         ClusterDirectory cluster, ClusterMember member, string machineId, JoinTarget target, CancellationToken cancel)
     {
         var key = cluster.KeyToJoin(target.Token);
-        var reply = await JoinAsync(member, member.AsHost(machineId, key), target, cluster.Claim(), cancel);
+        var reply = await JoinAsync(member, member.AsHost(machineId, key), target, cluster.Claim(), cancel, cluster.FindKey());
         cluster.Join(reply, key, member.Address, target.Token);
     }
 
-    /// <inheritdoc cref="JoinRequest"/>
+    /// <param name="earlier">The key with which this machine has belonged to a cluster, or null.</param>
     internal static async Task<JoinReply> JoinAsync(
-        ClusterMember member, Host? host, JoinTarget target, string claim, CancellationToken cancel)
+        ClusterMember member, Host? host, JoinTarget target, string claim, CancellationToken cancel, MachineKey? earlier = null)
     {
         // A member adds only machines that it can reach. Keep the port for members open during the request.
         using var port = new TcpListener(member.Listener, member.PeerPort);
         var request = new JoinRequest(target.Token.Secret, claim, member.Name, member.PeerUrl, host);
+        request = request with { Proof = earlier?.Sign(request.TextToSign()) };
         try
         {
             port.Start();

@@ -9,7 +9,12 @@ namespace Coreutil.Cluster.Join;
 /// <param name="Name">The name of the new member.</param>
 /// <param name="PeerUrl">The URL where the other members will reach the new one. Empty if the machine cannot listen there.</param>
 /// <param name="Host">The machine with its key. Null from an earlier release.</param>
-internal sealed record JoinRequest(string Secret, string Claim, string Name, string PeerUrl, Host? Host = null);
+/// <param name="Proof">A signature by the earlier key of the machine, with which it may replace its own entry of the roster.</param>
+internal sealed record JoinRequest(string Secret, string Claim, string Name, string PeerUrl, Host? Host = null, byte[]? Proof = null)
+{
+    /// <summary>The text that <see cref="Proof"/> signs. It fits only this invitation and this new key.</summary>
+    public string TextToSign() => $"coreutil join {Secret} {Host?.Key}";
+}
 
 /// <summary>The positive answer. The machine now belongs to the cluster.</summary>
 /// <param name="Authority">The certificate of the cluster's authority. A member gets it with its key, so that it can invite others.</param>

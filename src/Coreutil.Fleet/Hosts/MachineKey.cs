@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using System.Text;
 
 namespace Coreutil.Fleet.Hosts;
 
@@ -50,6 +51,26 @@ public sealed class MachineKey(string pem)
         {
             return false;
         }
+    }
+
+    /// <summary>True if the owner of the public key has made the signature with <see cref="Sign"/>.</summary>
+    public static bool HasSigned(string publicKey, string text, byte[] signature)
+    {
+        if (!IsPublic(publicKey))
+        {
+            return false;
+        }
+
+        using var key = ECDsa.Create();
+        key.ImportSubjectPublicKeyInfo(Convert.FromBase64String(publicKey), out _);
+        return key.VerifyData(Encoding.UTF8.GetBytes(text), signature, HashAlgorithmName.SHA256);
+    }
+
+    public byte[] Sign(string text)
+    {
+        using var key = ECDsa.Create();
+        key.ImportFromPem(pem);
+        return key.SignData(Encoding.UTF8.GetBytes(text), HashAlgorithmName.SHA256);
     }
 
     /// <summary>Returns a secret text that only the owners of the two keys can compute (ECDH).</summary>

@@ -74,7 +74,8 @@ internal sealed class RestoreCommand(AppletContext context, string applet)
     {
         Fate.Revoked => $"Forgot the member {LabelOf(machine)}, and revoked its key.",
         Fate.Forgotten => $"Forgot the worker {LabelOf(machine)}, which does not answer.",
-        Fate.Continues when hasMember => $"The worker {LabelOf(machine)} continues.",
+        Fate.Continues when hasMember => $"The worker {LabelOf(machine)} keeps its units, and should report within a minute. "
+            + $"If it stays lost, let it join again, or run 'fleetctl forget-machine {machine.Id}'.",
         Fate.Continues =>
             $"{LabelOf(machine)} keeps its units, and continues after 'coreutil setup' there, with --etcd if the URLs are new.",
         _ => $"The worker {LabelOf(machine)} must join again. "

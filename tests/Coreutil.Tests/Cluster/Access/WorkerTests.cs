@@ -142,6 +142,11 @@ public sealed class WorkerTests : IAsyncDisposable
         Assert.Contains("has the same machine ID", twin.Message, StringComparison.Ordinal);
         Assert.Equal((true, null), (reply.Roster!.Own.IsWorker, reply.Roster.Own.MemberId));
         Assert.DoesNotContain("PRIVATE KEY", reply.Authority, StringComparison.Ordinal);
+
+        // Only the owner of a worker's key may replace it.
+        var second = await InviteAsync(member, isWorker: true);
+        await Assert.ThrowsAsync<JoinException>(
+            () => JoinClient.JoinAsync(place, place.AsHost("w", MachineKey.Make()), second, "x", Cancel, earlier: MachineKey.Make()));
     }
 
     private static async Task RefuseAsync(Task write) =>

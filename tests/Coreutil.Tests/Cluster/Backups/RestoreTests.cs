@@ -70,7 +70,7 @@ public sealed class RestoreTests : IAsyncDisposable
         string report = await SucceedAsync(RestoreAsync(first));
         await _nodes.StartAsync(first);
 
-        Assert.Contains("The worker 127.0.0.1 continues.\n", report, StringComparison.Ordinal);
+        Assert.Contains("The worker 127.0.0.1 keeps its units, and should", report, StringComparison.Ordinal);
         Assert.Contains("db.service is sticky, and waits until 127.0.0.1 is back", report, StringComparison.Ordinal);
         Assert.Equal(2, DataDirectoryBackup.ReadMembers(MoveKeptData(first), "").Length);
         await StartUnitAsync(first, "w.service", new("X-Fleet", "Credential", "password"), new("X-Fleet", "MachineID", IdOf(worker)));
@@ -102,6 +102,11 @@ public sealed class RestoreTests : IAsyncDisposable
         Assert.Equal(IdOf(worker), (await api.FindUnitAsync("w.service", Cancel))!.MachineId);
         var lost = Assert.Single((await api.FindAbsencesAsync(Cancel))!.Machines);
         Assert.Equal((IdOf(worker), "127.0.0.1"), (lost.Id, lost.PrimaryIp));
+
+        // The advice of the restore works without a removal.
+        await _nodes.StopAsync(worker);
+        await _nodes.StartAsync(worker with { Join = await InviteAsync(fresh, isWorker: true), IsForced = true });
+        await UntilActiveAsync(worker, "w.service");
     }
 
     [Fact]
