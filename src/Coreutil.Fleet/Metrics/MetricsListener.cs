@@ -47,7 +47,8 @@ internal sealed class MetricsListener : IAsyncDisposable
         {
             await server.DisposeAsync();
             string reason = failure.GetBaseException().Message;
-            throw new FleetStartException($"cannot listen on {endpoint}: {reason}; choose another address with metrics_listen", failure);
+            throw new FleetStartException(
+                $"cannot listen on {endpoint}: {reason}; choose another address with --metrics or metrics_listen", failure);
         }
     }
 

@@ -281,7 +281,7 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
     }
 
     private string Advise(HttpRequestException failure) => failure.GetBaseException() is SocketException { SocketErrorCode: SocketError.AccessDenied }
-        ? $"This user may not use {_endpoint.LocalPath}: use sudo, or join the group of socket_group in fleetd(8)."
+        ? $"This user may not use {_endpoint.LocalPath}: use sudo, or join the socket's group ('coreutil setup --group')."
         : $"No fleetd answers on {_endpoint}: start it, or name its address with --endpoint or FLEETCTL_ENDPOINT.";
 
     /// <summary>Throws errors with the texts of the library that the client of upstream fleet uses.</summary>

@@ -50,9 +50,9 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
 
     private async Task AnswerAvailableAsync(HttpContext http)
     {
-        if (FleetApiServer.IsReadOnly(http) && http.Request.Method is not ("GET" or "HEAD"))
+        if (http.Request.Method is not ("GET" or "HEAD") && FleetApiServer.WhyReadOnly(http) is { } readOnly)
         {
-            await ApiReply.RefuseAsync(http, StatusCodes.Status403Forbidden, "this listener is read-only");
+            await ApiReply.RefuseAsync(http, StatusCodes.Status403Forbidden, readOnly);
             return;
         }
 

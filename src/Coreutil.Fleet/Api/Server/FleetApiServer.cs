@@ -20,6 +20,8 @@ namespace Coreutil.Fleet.Api.Server;
 /// <summary>The listening sockets of the API. They are passed by the service manager, unix sockets, or TCP sockets with or without TLS.</summary>
 internal sealed class FleetApiServer : IAsyncDisposable
 {
+    private const string OfWorker = "a worker may not change the cluster: run the command on a member";
+
     private static readonly object _readOnly = new();
     private readonly WebApplication _server;
 
@@ -98,7 +100,10 @@ internal sealed class FleetApiServer : IAsyncDisposable
         && (one.TlsCertFile, one.TlsKeyFile, one.TlsClientCaFile) == (other.TlsCertFile, other.TlsKeyFile, other.TlsClientCaFile);
 
     /// <summary>True if the request arrived at a read-only listener, or comes from a worker.</summary>
-    public static bool IsReadOnly(HttpContext http) => http.Features.Get<IConnectionItemsFeature>()?.Items.ContainsKey(_readOnly) ?? false;
+    public static bool IsReadOnly(HttpContext http) => WhyReadOnly(http) is not null;
+
+    public static string? WhyReadOnly(HttpContext http) =>
+        http.Features.Get<IConnectionItemsFeature>()?.Items.TryGetValue(_readOnly, out object? reason) == true ? (string?)reason : null;
 
     /// <summary>Stops at once, even if clients still follow journals.</summary>
     public async ValueTask DisposeAsync()
@@ -168,7 +173,7 @@ internal sealed class FleetApiServer : IAsyncDisposable
         {
             listen.Use(next => connection =>
             {
-                connection.Items[_readOnly] = true;
+                connection.Items[_readOnly] = "this listener is read-only";
                 return next(connection);
             });
         }
@@ -200,6 +205,12 @@ internal sealed class FleetApiServer : IAsyncDisposable
     {
         if (connection.Features.Get<ShownKey>() is not { } key)
         {
+            // The store would refuse each change of a worker's own users. An external etcd gives it the rights of its user.
+            if (roster.Own is { IsWorker: true, EtcdCredentials: null })
+            {
+                connection.Items[_readOnly] = OfWorker;
+            }
+
             await next(connection);
             return;
         }
@@ -209,7 +220,7 @@ internal sealed class FleetApiServer : IAsyncDisposable
         connection.Features.Set(present.Find(key));
         if (present.StandingOf(key) != Standing.Member)
         {
-            connection.Items[_readOnly] = true;
+            connection.Items[_readOnly] = OfWorker;
         }
 
         await next(connection);

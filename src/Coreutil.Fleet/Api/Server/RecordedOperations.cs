@@ -65,8 +65,13 @@ internal sealed class RecordedOperations(IRegistry registry, RegistryOperations 
 
     public async Task<MoveReport> UndrainAsync(string machineId, CancellationToken cancel)
     {
+        bool wasDrained = registry.Snapshot.Drains.ContainsKey(machineId);
         var report = await operations.UndrainAsync(machineId, cancel);
-        caller.Record("undrain", machine: machineId);
+        if (wasDrained)
+        {
+            caller.Record("undrain", machine: machineId);
+        }
+
         return report;
     }
 

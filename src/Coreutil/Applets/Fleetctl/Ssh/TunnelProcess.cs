@@ -49,7 +49,7 @@ internal sealed class TunnelProcess : IDisposable
 
         if (Says("Failed dialing remote address") && Says("permission denied"))
         {
-            return $"{user} may not use {target} on {host}: add the user to the group of socket_group in fleetd(8)";
+            return $"{user} may not use {target} on {host}: add the user to the socket's group ('coreutil setup --group')";
         }
 
         if (Says("Failed dialing remote address") || Says("stdio forwarding failed"))

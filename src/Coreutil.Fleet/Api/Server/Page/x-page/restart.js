@@ -23,7 +23,7 @@ export async function restartOn(name, machine, tell, signal) {
   let restart = await send('POST', path`x-restarts/${name}`, { id, machine, limits });
   while (restart.stage !== 'Done' && !signal.aborted) {
     if (restart.stage === 'Refused') throw new Error(`it may not stop now, because ${restart.reason}`);
-    if (restart.stage === 'Halted') throw new Error(restart.reason);
+    if (restart.stage === 'Halted') throw new Error(`the engine has tried it, and ${restart.reason}`);
     tell(stages[restart.stage]);
     await sleep(pollPause);
     restart = await readRestart(name, machine, id);

@@ -13,7 +13,7 @@ let opened = null;
 
 function listObstacles(machines) {
   const groups = Map.groupBy(machines, machine => machine.obstacle?.replace(`"${machine.id}" `, '') ?? 'fits');
-  return [...groups].map(([reason, group]) => `${withNames(reason)}: ${firstNames(group.map(machine => machineName(machine.id)))}`);
+  return [...groups].map(([reason, group]) => `${firstNames(group.map(machine => machineName(machine.id)))}: ${withNames(reason)}`);
 }
 
 // The text is that of "fleetctl cat".
