@@ -4,7 +4,7 @@ using static Coreutil.FunctionalTests.SetupTests;
 
 namespace Coreutil.FunctionalTests.Operation;
 
-/// <summary>Workers and removals on five hosts with a real systemd. The output has the seconds of each task.</summary>
+/// <summary>Workers, removals and a restore on five hosts with a real systemd. The output has the seconds of each task.</summary>
 public sealed class WorkerSetupTests(ITestOutputHelper output)
 {
     private const string CurlAsMachine = "curl -sSk --cert /var/lib/coreutil/cluster/member.pem";
@@ -59,6 +59,13 @@ public sealed class WorkerSetupTests(ITestOutputHelper output)
         Assert.Equal(
             "10.0.0.1 member up\n10.0.0.2 member up\n10.0.0.3 member up\n10.0.0.4 worker up\n10.0.0.5 worker removed\n",
             await first.ShellAsync("coreutil setup list | awk 'NR > 1 { print $2, $4, $5 }' | sort"));
+
+        await TimeAsync("backup", () => first.ShellAsync("coreutil setup backup"));
+        await Task.WhenAll(hosts[1].CrashAsync(), dying.CrashAsync());
+        await first.UntilAsync("! etcdctl cluster-health");
+        await TimeAsync("restore after the loss of two members", () => first.ShellAsync("coreutil setup restore"));
+        await first.UntilAsync("coreutil setup list | grep -E 'n4 +worker +up'");
+        await first.UntilAsync("fleetctl restart web");
     }
 
     private static async Task CheckServicesAsync(NspawnHost member, NspawnHost worker)
