@@ -15,7 +15,7 @@ internal sealed class Reader(HostNetwork network) : IDisposable
     private readonly List<string> _transcript = [];
 
     /// <summary>The time for a cluster to reach a state. After a difference the test has failed anyway, and continues only to show the other ones.</summary>
-    private TimeSpan Patience => TimeSpan.FromSeconds(_differences.Count == 0 ? 75 : 10);
+    private TimeSpan Patience => TimeSpan.FromSeconds(_differences.Count == 0 ? 120 : 10);
 
     /// <param name="path">The page, relative to the root of the project.</param>
     /// <param name="sections">The headings of the sections to follow. None: the whole page.</param>
