@@ -1,3 +1,4 @@
+using Coreutil.FunctionalTests.Operation;
 using Coreutil.FunctionalTests.Units;
 
 namespace Coreutil.FunctionalTests.Documents;
@@ -56,6 +57,14 @@ public sealed class GuideTests
         string flags = $"{string.Join(' ', files.ServerFlags)} --listen-client-urls http://10.0.0.9:2379,https://10.0.0.9:2381";
         await StartDebianEtcdAsync(network, EtcdVersion.V35, flags, network.Directory["certificates"]);
     }, "docs/etcd3.md");
+
+    [Fact]
+    public Task A_cluster_forms_on_etcd_3() => FollowAsync(0, async network =>
+    {
+        string tls = await ExternalEtcdTests.StartEtcdAsync(network);
+        var host = await network.BootAsync(1, binds: [$"{await Published.Release}:/root/release", tls]);
+        await host.ShellAsync("/root/release/install.sh /root/release");
+    }, "docs/cluster-on-etcd3.md");
 
     private static async Task FollowAsync(int hosts, Func<HostNetwork, Task> prepare, params string[] pages)
     {

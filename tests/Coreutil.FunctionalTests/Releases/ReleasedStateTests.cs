@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text.Json.Nodes;
 using Coreutil.FunctionalTests.Fleet;
 
 namespace Coreutil.FunctionalTests.Releases;
@@ -32,7 +33,7 @@ public sealed class ReleasedStateTests
         {
             var (arguments, output) = ((string)answer["arguments"]!, (string)answer["output"]!);
             await machine.Process.UntilAsync(
-                async () => (await machine.FleetctlAsync(arguments.Split(' '))).Output == output,
+                async () => Keeps(output, (await machine.FleetctlAsync(arguments.Split(' '))).Output),
                 _timeout,
                 $"{arguments} is not\n{output}");
         }
@@ -144,6 +145,21 @@ public sealed class ReleasedStateTests
         Assert.Equal(1, refused.ExitCode);
         Assert.Contains(reason, refused.Error, StringComparison.Ordinal);
         Assert.Equal("inactive\n", await UnitctlAsync(data, "is-active once"));
+    }
+
+    /// <summary>Text stays exactly the same. The objects of a list in JSON may get further fields (docs/compatibility.md).</summary>
+    private static bool Keeps(string released, string output)
+    {
+        if (!released.StartsWith("[{", StringComparison.Ordinal) || !output.StartsWith("[{", StringComparison.Ordinal))
+        {
+            return output == released;
+        }
+
+        var (before, after) = (JsonNode.Parse(released)!.AsArray(), JsonNode.Parse(output)!.AsArray());
+        return before.Count == after.Count && before.Zip(after).All(pair => HasFieldsOf(pair.First!.AsObject(), pair.Second!.AsObject()));
+
+        static bool HasFieldsOf(JsonObject old, JsonObject present) =>
+            old.All(field => present.TryGetPropertyValue(field.Key, out var value) && JsonNode.DeepEquals(field.Value, value));
     }
 
     /// <summary>
