@@ -21,7 +21,8 @@ internal static class RegistryDump
     public static async Task SaveAsync(IKeysApi keys, RegistryKeys layout, string file, CancellationToken cancel)
     {
         var listing = await ListAsync(keys, layout, cancel);
-        if (listing.All(node => node.Key != layout.RosterClosed) || listing.Any(node => node.Key == MarkOf(layout)))
+        bool hasRoster = listing.Any(node => node.Key.StartsWith(layout.Roster + "/", StringComparison.Ordinal));
+        if (!hasRoster || listing.Any(node => node.Key == MarkOf(layout)))
         {
             // Such a backup would push a good one out.
             throw new BackupException($"etcd has lost the keys of this cluster below {layout.Root}, so restore an earlier backup");

@@ -56,13 +56,14 @@ public sealed class ClusterStore : IDisposable
     public RegistryApi OpenRegistry() => new(_options, _api, Paths.Root);
 
     /// <summary>
-    /// Writes the key of this member into the roster. Its daemons must follow the roster by then, because it closes with the last member.
+    /// Writes the key of this member into the roster. Its daemons must follow the roster by then, because it may close now.
     /// </summary>
     /// <exception cref="JoinException">This machine was removed.</exception>
     public async Task RegisterAsync(CancellationToken cancel)
     {
         var own = Own with { MemberId = Members is null ? null : await Members.IdentifyAsync(cancel) };
-        var known = (await Roster.ReadAsync(cancel)).Hosts.GetValueOrDefault(own.Id);
+        var roster = await Roster.ReadAsync(cancel);
+        var known = roster.Hosts.GetValueOrDefault(own.Id);
         if (known is { State: not HostState.Present } && (known.Key, known.MemberId) == (own.Key, own.MemberId))
         {
             throw new JoinException(Removed);
@@ -73,7 +74,10 @@ public sealed class ClusterStore : IDisposable
             await Roster.WriteAsync(own, cancel);
         }
 
-        await CloseRosterIfCompleteAsync(cancel);
+        if (roster.MustClose)
+        {
+            await CloseRosterIfCompleteAsync(cancel);
+        }
     }
 
     /// <exception cref="JoinException">The store says that this machine was removed.</exception>

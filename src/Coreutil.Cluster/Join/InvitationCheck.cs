@@ -19,8 +19,8 @@ internal static class InvitationCheck
             throw new JoinException("this machine is a worker, and only members can invite: run this command on a member");
         }
 
-        string[] unregistered = await store.CloseRosterIfCompleteAsync(cancel);
-        if (offer.IsWorker && unregistered.Length > 0)
+        string[] unregistered = offer.IsWorker ? await store.CloseRosterIfCompleteAsync(cancel) : [];
+        if (unregistered.Length > 0)
         {
             throw new JoinException($"workers need all members on this release: {Unregistered.Advise(unregistered, command)}");
         }

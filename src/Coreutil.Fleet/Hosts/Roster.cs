@@ -41,8 +41,14 @@ public sealed class Roster
 
     public ImmutableSortedDictionary<string, Host> Hosts { get; }
 
-    /// <summary>False until all members have registered their keys. The authority's certificates still count then.</summary>
+    /// <summary>
+    /// The first worker, removal or restore closes the roster. Until then the authority's certificates count, so that machines of caacb7b,
+    /// which register no key, can join and work.
+    /// </summary>
     public bool IsClosed { get; }
+
+    /// <summary>True if a machine was removed while a member had not registered its key, so it still has access.</summary>
+    public bool MustClose => !IsClosed && Hosts.Values.Any(host => host.IsRemoved);
 
     /// <summary>The machines with all rights that are not removed.</summary>
     public IEnumerable<Host> Members => Hosts.Values.Where(host => host is { IsWorker: false, IsRemoved: false });

@@ -30,7 +30,7 @@ internal static class ListCommand
         await context.Out.WriteAsync(context.OutTerminal?.Table(rows, hasHeading: true) ?? ColumnWriter.Format(rows));
         var unregistered = machines.Where(machine => machine is { Member: not null, Host: null });
         string[] missing = [.. unregistered.Select(machine => machine.Known.Address)];
-        if (!facts.Roster.IsClosed)
+        if (facts.Roster.MustClose)
         {
             string advice = Unregistered.Advise(missing.Length > 0 ? missing : [store.Own.Address], place.Applet);
             await context.Error.WriteLineAsync($"{place.Applet}: warning: the keys of removed machines still count: {advice}");

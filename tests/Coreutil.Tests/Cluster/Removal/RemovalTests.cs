@@ -64,7 +64,7 @@ public sealed class RemovalTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_certificate_that_the_authority_issues_later_admits_nobody()
+    public async Task A_certificate_of_the_authority_counts_only_until_the_first_worker()
     {
         var member = await _nodes.StartAsync(_nodes.Request("a"));
         await InviteAsync(member);
@@ -72,14 +72,13 @@ public sealed class RemovalTests : IAsyncDisposable
         Directory.CreateDirectory(Path.Combine(stranger.DataDirectory, "cluster"));
         File.Copy(new ClusterDirectory(member.DataDirectory).SecretKeyFile, new ClusterDirectory(stranger.DataDirectory).SecretKeyFile);
         new ClusterDirectory(stranger.DataDirectory).Prepare(stranger.Member, "s", "/");
-        using var store = StoreOf(member);
         string[] urls = [member.Member.PeerUrl, member.Member.ApiUrl.OriginalString];
 
-        Assert.DoesNotContain(true, await Task.WhenAll(urls.Select(AnswersAsync)));
+        // Machines of caacb7b have only such a certificate.
+        Assert.DoesNotContain(false, await Task.WhenAll(urls.Select(AnswersAsync)));
 
-        // This is the state of an upgraded cluster before its last member has registered.
-        await store.Keys.DeleteAsync(store.Paths.RosterClosed, new(), Cancel);
-        await UntilAsync(async () => (await Task.WhenAll(urls.Select(AnswersAsync))).All(answers => answers));
+        await _nodes.JoinAsync(member, "w", isWorker: true);
+        await UntilAsync(async () => !(await Task.WhenAll(urls.Select(AnswersAsync))).Contains(true));
 
         async Task<bool> AnswersAsync(string url)
         {
