@@ -85,7 +85,7 @@ public sealed class SshTests : IDisposable
         await AssertFailsAsync(Refused, "stranger", cluster.Etcd, "--driver=etcd");
         Assert.Equal(2, Regex.Count(sshd.Log, "Invalid user stranger "));
         Assert.DoesNotContain("Failed password", sshd.Log, StringComparison.Ordinal);
-        await AssertFailsAsync($"bin may not use {cluster[0].Socket} on 127.0.0.1: add the user to the group", "bin", "");
+        await AssertFailsAsync($"bin may not use {cluster[0].Socket} on 127.0.0.1: add the user to the socket's group", "bin", "");
         string unused = string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{FreePorts.Next()}");
         await AssertFailsAsync("ssh has logged in to 127.0.0.1, but cannot reach ", "daemon", $"http://{unused}");
         await AssertFailsAsync("ssh has logged in to 127.0.0.1, but cannot reach ", "daemon", $"unix://{_directory["none.sock"]}");
