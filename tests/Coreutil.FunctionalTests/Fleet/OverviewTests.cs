@@ -92,7 +92,8 @@ public sealed partial class OverviewTests : IAsyncLifetime
 
         await browser.PhotographAsync("overview-3.png");
         await OpenUnitAsync(browser, "db.");
-        await browser.UntilAsync("#obstacles", $"{NameOf(cluster[0])}, {NameOf(cluster[1])}: local Machine metadata insufficient");
+        string all = $"{NameOf(cluster[0])}, {NameOf(cluster[1])}, {NameOf(cluster[2])}";
+        await browser.UntilAsync("#obstacles", $"{all}: local Machine metadata insufficient");
         await browser.PressAsync("Escape");
 
         // The log comes from another machine, and its markup stays text.
