@@ -64,7 +64,7 @@ public sealed class WorkerSetupTests(ITestOutputHelper output)
         await Task.WhenAll(hosts[1].CrashAsync(), dying.CrashAsync());
         await first.UntilAsync("! etcdctl cluster-health");
         await TimeAsync("restore after the loss of two members", () => first.ShellAsync("coreutil setup restore"));
-        await first.UntilAsync("coreutil setup list | grep -E 'n4 +worker +up'");
+        await first.UntilAsync("coreutil setup list | grep -E 'n4[[:space:]]+worker[[:space:]]+up'");
         await first.UntilAsync("fleetctl restart web");
     }
 
