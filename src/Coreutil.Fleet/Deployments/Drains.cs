@@ -7,7 +7,8 @@ namespace Coreutil.Fleet.Deployments;
 
 /// <summary>A unit that a drain cannot move.</summary>
 /// <param name="IsMeant">The unit's own settings keep it there. False: it would move if it could.</param>
-public sealed record Stay(string Unit, string Reason, bool IsMeant);
+/// <param name="IsBusy">Only a running command keeps it there, so it moves when that has ended.</param>
+public sealed record Stay(string Unit, string Reason, bool IsMeant, bool IsBusy = false);
 
 /// <summary>Decides which units leave the drained machines, and in which order.</summary>
 public static class Drains
@@ -80,15 +81,17 @@ public static class Drains
             var drain = state.Drains[from];
             var stops = MovePlanner.StopsOf(group.Select(job => job.Name), from, state, rule);
             string? fixture = MovePlanner.WhyFixed(group);
-            string? hindrance = fixture ?? WhyStuck(state, from) ?? planner.WhyBusy(group);
-            hindrance ??= rule.WhyNever(stops, drain.Limits.MaxUnavailable);
+            string? lasting = fixture ?? WhyStuck(state, from);
+            string? command = lasting is null ? planner.WhyBusy(group) : null;
+            string? hindrance = lasting ?? command ?? rule.WhyNever(stops, drain.Limits.MaxUnavailable);
             if (hindrance is null && planner.Choose(group, _ => true) is { } to)
             {
                 moves.Add(planner.Apply(group, from, to.Id, drain.Limits));
             }
             else
             {
-                stays.AddRange(group.Select(job => new Stay(job.Name, hindrance ?? "no other machine fits", IsMeant: fixture is not null)));
+                string reason = hindrance ?? "no other machine fits";
+                stays.AddRange(group.Select(job => new Stay(job.Name, reason, IsMeant: fixture is not null, IsBusy: command is not null)));
             }
         }
 

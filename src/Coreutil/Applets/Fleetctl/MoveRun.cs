@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Go;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Applets.Fleetctl;
@@ -60,8 +61,8 @@ internal sealed class MoveRun(
 
         bool IsUndrained(MoveReport report) => !ids.All(report.Drained.Contains);
 
-        bool IsEmpty(MoveReport report) =>
-            report is { Planned.IsEmpty: true, Stopping: null } && !ids.Contains(report.Current?.From) && !ids.Contains(report.Current?.To);
+        bool IsEmpty(MoveReport report) => report is { Planned.IsEmpty: true, Stopping: null } && FindBusy(report) is null
+            && !ids.Contains(report.Current?.From) && !ids.Contains(report.Current?.To);
     }
 
     /// <summary>Proposes each move itself, so that no unit moves long after the command has ended. Returns the number of moves.</summary>
@@ -111,8 +112,10 @@ internal sealed class MoveRun(
         { Waiting: { } reason } => reason,
         { Current: { } move } => $"{move.Units[0]} has not stayed healthy yet",
         { Stopping: { } unit } => $"{unit} is still stopping",
-        _ => "no engine has begun the next move",
+        _ => FindBusy(report)?.Reason ?? "no engine has begun the next move",
     };
+
+    private static Stay? FindBusy(MoveReport report) => report.Stays.FirstOrDefault(stay => stay.IsBusy);
 
     /// <summary>The engine halts a drain just before it sends the units back, so the way back may not be in the report yet.</summary>
     private async Task<string> DescribeHaltAsync(HaltedDrain halt, MoveReport report, OperationWatch watch)

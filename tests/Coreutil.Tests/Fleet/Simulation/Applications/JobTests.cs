@@ -130,6 +130,26 @@ public sealed class JobTests : IDisposable
     }
 
     [Fact]
+    public void A_drain_waits_for_the_end_of_a_job()
+    {
+        StartLongJob();
+
+        _fleet.Type("drain m1").Says("Drained");
+
+        Assert.Equal((1, RunResult.Succeeded), (Runs, Result));
+    }
+
+    [Fact]
+    public void A_drain_names_the_job_that_outlasts_its_timeout()
+    {
+        StartLongJob();
+
+        _fleet.Expect(1, "drain --timeout 5s m1").Says("job.service has not finished its command");
+
+        Assert.Equal(RunResult.Running, Result);
+    }
+
+    [Fact]
     public void A_new_fleetd_records_the_end_of_a_job()
     {
         StartLongJob();
