@@ -35,7 +35,8 @@ public sealed partial class WorkerProxy : IAsyncDisposable
         (_saved, _log) = (Path.Combine(config.EffectiveDataDirectory, "worker", "roster.json"), log);
 
         // The saved members are newer than those of the join, unless this machine has joined again since.
-        _file = File.Exists(_saved) && RosterFile.Read(_saved) is var saved && saved.Own.Key == file.Own.Key ? saved : file;
+        var saved = File.Exists(_saved) ? RosterFile.Read(_saved) : null;
+        _file = saved?.Own.Key == file.Own.Key ? saved : file;
         _roster = _file.Roster;
         _servers = new(key => _roster.RefuseMember(key));
         var tls = config.PeerTls;
@@ -134,6 +135,12 @@ public sealed partial class WorkerProxy : IAsyncDisposable
         if (!Endpoints.SequenceEqual(before))
         {
             _proxy!.ForwardTo(Endpoints);
+        }
+
+        foreach (string gone in _clients.Keys.Except(Endpoints).ToArray())
+        {
+            _clients[gone].Dispose();
+            _clients.Remove(gone);
         }
 
         try

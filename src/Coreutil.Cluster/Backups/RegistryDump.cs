@@ -52,7 +52,7 @@ internal static class RegistryDump
         var options = new ParallelOptions { MaxDegreeOfParallelism = Writers, CancellationToken = cancel };
         await keys.SetAsync(MarkOf(layout), "true", new(), cancel);
         var left = (await ListAsync(keys, layout, cancel)).Select(node => node.Key).Where(key => key != MarkOf(layout));
-        await Parallel.ForEachAsync(left, options, async (key, stop) => await DeleteAsync(keys, key, stop));
+        await Parallel.ForEachAsync(left, options, async (key, stop) => await keys.DeleteIfPresentAsync(key, stop));
 
         // The registry gets its name last, because no machine with units follows a registry with another name.
         var saved = File.ReadLines(file).Select(line => JsonSerializer.Deserialize(line, BackupJson.Default.SavedKey)!)
@@ -65,36 +65,14 @@ internal static class RegistryDump
     }
 
     public static Task FinishAsync(IKeysApi keys, RegistryKeys layout, CancellationToken cancel) =>
-        DeleteAsync(keys, MarkOf(layout), cancel);
+        keys.DeleteIfPresentAsync(MarkOf(layout), cancel);
 
     private static string MarkOf(RegistryKeys layout) => $"{layout.Root}/x-registry/restoring";
 
     /// <summary>One request reads all keys, so they belong to the same moment.</summary>
     private static async Task<KeyNode[]> ListAsync(IKeysApi keys, RegistryKeys layout, CancellationToken cancel)
     {
-        try
-        {
-            var options = new GetOptions(IsRecursive: true, IsQuorum: true, Patience: _patience, NeedsTtl: true);
-            return [.. LeavesOf((await keys.GetAsync(layout.Tree, options, cancel)).Node)];
-        }
-        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
-        {
-            return [];
-        }
+        var options = new GetOptions(IsRecursive: true, IsQuorum: true, Patience: _patience, NeedsTtl: true);
+        return [.. SingleKeys.FilesOf(await keys.FindAsync(layout.Tree, options, cancel))];
     }
-
-    private static async Task DeleteAsync(IKeysApi keys, string key, CancellationToken cancel)
-    {
-        try
-        {
-            await keys.DeleteAsync(key, new(), cancel);
-        }
-        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
-        {
-            // The key has expired, or an earlier run has deleted it.
-        }
-    }
-
-    private static IEnumerable<KeyNode> LeavesOf(KeyNode node) =>
-        node.IsDirectory ? (node.Nodes.IsDefault ? [] : node.Nodes).SelectMany(LeavesOf) : [node];
 }

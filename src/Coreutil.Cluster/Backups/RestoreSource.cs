@@ -47,9 +47,14 @@ internal sealed class RestoreSource
     public bool IsExternal => Backup is { IsOfExternalEtcd: true };
 
     /// <summary>The directories with the key of a member that the old cluster may accept. That of this machine comes first.</summary>
-    public ClusterDirectory[] MemberFiles =>
-        [.. ((ClusterDirectory[])[.. IsOwnCluster ? [_machine.Files] : (ClusterDirectory[])[], Keys])
-            .Where(files => File.Exists(files.Tls.KeyFile) && !files.IsWorker).DistinctBy(files => files.Location)];
+    public ClusterDirectory[] MemberFiles
+    {
+        get
+        {
+            ClusterDirectory[] candidates = IsOwnCluster ? [_machine.Files, Keys] : [Keys];
+            return [.. candidates.Where(files => File.Exists(files.Tls.KeyFile) && !files.IsWorker).DistinctBy(files => files.Location)];
+        }
+    }
 
     /// <summary>Returns all members of the old cluster that this machine can know of, without the one whose address it has.</summary>
     public OldMember[] ListOldMembers()

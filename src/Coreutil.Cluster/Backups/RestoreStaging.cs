@@ -54,7 +54,10 @@ internal sealed class RestoreStaging(ThisMachine machine, RestoreSource source, 
         }
 
         WriteOldMembers();
-        await (source.IsExternal ? CheckExternalAsync(cancel) : Task.CompletedTask);
+        if (source.IsExternal)
+        {
+            await CheckExternalAsync(cancel);
+        }
     }
 
     public async Task<Succession> WriteStoreAsync(CancellationToken cancel)

@@ -92,7 +92,11 @@ internal sealed class RestoreSteps(
             await staging.WriteKeysAsync(request.Etcd, cancel);
 
             // The own data must not change after its copy, and no fleetd may see a part of a registry.
-            await (source.Backup is null || source.IsExternal ? stop(cancel) : Task.CompletedTask);
+            if (source.Backup is null || source.IsExternal)
+            {
+                await stop(cancel);
+            }
+
             using var step = progress?.Begin(() => "Building the new store");
             var succession = await staging.WriteStoreAsync(cancel);
             string keys = machine.Files.Location;
@@ -117,7 +121,11 @@ internal sealed class RestoreSteps(
         using var step = progress?.Begin(() => "Checking the data and the old cluster");
         var source = new RestoreSource(machine, backup);
         source.CheckSettings();
-        await (isForced ? Task.CompletedTask : source.CheckNothingIsLostAsync(cancel));
+        if (!isForced)
+        {
+            await source.CheckNothingIsLostAsync(cancel);
+        }
+
         report($"checked {backup ?? machine.Store.DataDirectory}");
         return source;
     }
@@ -131,7 +139,8 @@ internal sealed class RestoreSteps(
         }
 
         // fleetd would ignore the restored registry if it has worked for another one.
-        if (Path.Combine(machine.Fleet.StateDirectory, "registry") is var known && File.Exists(known))
+        string known = Path.Combine(machine.Fleet.StateDirectory, "registry");
+        if (File.Exists(known))
         {
             File.Delete(known);
         }

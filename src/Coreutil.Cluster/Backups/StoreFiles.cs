@@ -67,7 +67,8 @@ internal sealed record StoreFiles(string DataDirectory, string WalDirectory)
     private void ReplaceLog(string? kept, HeldPath owner)
     {
         // The copy gets its name only when it is complete, so the name proves that the old files may go.
-        if (kept is not null && Path.Combine(kept, "wal-dir") is var copy && !Directory.Exists(copy))
+        string? copy = kept is null ? null : Path.Combine(kept, "wal-dir");
+        if (copy is not null && !Directory.Exists(copy))
         {
             string unfinished = Directory.CreateDirectory($"{copy}.tmp", PrivateFiles.DirectoryMode).FullName;
             PrivateFiles.CopyAll(WalDirectory, unfinished);

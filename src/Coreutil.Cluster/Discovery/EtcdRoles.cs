@@ -47,7 +47,11 @@ public sealed partial class EtcdRoles(Action onReady, ILogger logger, TimeProvid
         if (!roster.Own.IsWorker)
         {
             var plan = await FindFirstRoleAsync(MemberRules.Apply(config, roster, time), joining, cancel);
-            await (RemovedMember.HasRunIn(config) ? Task.CompletedTask : RunMemberAsync(plan.Config, cancel));
+            if (!RemovedMember.HasRunIn(config))
+            {
+                await RunMemberAsync(plan.Config, cancel);
+            }
+
             await RemovedMember.RunAsync(config, onReady, logger, time, cancel);
             return;
         }

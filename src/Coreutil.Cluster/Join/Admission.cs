@@ -23,7 +23,11 @@ internal sealed class Admission(ClusterMember member, ClusterDirectory cluster, 
     /// <exception cref="JoinException">The machine may not join.</exception>
     public async Task<JoinReply> AdmitAsync(JoinRequest asked, Offer offer, CancellationToken cancel)
     {
-        await (offer.HasMember ? SeeAsync(asked.PeerUrl, cancel) : Task.CompletedTask);
+        if (offer.HasMember)
+        {
+            await SeeAsync(asked.PeerUrl, cancel);
+        }
+
         using var turn = await _turns.TakeAsync(cancel);
         var roster = await store.Roster.ReadAsync(cancel);
         var known = store.Members is null ? [] : await Members.ListAsync(cancel);

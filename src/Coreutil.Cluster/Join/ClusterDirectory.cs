@@ -180,7 +180,7 @@ public sealed class ClusterDirectory(string dataDirectory)
 
     private void Write(string name, string text)
     {
-        Directory.CreateDirectory(Location, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        Directory.CreateDirectory(Location, PrivateFiles.DirectoryMode);
         AtomicFile.Write(PathOf(name), Encoding.UTF8.GetBytes(text));
     }
 }

@@ -43,9 +43,8 @@ public sealed record ExternalEtcd(
         }
 
         // The call for the directory itself would create its parent with the usual mode.
-        const UnixFileMode OnlyOwner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
-        Directory.CreateDirectory(Path.GetDirectoryName(directory)!, OnlyOwner);
-        Directory.CreateDirectory(directory, OnlyOwner);
+        Directory.CreateDirectory(Path.GetDirectoryName(directory)!, PrivateFiles.DirectoryMode);
+        Directory.CreateDirectory(directory, PrivateFiles.DirectoryMode);
         Write(AuthoritiesName, etcd.Authorities);
         Write(CertificateName, etcd.Certificate);
         Write(KeyName, etcd.Key);

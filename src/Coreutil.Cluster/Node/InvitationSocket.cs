@@ -172,7 +172,10 @@ public sealed partial class InvitationSocket : IAsyncDisposable
     {
         try
         {
-            await (_cluster.Address is null ? Task.CompletedTask : _store.PublishAddressAsync(memberId, cancel));
+            if (_cluster.Address is not null)
+            {
+                await _store.PublishAddressAsync(memberId, cancel);
+            }
         }
         catch (Exception failure) when (failure is EtcdApiException or EtcdUnavailableException)
         {

@@ -23,7 +23,7 @@ public sealed class NodeMember(NodeRequest request)
     /// <exception cref="JoinException">The node did not join.</exception>
     public async Task PrepareAsync(CancellationToken cancel)
     {
-        Directory.CreateDirectory(request.DataDirectory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        Directory.CreateDirectory(request.DataDirectory, PrivateFiles.DirectoryMode);
         if (request.Join is { } target)
         {
             await JoinAsync(target, cancel);
@@ -96,7 +96,11 @@ public sealed class NodeMember(NodeRequest request)
                 + "start the node without --join to go on with that one, or add --force, which moves that data aside");
         }
 
-        await (request.IsForced ? LeaveOldClusterAsync(store, cancel) : Task.CompletedTask);
+        if (request.IsForced)
+        {
+            await LeaveOldClusterAsync(store, cancel);
+        }
+
         await JoinClient.JoinAsync(Files, request.Member, ReadMachineId(), target, cancel);
         if (Files.Etcd is not null)
         {

@@ -5,6 +5,7 @@ using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Cluster.Removal;
 
@@ -92,7 +93,7 @@ public sealed class MachineRemoval(
         if (!await UntilGoneAsync(machine, cancel) && await ReadBeatAsync(machine, cancel) == beat)
         {
             // The machine has chosen the time to live of its registration, and must not stay listed by that.
-            await TryDeleteAsync(store.Paths.MachineObject(machine.Id), cancel);
+            await store.Keys.DeleteIfPresentAsync(store.Paths.MachineObject(machine.Id), cancel);
         }
 
         if (await ReadBeatAsync(machine, cancel) is not null || !await UntilGoneAsync(machine, cancel))
@@ -110,7 +111,7 @@ public sealed class MachineRemoval(
 
         if ((machine.Member?.Member.IdText ?? machine.Host?.MemberId) is { } memberId)
         {
-            await TryDeleteAsync(store.Paths.Member(memberId), cancel);
+            await store.Keys.DeleteIfPresentAsync(store.Paths.Member(memberId), cancel);
         }
     }
 
@@ -172,29 +173,8 @@ public sealed class MachineRemoval(
         }
     }
 
-    private async Task<ulong?> ReadBeatAsync(ListedMachine machine, CancellationToken cancel)
-    {
-        try
-        {
-            return (await store.Keys.GetAsync(store.Paths.MachineObject(machine.Id), new(), cancel)).Node.ModifiedIndex;
-        }
-        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
-        {
-            return null;
-        }
-    }
-
-    private async Task TryDeleteAsync(string key, CancellationToken cancel)
-    {
-        try
-        {
-            await store.Keys.DeleteAsync(key, new(), cancel);
-        }
-        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
-        {
-            // An earlier run has deleted it.
-        }
-    }
+    private async Task<ulong?> ReadBeatAsync(ListedMachine machine, CancellationToken cancel) =>
+        (await store.Keys.FindAsync(store.Paths.MachineObject(machine.Id), new(), cancel))?.ModifiedIndex;
 
     /// <summary>Asks fleetd, because it refuses to forget a machine that it still lists.</summary>
     private Task<bool> UntilGoneAsync(ListedMachine machine, CancellationToken cancel)

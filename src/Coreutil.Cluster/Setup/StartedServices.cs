@@ -36,7 +36,11 @@ internal sealed class StartedServices(ClusterMember member, ClusterDirectory clu
             try
             {
                 // The store listened only on the loopback interface before the first setup.
-                await (memberId is null ? Task.CompletedTask : store.PublishAddressAsync(memberId, cancel));
+                if (memberId is not null)
+                {
+                    await store.PublishAddressAsync(memberId, cancel);
+                }
+
                 await store.RegisterAsync(cancel);
                 return;
             }

@@ -103,7 +103,11 @@ public sealed partial class EtcdProxy : IAsyncDisposable
     {
         try
         {
-            await (isRefreshing ? RefreshAsync(cancel) : Task.CompletedTask);
+            if (isRefreshing)
+            {
+                await RefreshAsync(cancel);
+            }
+
             _refreshing = Task.WhenAll(isRefreshing ? KeepRefreshedAsync() : Task.CompletedTask, KeepCheckedAsync().EndAsync());
             var handler = new ReverseProxy(_config, _endpoints, _stuck, _http, new ProxyMetrics(), _time, _log);
             await _listeners.ListenAsync(

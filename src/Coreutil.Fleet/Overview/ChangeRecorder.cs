@@ -67,7 +67,11 @@ internal sealed partial class ChangeRecorder(IRegistry registry, IKeysApi keys, 
         {
             for (; ; )
             {
-                await (_unwritten is null ? _added.Task.WaitAsync(cancel) : Task.CompletedTask);
+                if (_unwritten is null)
+                {
+                    await _added.Task.WaitAsync(cancel);
+                }
+
                 await FlushAsync(cancel);
                 await Task.Delay(_unwritten is null ? _pause : _pauseAfterFailure, time, cancel);
             }

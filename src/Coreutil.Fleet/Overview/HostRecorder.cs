@@ -1,4 +1,3 @@
-using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Registry;
 
@@ -52,7 +51,7 @@ internal sealed class HostRecorder(IRegistry registry, IKeysApi keys, RegistryKe
         _uselessSince = FindUseless(snapshot).ToDictionary(id => id, id => _uselessSince.GetValueOrDefault(id, time.GetTimestamp()));
         foreach (var (id, _) in _uselessSince.Where(useless => time.GetElapsedTime(useless.Value) >= Patience))
         {
-            await RemoveAsync(id, cancel);
+            await keys.DeleteIfPresentAsync(paths.Host(id), cancel);
         }
     }
 
@@ -60,17 +59,5 @@ internal sealed class HostRecorder(IRegistry registry, IKeysApi keys, RegistryKe
     {
         string[] absent = [.. snapshot.Hosts.Keys.Where(id => !snapshot.Machines.ContainsKey(id))];
         return absent.Length == 0 ? [] : absent.Except([.. snapshot.LostMachines, .. snapshot.Drained, .. snapshot.MemberMachines.Values]);
-    }
-
-    private async Task RemoveAsync(string id, CancellationToken cancel)
-    {
-        try
-        {
-            await keys.DeleteAsync(paths.Host(id), new(), cancel);
-        }
-        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
-        {
-            // The mirror does not have the last removal yet.
-        }
     }
 }

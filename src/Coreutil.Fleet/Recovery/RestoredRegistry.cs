@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
@@ -26,7 +25,8 @@ public sealed class RestoredRegistry(IKeysApi keys, RegistryKeys layout)
     /// <summary>Reads the registry, and returns the machines that have not left it. Call it before the other methods.</summary>
     public async Task<ImmutableArray<RecordedMachine>> ReadAsync(CancellationToken cancel)
     {
-        _listing = RegistryTree.Flatten(await ListAsync(cancel), layout.Root);
+        var tree = await keys.FindAsync(layout.Tree, new(IsRecursive: true, IsQuorum: true, Patience: _patience), cancel);
+        _listing = RegistryTree.Flatten(tree, layout.Root);
         var view = new RegistryView();
         view.Replace(_listing);
         _snapshot = view.Snapshot();
@@ -83,27 +83,5 @@ public sealed class RestoredRegistry(IKeysApi keys, RegistryKeys layout)
         }
     }
 
-    private async Task<KeyNode?> ListAsync(CancellationToken cancel)
-    {
-        try
-        {
-            return (await keys.GetAsync(layout.Tree, new(IsRecursive: true, IsQuorum: true, Patience: _patience), cancel)).Node;
-        }
-        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
-        {
-            return null;
-        }
-    }
-
-    private async Task DeleteAsync(string key, CancellationToken cancel)
-    {
-        try
-        {
-            await keys.DeleteAsync(key, new(IsRecursive: true), cancel);
-        }
-        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
-        {
-            // The key has expired, or was never written.
-        }
-    }
+    private Task DeleteAsync(string key, CancellationToken cancel) => keys.DeleteIfPresentAsync(key, cancel, isRecursive: true);
 }

@@ -3,15 +3,18 @@ using Coreutil.Etcd.Client;
 
 namespace Coreutil.Fleet.Registry;
 
-/// <summary>Reads a key, and changes it only if nobody else has changed it since.</summary>
-internal static class SingleKeys
+/// <summary>Reads and changes keys that may be missing, or that somebody else may change meanwhile.</summary>
+public static class SingleKeys
 {
     /// <summary>Returns the newest state of the key, or null if it does not exist.</summary>
-    public static async Task<KeyNode?> FindAsync(this IKeysApi keys, string key, CancellationToken cancel)
+    public static Task<KeyNode?> FindAsync(this IKeysApi keys, string key, CancellationToken cancel) =>
+        keys.FindAsync(key, new(IsQuorum: true), cancel);
+
+    public static async Task<KeyNode?> FindAsync(this IKeysApi keys, string key, GetOptions options, CancellationToken cancel)
     {
         try
         {
-            return (await keys.GetAsync(key, new(IsQuorum: true), cancel)).Node;
+            return (await keys.GetAsync(key, options, cancel)).Node;
         }
         catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
         {
@@ -20,15 +23,18 @@ internal static class SingleKeys
     }
 
     /// <summary>Returns the newest state of all files below a directory.</summary>
-    public static async Task<KeyNode[]> ListFilesAsync(this IKeysApi keys, string directory, CancellationToken cancel)
+    public static async Task<KeyNode[]> ListFilesAsync(this IKeysApi keys, string directory, CancellationToken cancel) =>
+        [.. FilesOf(await keys.FindAsync(directory, new(IsRecursive: true, IsQuorum: true), cancel))];
+
+    public static async Task DeleteIfPresentAsync(this IKeysApi keys, string key, CancellationToken cancel, bool isRecursive = false)
     {
         try
         {
-            return [.. FilesOf((await keys.GetAsync(directory, new(IsRecursive: true, IsQuorum: true), cancel)).Node)];
+            await keys.DeleteAsync(key, new(IsRecursive: isRecursive), cancel);
         }
         catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
         {
-            return [];
+            // The key has expired, or an earlier attempt has deleted it.
         }
     }
 

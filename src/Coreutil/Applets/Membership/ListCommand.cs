@@ -28,10 +28,10 @@ internal static class ListCommand
         ListedMachine[] machines = [.. facts.Machines.OrderBy(RoleOf).ThenBy(machine => machine.Label, StringComparer.Ordinal)];
         string[][] rows = [["MACHINE", "ADDRESS", "NAME", "ROLE", "STATE", "KEY"], .. machines.Select(RowOf)];
         await context.Out.WriteAsync(context.OutTerminal?.Table(rows, hasHeading: true) ?? ColumnWriter.Format(rows));
-        var unregistered = machines.Where(machine => machine is { Member: not null, Host: null });
-        string[] missing = [.. unregistered.Select(machine => machine.Known.Address)];
         if (facts.Roster.MustClose)
         {
+            var unregistered = machines.Where(machine => machine is { Member: not null, Host: null });
+            string[] missing = [.. unregistered.Select(machine => machine.Known.Address)];
             string advice = Unregistered.Advise(missing.Length > 0 ? missing : [store.Own.Address], place.Applet);
             await context.Error.WriteLineAsync($"{place.Applet}: warning: the keys of removed machines still count: {advice}");
         }

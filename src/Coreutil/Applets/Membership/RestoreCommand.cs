@@ -38,7 +38,8 @@ internal sealed class RestoreCommand(AppletContext context, string applet)
     private IEnumerable<string> Describe(RestorePlan plan, bool hasMember)
     {
         yield return $"Restored the cluster from {plan.Backup ?? "the data of this machine"}.";
-        if (((string?[])[plan.KeptStore, plan.KeptKeys]).OfType<string>().ToArray() is { Length: > 0 } kept)
+        string[] kept = [.. new[] { plan.KeptStore, plan.KeptKeys }.OfType<string>()];
+        if (kept.Length > 0)
         {
             yield return $"The replaced data is in {string.Join(" and ", kept)}.";
         }

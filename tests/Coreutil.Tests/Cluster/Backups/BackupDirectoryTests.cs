@@ -1,3 +1,4 @@
+using Coreutil.Cluster;
 using Coreutil.Cluster.Backups;
 
 namespace Coreutil.Tests.Cluster.Backups;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Coreutil.Applets.Node;
+using Coreutil.Cluster;
 using Coreutil.Cluster.Backups;
 using Coreutil.Cluster.Node;
 using Coreutil.Etcd.Server.Startup;

@@ -1,9 +1,10 @@
 using System.Runtime.InteropServices;
+using Coreutil.Cluster.Backups;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Microsoft.Win32.SafeHandles;
 
-namespace Coreutil.Cluster.Backups;
+namespace Coreutil.Cluster;
 
 /// <summary>Copies and moves files that only their owner may read, so that the result outlasts a loss of power.</summary>
 internal static class PrivateFiles
