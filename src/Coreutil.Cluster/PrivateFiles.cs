@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Coreutil.Cluster.Backups;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Microsoft.Win32.SafeHandles;
@@ -57,27 +56,6 @@ internal static class PrivateFiles
         }
 
         return path;
-    }
-
-    /// <summary>Returns a lock that lasts until it is disposed or the process ends.</summary>
-    /// <exception cref="BackupException">Another process has the lock.</exception>
-    public static FileStream Lock(string path, string refusal)
-    {
-        const int WouldBlock = 11;
-        try
-        {
-            return new(path, new FileStreamOptions
-            {
-                Mode = System.IO.FileMode.OpenOrCreate,
-                Access = FileAccess.ReadWrite,
-                Share = FileShare.None,
-                UnixCreateMode = FileMode,
-            });
-        }
-        catch (IOException held) when (held.HResult == WouldBlock)
-        {
-            throw new BackupException(refusal, held);
-        }
     }
 
     public static void SyncNames(string directory)

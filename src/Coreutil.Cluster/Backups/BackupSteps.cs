@@ -40,7 +40,7 @@ public sealed class BackupSteps(int? keep, ProgressLine? progress, TimeProvider 
             throw new BackupException($"{machine.Files.Location} is a part of each backup: name a directory outside of it");
         }
 
-        using var turn = PrivateFiles.Lock(Path.Combine(machine.Root, "backup.lock"), "another backup runs here: wait until it has ended");
+        using var turn = LockFile.Take(Path.Combine(machine.Root, "backup.lock"), "another backup runs here: wait until it has ended");
         using var step = progress?.Begin(() => PlainText.Of($"Writing a backup to {directory}"));
         var backups = new BackupDirectory(directory);
         var manifest = new BackupManifest(BackupManifest.CurrentFormat, time.GetUtcNow(), machine.Id, machine.Fleet.EtcdKeyPrefix);

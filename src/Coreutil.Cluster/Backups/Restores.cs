@@ -33,7 +33,7 @@ public sealed class Restores(RestoreRequest request, Action<string> report, Prog
     public async Task<RestorePlan> RunForNodeAsync(NodeRequest node, bool hasAddress, CancellationToken cancel)
     {
         Directory.CreateDirectory(node.DataDirectory, PrivateFiles.DirectoryMode);
-        using var turn = PrivateFiles.Lock(
+        using var turn = LockFile.Take(
             Path.Combine(node.DataDirectory, "lock"),
             $"a node runs in {node.DataDirectory}: stop it first; its units go on if it has --leave-running, or after a SIGKILL");
         var machine = ThisMachine.OfNode(node) with { IsListening = hasAddress };
