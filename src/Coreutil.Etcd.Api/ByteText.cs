@@ -11,6 +11,9 @@ public readonly struct ByteText(byte[] bytes) : IEquatable<ByteText>
 
     public ReadOnlySpan<byte> Span => _bytes;
 
+    /// <summary>The bytes without a copy. The caller must not change them.</summary>
+    public byte[] Array => _bytes ?? [];
+
     public static implicit operator ByteText(string text) => new(text.Length == 0 ? [] : RawText.Encode(text));
 
     public static bool operator ==(ByteText left, ByteText right) => left.Equals(right);

@@ -83,4 +83,7 @@ public sealed record EtcdReply(int Status, byte[] Body, ulong EtcdIndex, Uri End
 
     /// <summary>The header X-Etcd-Cluster-Id. Empty if the reply has none.</summary>
     public string ClusterId { get; init; } = "";
+
+    /// <summary>The v3 gateway says that the v2 API has the same keys. Only coreutil's etcd does.</summary>
+    public bool HasSharedKeys { get; init; }
 }

@@ -150,7 +150,11 @@ public sealed class EtcdHttpClient : IDisposable
         using var reply = await _http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, limit.Token);
         ulong index = reply.Headers.TryGetValues("X-Etcd-Index", out var values) && ulong.TryParse(values.First(), out ulong value) ? value : 0;
         string cluster = reply.Headers.TryGetValues("X-Etcd-Cluster-Id", out var ids) ? ids.First() : "";
-        var begun = new EtcdReply((int)reply.StatusCode, [], index, endpoint) { ClusterId = cluster };
+        var begun = new EtcdReply((int)reply.StatusCode, [], index, endpoint)
+        {
+            ClusterId = cluster,
+            HasSharedKeys = reply.Headers.Contains("X-Etcd-Keyspace"),
+        };
         request.OnBegun?.Invoke(begun);
 
         // A refusal is complete at once, and may have no body.

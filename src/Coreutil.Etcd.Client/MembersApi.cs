@@ -51,6 +51,19 @@ public sealed class MembersApi(EtcdHttpClient http) : IMembersApi
         using var moved = await http.SendJsonAsync(new(HttpMethod.Put, $"{Path}/leader/{id}"), cancel);
     }
 
+    /// <summary>Switches the v3 API on for all members. Only coreutil's etcd has this request.</summary>
+    public async Task EnableV3Async(CancellationToken cancel)
+    {
+        try
+        {
+            using var enabled = await http.SendJsonAsync(new(HttpMethod.Put, "/v2/apis/v3") { IsRefusalFinal = true }, cancel);
+        }
+        catch (EtcdApiException unknown) when (unknown.Status == HttpStatusCode.NotFound)
+        {
+            throw new EtcdApiException("this member has no switch for v3: it is upstream etcd, or needs an upgrade", (int)unknown.Status);
+        }
+    }
+
     /// <summary>The client URLs of a cluster of etcd 0.4, which answers in plain text. Null if the server refuses.</summary>
     public async Task<ImmutableArray<string>?> MachinesAsync(CancellationToken cancel)
     {

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
+using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Http;
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Metrics;
 using Coreutil.Etcd.Server.Peers;
@@ -45,6 +47,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
     private Task _watching = Task.CompletedTask;
     private Task _comparing = Task.CompletedTask;
     private Task _judging = Task.CompletedTask;
+    private Task _switching = Task.CompletedTask;
 
     private EtcdServer(EtcdConfig config, ILogger logger, TimeProvider time)
     {
@@ -106,6 +109,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
             server._watching = server.WatchForRemovalAsync(member);
             var announcing = new MemberAnnouncer(member, server._log).RunAsync(server._stopping.Token);
             server._announcing = announcing;
+            server._switching = config.EnablesV3 ? ports.V3.RunAsync(announcing, server._stopping.Token) : Task.CompletedTask;
             server._keepingSize = new ActiveSize(member, server._log).RunAsync(server._stopping.Token);
             server._comparing = ports.Corruption.RunAsync(server._stopping.Token);
             if (ports.Peers is { } peers)
@@ -117,6 +121,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
             {
                 // A lone member needs no other member for this. Wait, so that the first client already finds the announced member.
                 await announcing.WaitAsync(cancel);
+                await Waiting.AnyAsync(time, _longestRequest, cancel, server._switching);
             }
 
             await server._clients.ListenAsync(
@@ -172,6 +177,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
         await _keepingSize.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _comparing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _judging.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _switching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _watching;
         await (_member?.Transport.DisposeAsync() ?? ValueTask.CompletedTask);
         await (_snapshots?.StopAsync() ?? Task.CompletedTask);
@@ -196,6 +202,10 @@ public sealed partial class EtcdServer : IAsyncDisposable
         {
             ForcedCluster.Make(_data, _config, _log);
             File.Delete(RemovalRecord.PathOf(_config));
+        }
+        else if (_config.ForcesNewCluster)
+        {
+            LogNothingToForce(_log, _config.EffectiveDataDirectory);
         }
 
         _walDirectory = new WalDirectory(_data.WalPath);
@@ -264,7 +274,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
         LogIdentity(_log, _config.Name, _config.EffectiveDataDirectory, self.IdText, new NodeId(identity.Cluster).ToString());
         var id = new NodeId(identity.Member);
         var history = EventWindow.For(_config.EventWindow, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
-        var machine = new StoreStateMachine(snapshot, history, _time, isSnapshotOfFormat2);
+        var machine = new StoreStateMachine(snapshot, history, _time, isSnapshotOfFormat2, _config.HistoryBytes);
         var metrics = new MemberMetrics();
         var policy = new SnapshotPolicy(_config.SnapshotCount, _config.MaximumSnapshots, _config.MaximumWals)
         {
@@ -348,4 +358,9 @@ public sealed partial class EtcdServer : IAsyncDisposable
             _completion.TrySetException(failure);
         }
     }
+
+    [LoggerMessage(
+        EventId = 24, Level = LogLevel.Warning,
+        Message = "etcdserver: --force-new-cluster finds no data in {Directory}, so the cluster is empty: check --data-dir")]
+    private static partial void LogNothingToForce(ILogger logger, string directory);
 }

@@ -2,6 +2,7 @@ using Coreutil.Etcd.Server.Api;
 using Coreutil.Etcd.Server.Api.Admin;
 using Coreutil.Etcd.Server.Api.Peers;
 using Coreutil.Etcd.Server.Api.V2;
+using Coreutil.Etcd.Server.Api.V3;
 using Coreutil.Etcd.Server.Auth;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Membership;
@@ -26,6 +27,7 @@ internal sealed class MemberPorts
         var auth = new AuthStore(member.Store);
         _access = new(auth, new Passwords(), !config.ProtectedKeys.IsEmpty);
         Corruption = new(member, config.CorruptionCheckInterval, log);
+        V3 = new(member, config, log);
         var guard = new BrowserGuard(config);
         var protectedKeys = new ProtectedKeys(config.ProtectedKeys, _access);
         var watches = new WatchHandler(config.MaximumWatches, member.Store, watchers, metrics, draining);
@@ -41,9 +43,11 @@ internal sealed class MemberPorts
         var health = new HealthCheck(member, Corruption, config.ElectionTimeout);
         var status = new StatusHandlers(member, watchers, statistics, health, log);
         var streams = new PeerStreamHandler(member, Corruption, health, config.ProtectedKeys, snapshotDirectory, log, stopping);
+        var v3 = new V3Member(config, member, new(member.Store, auth, config.ProtectedKeys));
+        var calls = new V3Handler(v3, () => V3Methods.Of(v3, auth, _access, Corruption), draining);
         Clients = new ClientHandler(
             guard, new(member, auth, _access), new(member.Store, _access), Discovery(ClientHandler.DiscoveryPrefix), keys, members,
-            measured, status, new FormatsHandler(member.Store), draining).HandleAsync;
+            measured, status, new FormatsHandler(member.Store), calls, new(V3, _access), draining).HandleAsync;
         bool servesPeersAsRoot = config is { HasRootForPeers: true, PeerTls.RequiresClientCertificate: true };
         var peers = new PeerHandler(member, guard, _access, members, status, streams, servesPeersAsRoot ? Clients : null);
         Peers = config.PeerRules is { } rules ? new PeerGate(rules, peers.HandleAsync, Clients).HandleAsync : peers.HandleAsync;
@@ -57,6 +61,8 @@ internal sealed class MemberPorts
     public RequestDelegate? Peers { get; }
 
     public CorruptionCheck Corruption { get; }
+
+    public V3Switch V3 { get; }
 
     public bool IsAuthenticationEnabled => _access.IsEnabled;
 }

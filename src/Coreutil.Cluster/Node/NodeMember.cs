@@ -1,3 +1,4 @@
+using Coreutil.Cluster.Access;
 using Coreutil.Cluster.Join;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
@@ -35,6 +36,11 @@ public sealed class NodeMember(NodeRequest request)
                 $"the cluster knows this worker at {own.Address} with --port {own.Port}: remove it, and let it join again");
         }
 
+        if (request.EnablesV3 && Files.IsWorker)
+        {
+            throw new JoinException("a worker has no member of etcd: give --enable-v3 to a member");
+        }
+
         Files.Prepare(request.Member, ReadMachineId(), new FleetConfig().EtcdKeyPrefix);
         if (request.Group is { } group)
         {
@@ -58,6 +64,8 @@ public sealed class NodeMember(NodeRequest request)
             PeerTls = Files.Tls,
             HasRootForPeers = true,
             ProtectedKeys = [new FleetConfig().EtcdKeyPrefix],
+            EnablesV3 = request.EnablesV3,
+            FindV3Obstacle = V3Obstacles.Find,
         };
         return Files.JoinedCluster is { Length: > 0 } joined
             ? config with { JoinsExistingCluster = true, InitialCluster = joined, InitialAdvertisePeerUrls = [new(request.Member.PeerUrl)] }

@@ -25,6 +25,9 @@ public sealed record NodeRequest
     /// <inheritdoc cref="MemberChoices.IsForced"/>
     public bool IsForced { get; init; }
 
+    /// <inheritdoc cref="MemberChoices.EnablesV3"/>
+    public bool EnablesV3 { get; init; }
+
     public IPEndPoint? Metrics { get; init; }
 
     /// <summary>The group that may use fleetctl, or null.</summary>

@@ -59,6 +59,11 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         var addresses = AddressVariables(member.Address, _cluster.Address);
         await ClusterEntry.PrepareAsync(_cluster, member, choices, report, cancel);
         var external = _cluster.Etcd;
+        if (choices.EnablesV3 && (external is not null || _cluster.IsWorker))
+        {
+            throw new SetupException("--enable-v3 is for the built-in etcd, of which this machine is no member: leave it out here");
+        }
+
         bool isPackaged = CheckProgram(needsEtcd: external is null);
         if (!isPackaged)
         {
@@ -81,6 +86,12 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         var services = new StartedServices(member, _cluster, time);
         await services.RegisterAsync(cancel);
         await services.WaitUntilListedAsync(cancel);
+        if (choices.EnablesV3)
+        {
+            await services.EnableV3Async(cancel);
+            report("the v3 API of etcd is on");
+        }
+
         if (startsConfd)
         {
             await services.CheckConfdAsync(cancel);

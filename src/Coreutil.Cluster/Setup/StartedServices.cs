@@ -51,6 +51,19 @@ internal sealed class StartedServices(ClusterMember member, ClusterDirectory clu
         }
     }
 
+    public async Task EnableV3Async(CancellationToken cancel)
+    {
+        using var store = new ClusterStore(cluster, member.RootSocket, time);
+        try
+        {
+            await store.Members!.EnableV3Async(cancel);
+        }
+        catch (EtcdApiException refused)
+        {
+            throw new SetupException($"{refused.Message}; then run this command again");
+        }
+    }
+
     /// <summary>Waits until this member counts for the quorum, and returns its ID.</summary>
     private async Task<string> BecomeVoterAsync(CancellationToken cancel)
     {

@@ -8,8 +8,8 @@ using Coreutil.Etcd.Client.V3;
 namespace Coreutil.Confd.Backends;
 
 /// <summary>
-/// The backend of <c>confd etcd</c>. The fork reads etcd's v3 keys, so these count if a server has both APIs. A server without v3, such
-/// as coreutil's, is read with v2.
+/// The backend of <c>confd etcd</c>. The fork reads etcd's v3 keys, so these count if a server has both APIs. A server without v3 is read
+/// with v2. So is coreutil's etcd, so that no file changes when its v3 API is switched on.
 /// </summary>
 internal sealed class NewestEtcdBackend(EtcdHttpClient http, IBackend v3, IBackend v2) : IBackend
 {
@@ -36,7 +36,12 @@ internal sealed class NewestEtcdBackend(EtcdHttpClient http, IBackend v3, IBacke
     {
         try
         {
-            return _chosen ??= await new Gateway(http).IsServedAsync(cancel) ? v3 : await ConfirmV2Async(cancel);
+            return _chosen ??= await new Gateway(http).FindStoreAsync(cancel) switch
+            {
+                GatewayStore.Own => v3,
+                GatewayStore.Shared => v2,
+                _ => await ConfirmV2Async(cancel),
+            };
         }
         catch (Exception refused) when (refused is EtcdApiException or EtcdUnavailableException or EtcdProtocolException)
         {

@@ -17,12 +17,28 @@ public sealed class HostHeaderEncoding : Encoding
     private static readonly SearchValues<char> _ofAddress = SearchValues.Create(Digits + "ABCDEFabcdef:.");
     private static readonly SearchValues<char> _onlyInGo = SearchValues.Create(OnlyInGo);
 
-    public static HostHeaderEncoding Instance { get; } = new();
+    private readonly bool _takesAnyText;
+
+    private HostHeaderEncoding(bool takesAnyText) => _takesAnyText = takesAnyText;
+
+    public static HostHeaderEncoding Instance { get; } = new(takesAnyText: false);
+
+    /// <summary>For <c>:authority</c> of HTTP/2, in which etcd's clients before 3.5.1 send a URL or a list of endpoints.</summary>
+    public static HostHeaderEncoding ForGrpc { get; } = new(takesAnyText: true);
 
     public override int GetChars(byte[] bytes, int byteIndex, int byteCount, char[] chars, int charIndex)
     {
         var host = chars.AsSpan(charIndex, Latin1.GetChars(bytes, byteIndex, byteCount, chars, charIndex));
-        if (!IsHostAndPort(host))
+        if (IsHostAndPort(host))
+        {
+            return host.Length;
+        }
+
+        if (_takesAnyText)
+        {
+            host.ReplaceAnyExcept(_ofName, '_');
+        }
+        else
         {
             host.ReplaceAny(_onlyInGo, '_');
         }

@@ -3,12 +3,14 @@ using Coreutil.Etcd.Client.V3;
 
 namespace Coreutil.Etcd.Client.Detection;
 
-/// <summary>Finds out which API a server offers. etcd 2 and coreutil's etcd have only v2, etcd 3.6 has only v3, and the releases between them may have both.</summary>
+/// <summary>Finds out which API a server offers. etcd 2 has only v2, etcd 3.6 has only v3, and others may have both.</summary>
 public static class ApiDetection
 {
     /// <exception cref="EtcdUnavailableException">No server answers.</exception>
     public static async Task<ApiVersion> FindAsync(EtcdHttpClient http, CancellationToken cancel) =>
-        await HasV2Async(http, cancel) || !await new Gateway(http).IsServedAsync(cancel) ? ApiVersion.V2 : ApiVersion.V3;
+        await HasV2Async(http, cancel) || await new Gateway(http).FindStoreAsync(cancel) == GatewayStore.None
+            ? ApiVersion.V2
+            : ApiVersion.V3;
 
     public static async Task<bool> HasV2Async(EtcdHttpClient http, CancellationToken cancel)
     {

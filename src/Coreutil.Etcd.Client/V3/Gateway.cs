@@ -21,23 +21,28 @@ public sealed class Gateway(EtcdHttpClient http)
 
     internal RestoreDetector Restores { get; init; } = new();
 
-    /// <summary>True if the server has this gateway. etcd 2 and coreutil's etcd do not have it.</summary>
     /// <exception cref="EtcdUnavailableException">No server answers.</exception>
-    public async Task<bool> IsServedAsync(CancellationToken cancel)
+    public async Task<GatewayStore> FindStoreAsync(CancellationToken cancel)
     {
         try
         {
             // A refusal is an answer too, so this needs no login.
-            using var members = GatewayFailure.Read(await PostAsync(MemberList, "{}", _token, TimeSpan.Zero, cancel));
-            return true;
+            var reply = await PostAsync(MemberList, "{}", _token, TimeSpan.Zero, cancel);
+            if (reply.HasSharedKeys)
+            {
+                return GatewayStore.Shared;
+            }
+
+            using var members = GatewayFailure.Read(reply);
+            return GatewayStore.Own;
         }
         catch (EtcdApiException)
         {
-            return true;
+            return GatewayStore.Own;
         }
         catch (EtcdProtocolException)
         {
-            return false;
+            return GatewayStore.None;
         }
     }
 

@@ -3,6 +3,7 @@ using System.Text;
 using Coreutil.Core.Go;
 using Coreutil.Etcd.Server.Api.Admin;
 using Coreutil.Etcd.Server.Api.V2;
+using Coreutil.Etcd.Server.Api.V3;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Sockets;
 using Microsoft.AspNetCore.Http;
@@ -13,7 +14,7 @@ namespace Coreutil.Etcd.Server.Api;
 /// <summary>The client port. It first does the same as Go's router and CORS, and then calls the handler of the path (etcd.md §1.1).</summary>
 internal sealed class ClientHandler(
     BrowserGuard guard, AuthHandler auth, BackupHandler backup, DiscoveryHandler discovery, KeysHandler keys, MembersHandler members, MetricsHandler metrics,
-    StatusHandlers status, FormatsHandler formats, CancellationToken draining)
+    StatusHandlers status, FormatsHandler formats, V3Handler v3, V3SwitchHandler v3Switch, CancellationToken draining)
 {
     public const string DiscoveryPrefix = "/discovery";
     private const string KeysPrefix = "/v2/keys";
@@ -65,6 +66,12 @@ internal sealed class ClientHandler(
                 return;
             }
 
+            if (V3Handler.Takes(context.Request, clean))
+            {
+                await v3.HandleAsync(context, clean);
+                return;
+            }
+
             // The other handlers may hash passwords and read files.
             await LongWork.BeginAsync();
             await DispatchAsync(context, clean, target.Query);
@@ -91,6 +98,7 @@ internal sealed class ClientHandler(
         "/v2/stats/store" => status.StoreStatisticsAsync(context),
         "/v2/stats/health" => status.ClusterHealthAsync(context),
         "/v2/stats/formats" => Reply.ByMethodAsync(context, ("GET", () => formats.SendAsync(context))),
+        "/v2/apis/v3" => v3Switch.HandleAsync(context),
         "/config/local/log" => status.LogLevelAsync(context),
         _ when path.StartsWith(AuthPrefix + "/", StringComparison.Ordinal) => auth.HandleAsync(context, path[AuthPrefix.Length..]),
         DiscoveryPrefix => discovery.HandleAsync(context, "/", query),

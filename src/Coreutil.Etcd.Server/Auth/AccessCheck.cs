@@ -1,4 +1,5 @@
 using System.Text;
+using Coreutil.Etcd.Server.Keyspace;
 
 namespace Coreutil.Etcd.Server.Auth;
 
@@ -22,15 +23,15 @@ internal sealed class AccessCheck(AuthStore store, Passwords passwords, bool has
 
         if (string.IsNullOrEmpty(caller.Authorization))
         {
-            return store.Role(AuthRole.Guest)?.Allows(key, isRecursive: false, isWrite) == true;
+            return store.Role(AuthRole.Guest)?.Allows(NameOf(key), isRecursive: false, isWrite) == true;
         }
 
-        return await HasRoleAsync(caller, role => role.Allows(key, isRecursive, isWrite));
+        return await HasRoleAsync(caller, role => role.Allows(NameOf(key), isRecursive, isWrite));
     }
 
     /// <summary>A guest may never write a protected key, even if the guest role allows it.</summary>
     public async ValueTask<bool> MayWriteProtectedAsync(Caller caller, string key, bool isRecursive) =>
-        caller.IsLocalRoot || (store.IsEnabled && await HasRoleAsync(caller, role => role.Allows(key, isRecursive, isWrite: true)));
+        caller.IsLocalRoot || (store.IsEnabled && await HasRoleAsync(caller, role => role.Allows(NameOf(key), isRecursive, isWrite: true)));
 
     /// <summary>
     /// Only the root role may change members, users, roles and the switch for authentication. While authentication is off, everybody may change them, unless
@@ -48,16 +49,18 @@ internal sealed class AccessCheck(AuthStore store, Passwords passwords, bool has
         return store.IsEnabled ? await HasRoleAsync(caller, role => role.Name == AuthRole.Root) : isOpen;
     }
 
+    /// <summary>A key has one name for the roles, so that neither API opens it to a user whom the other one refuses.</summary>
+    private string NameOf(string key) => store.HasV3 ? TreeKeys.NameForRoles(key) : key;
+
     private async ValueTask<bool> HasRoleAsync(Caller caller, Func<AuthRole, bool> isWanted) =>
         await AuthenticateAsync(caller) is { Roles.IsDefault: false } user && user.Roles.Select(store.Role).OfType<AuthRole>().Any(isWanted);
 
-    private async ValueTask<AuthUser?> AuthenticateAsync(Caller caller)
-    {
-        if (Credentials(caller.Authorization) is not var (name, password))
-        {
-            return null;
-        }
+    private async ValueTask<AuthUser?> AuthenticateAsync(Caller caller) =>
+        Credentials(caller.Authorization) is var (name, password) ? await FindUserAsync(name, password, caller) : null;
 
+    /// <summary>Returns null for an unknown user or a wrong password.</summary>
+    public async ValueTask<AuthUser?> FindUserAsync(string name, string password, Caller caller)
+    {
         if (store.User(name) is { } user)
         {
             return await passwords.VerifyAsync(password, user.Password, caller.Address, caller.Gone) ? user : null;

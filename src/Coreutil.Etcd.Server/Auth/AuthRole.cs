@@ -38,7 +38,15 @@ internal sealed record AuthRole(string Name, AuthPermissions Permissions)
 
     public AuthPermissions Revoke { get; init; } = AuthPermissions.None;
 
-    public bool Allows(string key, bool isRecursive, bool isWrite) => Name == Root || Permissions.Allows(key, isRecursive, isWrite);
+    /// <summary>The permissions of the v3 API that no pattern can express. They hold for v2 too, but only v3 shows them.</summary>
+    public ImmutableArray<RangeGrant> Ranges { get; init; } = [];
+
+    public bool Allows(string key, bool isRecursive, bool isWrite) =>
+        Name == Root || Permissions.Allows(key, isRecursive, isWrite) || Ranges.Any(grant => grant.Allows(key, isRecursive, isWrite));
+
+    public static AuthRole ReadRecord(JsonElement json) => json.TryGetProperty("ranges"u8, out var ranges)
+        ? Read(json) with { Ranges = [.. ranges.EnumerateArray().Select(RangeGrant.Read)] }
+        : Read(json);
 
     public static AuthRole Read(JsonElement json) => new(JsonFields.Text(json, "role"), ReadPermissions(json, "permissions"))
     {
@@ -46,20 +54,9 @@ internal sealed record AuthRole(string Name, AuthPermissions Permissions)
         Revoke = ReadPermissions(json, "revoke"),
     };
 
-    public void WriteTo(Utf8JsonWriter writer)
-    {
-        writer.WriteStartObject();
-        writer.WriteString("role"u8, Name);
-        writer.WriteStartObject("permissions"u8);
-        writer.WriteStartObject("kv"u8);
-        WriteTexts(writer, "read", Permissions.Read);
-        WriteTexts(writer, "write", Permissions.Write);
-        writer.WriteEndObject();
-        writer.WriteEndObject();
-        writer.WriteEndObject();
-    }
+    public void WriteTo(Utf8JsonWriter writer) => Write(writer, []);
 
-    public string ToRecord() => Encoding.UTF8.GetString(EtcdJson.Write(WriteTo));
+    public string ToRecord() => Encoding.UTF8.GetString(EtcdJson.Write(writer => Write(writer, Ranges)));
 
     /// <summary>Writes a list that was never set as null, as Go does.</summary>
     public static void WriteTexts(Utf8JsonWriter writer, string name, ImmutableArray<string> texts)
@@ -71,6 +68,30 @@ internal sealed record AuthRole(string Name, AuthPermissions Permissions)
         }
 
         Member.WriteUrls(writer, name, texts);
+    }
+
+    private void Write(Utf8JsonWriter writer, ImmutableArray<RangeGrant> ranges)
+    {
+        writer.WriteStartObject();
+        writer.WriteString("role"u8, Name);
+        writer.WriteStartObject("permissions"u8);
+        writer.WriteStartObject("kv"u8);
+        WriteTexts(writer, "read", Permissions.Read);
+        WriteTexts(writer, "write", Permissions.Write);
+        writer.WriteEndObject();
+        writer.WriteEndObject();
+        if (!ranges.IsEmpty)
+        {
+            writer.WriteStartArray("ranges"u8);
+            foreach (var grant in ranges)
+            {
+                grant.WriteTo(writer);
+            }
+
+            writer.WriteEndArray();
+        }
+
+        writer.WriteEndObject();
     }
 
     private static AuthPermissions ReadPermissions(JsonElement json, string name) =>

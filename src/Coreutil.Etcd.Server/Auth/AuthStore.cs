@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json;
 using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.V2;
 
 namespace Coreutil.Etcd.Server.Auth;
@@ -20,13 +21,16 @@ internal sealed class AuthStore(ReplicatedStore store)
 
     public bool IsEnabled => Version.Find(["2", "enabled"])?.Value == "true";
 
+    public bool HasV3 => store.View.V3 is not null;
+
     public IEnumerable<string> UserNames => Names("users");
 
     public IEnumerable<string> RoleNames => Names("roles").Append(AuthRole.Root).Order(StringComparer.Ordinal);
 
     public AuthUser? User(string name) => Record("users", name) is { } record ? AuthUser.Read(record).WithRootRole() : null;
 
-    public AuthRole? Role(string name) => name == AuthRole.Root ? AuthRole.RootRole : Record("roles", name) is { } record ? AuthRole.Read(record) : null;
+    public AuthRole? Role(string name) =>
+        name == AuthRole.Root ? AuthRole.RootRole : Record("roles", name) is { } record ? AuthRole.ReadRecord(record) : null;
 
     public async Task<(AuthUser? User, AuthRefusal? Refusal)> CreateUserAsync(AuthUser user, CancellationToken cancel)
     {
@@ -36,7 +40,7 @@ internal sealed class AuthStore(ReplicatedStore store)
         }
 
         var created = user.WithRootRole() with { Password = Passwords.Hash(user.Password) };
-        return await WriteAsync(StoreAction.Create, $"{Top}/users/{user.Name}", created.ToRecord(), cancel)
+        return await TryAddAsync(created, cancel)
             ? (created, null)
             : (null, new(HttpStatusCode.Conflict, $"User {user.Name} already exists."));
     }
@@ -128,7 +132,7 @@ internal sealed class AuthStore(ReplicatedStore store)
             await CreateRoleAsync(AuthRole.GuestRole, cancel);
         }
 
-        await WriteAsync(StoreAction.Set, EnabledKey, "true", cancel);
+        await SwitchAsync(isEnabled: true, cancel);
         return null;
     }
 
@@ -139,9 +143,26 @@ internal sealed class AuthStore(ReplicatedStore store)
             return new(HttpStatusCode.Conflict, "already disabled");
         }
 
-        await WriteAsync(StoreAction.Set, EnabledKey, "false", cancel);
+        await SwitchAsync(isEnabled: false, cancel);
         return null;
     }
+
+    /// <summary>Sets the switch without any check, and returns true.</summary>
+    public Task<bool> SwitchAsync(bool isEnabled, CancellationToken cancel) =>
+        WriteAsync(StoreAction.Set, EnabledKey, isEnabled ? "true" : "false", cancel);
+
+    /// <summary>Returns false if the user exists. Its password must be hashed.</summary>
+    public Task<bool> TryAddAsync(AuthUser user, CancellationToken cancel) =>
+        WriteAsync(StoreAction.Create, $"{Top}/users/{user.Name}", user.ToRecord(), cancel);
+
+    /// <summary>Returns false if the user is missing, or has changed meanwhile.</summary>
+    /// <param name="change">Returns null to delete the user.</param>
+    public Task<bool> TryChangeUserAsync(string name, Func<AuthUser, AuthUser?> change, CancellationToken cancel) =>
+        TrySwapAsync("users", name, record => change(AuthUser.Read(record).WithRootRole())?.ToRecord(), cancel);
+
+    /// <summary>Returns false if the role is missing, or has changed meanwhile.</summary>
+    public Task<bool> TryChangeRoleAsync(string name, Func<AuthRole, AuthRole> change, CancellationToken cancel) =>
+        TrySwapAsync("roles", name, record => change(AuthRole.ReadRecord(record)).ToRecord(), cancel);
 
     private static AuthRefusal RootIsFixed { get; } = new(HttpStatusCode.Forbidden, "Cannot modify role root: is root role.");
 
@@ -166,9 +187,26 @@ internal sealed class AuthStore(ReplicatedStore store)
         return await ProposeAsync(action, key, value, isDirectory: false, cancel) is null;
     }
 
-    private async Task<EtcdError?> ProposeAsync(StoreAction action, string key, string value, bool isDirectory, CancellationToken cancel)
+    private async Task<bool> TrySwapAsync(string kind, string name, Func<JsonElement, string?> change, CancellationToken cancel)
     {
-        var command = new StoreCommand(action, key, store.Loop.Time.GetUtcNow()) { Space = StoreSpace.Auth, Value = value, IsDirectory = isDirectory };
+        if (Version.Find(["2", kind, name]) is not { Value: { } record } present)
+        {
+            return false;
+        }
+
+        string? changed = change(JsonElement.Parse(record));
+        var command = Command(changed is null ? StoreAction.CompareAndDelete : StoreAction.CompareAndSwap, $"{Top}/{kind}/{name}");
+        return await ProposeAsync(command with { Value = changed ?? "", PrevIndex = present.ModifiedIndex }, cancel) is null;
+    }
+
+    private StoreCommand Command(StoreAction action, string key) =>
+        new(action, key, store.Loop.Time.GetUtcNow()) { Space = StoreSpace.Auth };
+
+    private Task<EtcdError?> ProposeAsync(StoreAction action, string key, string value, bool isDirectory, CancellationToken cancel) =>
+        ProposeAsync(Command(action, key) with { Value = value, IsDirectory = isDirectory }, cancel);
+
+    private async Task<EtcdError?> ProposeAsync(StoreCommand command, CancellationToken cancel)
+    {
         var refusal = (await store.ProposeAsync(command, cancel)).Outcome.Refusal;
         return refusal is { Code: EtcdErrorCode.RaftInternal } ? throw new TimeoutException(refusal.Cause) : refusal;
     }

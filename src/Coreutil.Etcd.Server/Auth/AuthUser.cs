@@ -15,6 +15,9 @@ internal sealed record AuthUser(string Name, string Password, ImmutableArray<str
 
     public ImmutableArray<string> Revoke { get; init; }
 
+    /// <summary>The roles as a list that is never <c>default</c>.</summary>
+    public ImmutableArray<string> AllRoles => Roles.IsDefault ? [] : Roles;
+
     public bool IsGrantOrRevoke => !Grant.IsDefaultOrEmpty || !Revoke.IsDefaultOrEmpty;
 
     /// <summary>Adds the role root to the user root. This user always has the role, even if it is not stored.</summary>

@@ -28,14 +28,14 @@ internal sealed class ProtectedKeys(ImmutableArray<string> keys, AccessCheck acc
             bool isBelow = path.IsBelow(key);
             if ((isBelow || CanTakeAlong(command, path, key)) && !await access.MayWriteProtectedAsync(caller, path.Text, command.IsRecursive || !isBelow))
             {
-                return new EtcdError(EtcdErrorCode.Unauthorized, Explain(key, caller), 0) { IsForbidden = true };
+                return new EtcdError(EtcdErrorCode.Unauthorized, Explain(key, caller.Worker is not null), 0) { IsForbidden = true };
             }
         }
 
         return null;
     }
 
-    private static string Explain(KeyPath key, Caller caller) => caller.Worker is null
+    public static string Explain(KeyPath key, bool isWorker) => !isWorker
         ? $"{key.Text} is protected (--protected-keys): write as root over the socket of --root-socket, or as a user with the right to it"
         : $"{key.Text} is protected, and a worker may change only its own state there: run the command on a member";
 

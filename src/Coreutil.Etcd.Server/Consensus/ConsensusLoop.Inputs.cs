@@ -74,7 +74,7 @@ internal sealed partial class ConsensusLoop
         node.ShellTime = time.UnmovedTicks;
         node.Tick();
         long now = time.GetTimestamp();
-        if (node.Role == RaftRole.Leader && machine.TakeDueCommand() is { } due && IsReadableByAll(due.Format))
+        if (node.Role == RaftRole.Leader && machine.TakeDueCommand(node.Term) is { } due && IsReadableByAll(due.Format))
         {
             byte[] command = CommandEnvelope.Encode(new RequestOrigin(node.Id.Value, 0), time.Now, due);
             int bytes = WalRecord.HeaderSize + command.Length;

@@ -26,7 +26,8 @@ internal interface IStateMachine
     MembershipRefusal? Apply(MembershipRecord change);
 
     /// <summary>The command that the leader should propose now, such as the expiry of keys. Null if none is due.</summary>
-    ICommand? TakeDueCommand();
+    /// <param name="term">The term in which this member leads.</param>
+    ICommand? TakeDueCommand(ulong term);
 
     /// <summary>Captures the present state. Later entries must not change the result, because another thread writes it.</summary>
     ISnapshot TakeSnapshot(LogPosition position);

@@ -8,7 +8,7 @@ namespace Coreutil.Etcd.Server.Consensus;
 /// <summary>How often snapshots are written, and how many snapshots and covered log segments are kept. 0 keeps all.</summary>
 internal sealed record SnapshotPolicy(ulong Count, int SnapshotsKept, int SegmentsKept)
 {
-    /// <summary>A snapshot is also due when the entries since the last one take this much memory, and more than the store itself.</summary>
+    /// <summary>A snapshot is also due when the entries since the last one take this much memory, and a quarter of the store's.</summary>
     public long Bytes { get; init; } = 64 << 20;
 
     /// <summary>The limit for any size of the store: an eighth of the memory.</summary>
@@ -20,7 +20,7 @@ internal sealed record SnapshotPolicy(ulong Count, int SnapshotsKept, int Segmen
     public bool FollowsStoreSize { get; init; }
 
     public bool IsDue(bool isCountReached, long entryBytes, long storeBytes) =>
-        entryBytes >= BytesBeside(storeBytes) || (isCountReached && (!FollowsStoreSize || entryBytes >= storeBytes / 8));
+        entryBytes >= BytesBeside(storeBytes / 4) || (isCountReached && (!FollowsStoreSize || entryBytes >= storeBytes / 8));
 
     /// <summary>How many bytes of entries may be in memory beside a store of this size.</summary>
     public long BytesBeside(long storeBytes) => Math.Min(Math.Max(Bytes, storeBytes), MaximumBytes);

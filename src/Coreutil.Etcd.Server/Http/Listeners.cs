@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
 using Coreutil.Core.Net;
 using Coreutil.Core.Tls;
@@ -11,6 +12,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -24,6 +26,12 @@ namespace Coreutil.Etcd.Server.Http;
 internal sealed partial class Listeners(ILogger logger, TimeProvider time, ConnectionLimit limit, PortKind kind, SocketLoops? loops = null)
     : IAsyncDisposable
 {
+    /// <summary>Each watch stream, waiting lock and open request of gRPC is one stream.</summary>
+    private const int MostStreams = 10_000;
+
+    /// <summary>Kestrel's default for the slowest reader of an answer.</summary>
+    private static readonly MinDataRate _slowestReader = new(bytesPerSecond: 240, gracePeriod: TimeSpan.FromSeconds(5));
+
     private readonly PoolConnections _pool = new();
     private readonly List<WebApplication> _running = [];
     private readonly RefusedHandshakes _refused = new((client, reason, untold) => LogRefused(logger, client, reason, untold), time);
@@ -104,7 +112,7 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
         });
         builder.Services.Replace(ServiceDescriptor.Singleton<IConnectionListenerFactory>(transport));
         var listener = builder.Build();
-        listener.Run(LongWork.InTurn(handler));
+        listener.Run(LongWork.InTurn(context => handler(WithSlowestReader(context))));
         try
         {
             await listener.StartAsync(cancel);
@@ -141,12 +149,24 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
         }
     }
 
+    /// <summary>HTTP/2 has the limit only for a whole connection, which a paused watcher would then end for all its streams.</summary>
+    private static HttpContext WithSlowestReader(HttpContext context)
+    {
+        context.Features.Get<IHttpMinResponseDataRateFeature>()?.MinDataRate = _slowestReader;
+        return context;
+    }
+
     private static void SetLimits(KestrelServerOptions options)
     {
         options.AddServerHeader = false;
         // Serve requests whose target and Host header name different hosts. Treat header values as plain bytes.
         options.AllowHostHeaderOverride = true;
-        options.RequestHeaderEncodingSelector = name => name == "Host" ? HostHeaderEncoding.Instance : System.Text.Encoding.Latin1;
+        options.RequestHeaderEncodingSelector = name => name switch
+        {
+            "Host" => HostHeaderEncoding.Instance,
+            ":authority" => HostHeaderEncoding.ForGrpc,
+            _ => System.Text.Encoding.Latin1,
+        };
         options.ResponseHeaderEncodingSelector = _ => System.Text.Encoding.Latin1;
         // The cost of headers with the same name grows with the square of their number.
         options.Limits.MaxRequestHeaderCount = 1000;
@@ -158,6 +178,11 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
         // As in upstream etcd, because a client could send a write just as the server closes. TCP keep-alive finds the lost clients.
         // An infinite time overflows in Kestrel, which then closes every idle connection within a second.
         options.Limits.KeepAliveTimeout = TimeSpan.FromDays(3650);
+
+        // A plain connection of HTTP/2 looks like one of TLS to Kestrel (ProtocolChoice), and its requests name the scheme http.
+        options.AllowAlternateSchemes = true;
+        options.Limits.Http2.MaxStreamsPerConnection = MostStreams;
+        options.Limits.MinResponseDataRate = null;
     }
 
     /// <param name="hasOwnIPv6">Another URL names an IPv6 address with the same port. 0.0.0.0 must then leave IPv6 to it.</param>
@@ -197,13 +222,21 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
     private void Secure(ListenOptions listen, TlsFiles? tls)
     {
         listen.Use(LocalRoot.Recognize);
-        listen.Protocols = HttpProtocols.Http1;
+        bool servesGrpc = kind == PortKind.Client;
+        listen.Protocols = servesGrpc ? HttpProtocols.Http1AndHttp2 : HttpProtocols.Http1;
         if (tls is not null)
         {
             listen.UseHttps(new TlsHandshakeCallbackOptions
             {
-                OnConnection = client => ValueTask.FromResult(
-                    tls.ForServer(reason => _refused.Add(client.Connection.RemoteEndPoint, reason), client.Connection.Features.Set)),
+                OnConnection = client =>
+                {
+                    var connection = client.Connection;
+                    var options = tls.ForServer(reason => _refused.Add(connection.RemoteEndPoint, reason), connection.Features.Set);
+
+                    // HTTP/1.1 comes first, because curl would otherwise show the headers of v2 in lower case. gRPC offers only HTTP/2.
+                    options.ApplicationProtocols = servesGrpc ? [SslApplicationProtocol.Http11, SslApplicationProtocol.Http2] : null;
+                    return ValueTask.FromResult(options);
+                },
             });
         }
 
@@ -214,6 +247,11 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
                 using var watch = connection.Features.Get<ShownKey>() is { } key ? filter.Watch(key, connection.Abort) : null;
                 await next(connection);
             });
+        }
+
+        if (servesGrpc)
+        {
+            listen.Use(ProtocolChoice.ByFirstBytes);
         }
 
         listen.Use(next => connection =>

@@ -1,5 +1,4 @@
 using System.Text;
-using Coreutil.Etcd.Server.Api.V2;
 using Coreutil.Etcd.Server.V2;
 
 namespace Coreutil.Etcd.Server.Import;
@@ -45,9 +44,9 @@ public sealed class KeyCounts
 
     private void Count(StoreNode node, long keyBytes, bool isHidden)
     {
-        if (_path.Count > KeysRequest.MaximumDepth)
+        if (_path.Count > KeyPath.MaximumDepth)
         {
-            throw new IOException($"/{string.Join('/', _path)} has more than {KeysRequest.MaximumDepth} components: delete it there first");
+            throw new IOException($"/{string.Join('/', _path)} has more than {KeyPath.MaximumDepth} components: delete it there first");
         }
 
         LongestKey = Math.Max(LongestKey, keyBytes);

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Raft;
 

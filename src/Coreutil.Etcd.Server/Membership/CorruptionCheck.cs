@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Threading.Channels;
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Peers;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Raft;

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Peers;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;
@@ -35,6 +36,9 @@ internal sealed class LocalMember(Member self, ulong clusterId, ReplicatedStore 
 
     /// <summary>The leader's entry in the member list. Null while there is no leader.</summary>
     public Member? Leader => Loop.Status.Leader is { } id ? All.FirstOrDefault(known => known.Id == id.Value) : null;
+
+    /// <summary>True for a member that has started, and that this member reaches.</summary>
+    public bool IsAvailable(Member known) => known.Id == self.Id || (known.Name.Length > 0 && IsConnectedTo(known.Id));
 
     /// <summary>True for this member, and for each member that has an open stream to it.</summary>
     public bool IsConnectedTo(ulong id) => id == self.Id || transport.Find(new NodeId(id))?.ActiveSince is not null;

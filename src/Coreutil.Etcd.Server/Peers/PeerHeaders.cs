@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 
 namespace Coreutil.Etcd.Server.Peers;
@@ -24,8 +23,11 @@ internal static class PeerHeaders
     public const string LeaderPath = "/coreutil/leader/";
     public const string HealthPath = "/coreutil/health";
 
-    /// <summary>The path before the index of a mark. It contains the snapshot format, because members with another format have other checksums.</summary>
-    public const string ChecksumPath = $"/coreutil/checksum/{SnapshotFile.Format}/";
+    /// <summary>
+    /// The path before the index of a mark. Its number is the snapshot format from which all releases compute the same checksum of the same
+    /// store. Format 3 does not change that, because no member with an earlier release has such a store.
+    /// </summary>
+    public const string ChecksumPath = "/coreutil/checksum/2/";
 
     public static string WireText { get; } = MessageCodec.WireVersion.ToString(CultureInfo.InvariantCulture);
 

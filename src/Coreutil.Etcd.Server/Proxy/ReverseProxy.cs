@@ -2,7 +2,9 @@ using System.Globalization;
 using System.Net;
 using Coreutil.Core.Metrics;
 using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Rpc;
 using Coreutil.Etcd.Server.Api.V2;
+using Coreutil.Etcd.Server.Api.V3;
 using Coreutil.Etcd.Server.Auth;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Settings;
@@ -34,6 +36,18 @@ internal sealed partial class ReverseProxy(
 
     public async Task HandleAsync(HttpContext context)
     {
+        if (GrpcCall.Is(context.Request))
+        {
+            GrpcCall.Refuse(context.Response, new(RpcCode.Unimplemented, "this etcd is a proxy, which forwards no gRPC: use a member"));
+            return;
+        }
+
+        if (config.Proxy.IsReadOnly && V3Handler.Takes(context.Request, context.Request.Path.Value ?? ""))
+        {
+            await Reply.RefuseAsync(context, StatusCodes.Status501NotImplemented, "a read-only proxy forwards only v2: use a member");
+            return;
+        }
+
         if (config.Proxy.IsReadOnly && context.Request.Method != "GET")
         {
             context.Response.StatusCode = StatusCodes.Status501NotImplemented;

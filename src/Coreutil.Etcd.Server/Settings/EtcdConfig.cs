@@ -70,6 +70,21 @@ public sealed record EtcdConfig
     /// <summary>The largest request form, and so the largest value. The default is upstream etcd's.</summary>
     public int MaximumRequestBytes { get; init; } = 10 << 20;
 
+    /// <summary>The largest write of the v3 API. The default is that of upstream etcd 3.</summary>
+    public int MaximumV3RequestBytes { get; init; } = 1536 << 10;
+
+    /// <summary>The most comparisons or operations in one transaction of the v3 API.</summary>
+    public int MaximumTxnOperations { get; init; } = 128;
+
+    /// <summary>The memory for the history of the v3 API. The default is a 128th of the memory, within limits.</summary>
+    public long HistoryBytes { get; init; } = Math.Clamp(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 128, 16L << 20, 128L << 20);
+
+    /// <summary>The member switches the v3 API on as soon as nothing is in the way.</summary>
+    public bool EnablesV3 { get; init; }
+
+    /// <summary>Looks in the keys for a client that the v3 API would break. Returns it with the next step, or null.</summary>
+    public Func<IMemberStore, string?>? FindV3Obstacle { get; init; }
+
     public int MaximumKeyBytes { get; init; } = 32 << 10;
 
     /// <summary>The approximate memory of the store above which writes are refused. The default is half of the memory available to the process.</summary>

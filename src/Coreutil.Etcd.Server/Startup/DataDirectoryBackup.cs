@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using Coreutil.Core.Files;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Settings;
-using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 
@@ -52,7 +52,15 @@ public static class DataDirectoryBackup
 
     /// <summary>Makes a backup from the snapshot that a running member sends (<c>/v2/backup</c>). The result is used like a copied data directory.</summary>
     /// <exception cref="EtcdStartException">The snapshot is incomplete, or the backup cannot be written.</exception>
-    public static async Task ReceiveAsync(Stream sent, string backupDirectory, CancellationToken cancel)
+    public static Task ReceiveAsync(Stream sent, string backupDirectory, CancellationToken cancel) =>
+        ReceiveAsync(sent, isSaved: false, backupDirectory, cancel);
+
+    /// <summary>Makes a backup from the file that <c>etcdctl snapshot save</c> of etcd 3 has fetched from a member.</summary>
+    /// <exception cref="EtcdStartException">The file is no such snapshot, or the backup cannot be written.</exception>
+    public static Task UnpackAsync(Stream saved, string backupDirectory, CancellationToken cancel) =>
+        ReceiveAsync(saved, isSaved: true, backupDirectory, cancel);
+
+    private static async Task ReceiveAsync(Stream sent, bool isSaved, string backupDirectory, CancellationToken cancel)
     {
         string segments = WalOf(backupDirectory, "");
         string snapshots = Path.Combine(backupDirectory, "member", "snap");
@@ -63,15 +71,22 @@ public static class DataDirectoryBackup
             Prepare(snapshots);
             try
             {
-                await using (var file = new FileStream(staged, FileMode.CreateNew, FileAccess.Write))
+                await using (var file = new FileStream(staged, FileMode.CreateNew, FileAccess.ReadWrite))
                 {
                     await sent.CopyToAsync(file, cancel);
+                    if (isSaved)
+                    {
+                        SavedSnapshot.Unwrap(file);
+                    }
+
                     file.Flush(flushToDisk: true);
                 }
 
                 if (SnapshotFile.PositionOf(staged) is not { } position)
                 {
-                    throw new IOException("the member sent an incomplete backup; try again");
+                    throw new IOException(isSaved
+                        ? "the file is damaged, or is a snapshot of upstream etcd, which only upstream etcd can restore"
+                        : "the member sent an incomplete backup; try again");
                 }
 
                 File.Move(staged, Path.Combine(snapshots, SnapshotFile.NameOf(position)));
@@ -85,7 +100,7 @@ public static class DataDirectoryBackup
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            throw new EtcdStartException($"cannot back up to {backupDirectory}: {failure.Reason()}", failure);
+            throw new EtcdStartException($"cannot {(isSaved ? "unpack" : "back up")} to {backupDirectory}: {failure.Reason()}", failure);
         }
     }
 

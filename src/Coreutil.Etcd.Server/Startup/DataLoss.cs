@@ -1,6 +1,7 @@
 using Coreutil.Core.Go;
 using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.V2;
+using Coreutil.Etcd.Server.V3;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 
@@ -51,7 +52,13 @@ internal static class DataLoss
             return entry.Kind == EntryKind.MembershipChange ? "the members" : null;
         }
 
-        var command = StoreCommandCodec.Read(CommandEnvelope.Decode(entry.Payload));
+        var envelope = CommandEnvelope.Decode(entry.Payload);
+        if (envelope.Format == V3Command.Format)
+        {
+            return V3Command.Read(envelope.Body.Span) is V3Command.Txn ? "keys of v3 clients" : null;
+        }
+
+        var command = StoreCommandCodec.Read(envelope);
         if (command.Space == StoreSpace.Auth)
         {
             return "users, roles or authentication";

@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Http;
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Settings;
-using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 using Microsoft.Extensions.Logging;
@@ -45,6 +45,8 @@ internal static partial class ForcedCluster
         var identity = MemberIdentity.Random();
         ImmutableArray<string> peerUrls = [.. config.InitialAdvertisePeerUrls.Select(Listeners.Text)];
         ReplaceMembers(machine, members, identity.Member, peerUrls);
+        machine.Store.Restore(machine.Store.View with { V3 = machine.Store.View.V3?.AfterRestore() });
+
         // The new log has no command of format 2, so the next start could not tell where the settings came from.
         if (AdminConfig.Migration(machine.Store.View, machine.Format2Index, DateTimeOffset.UnixEpoch) is { } migration)
         {

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Coreutil.Etcd.Server.V2;
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Wal;
 
 namespace Coreutil.Etcd.Server.Startup;

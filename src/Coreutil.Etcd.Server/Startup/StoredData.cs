@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Etcd.Server.Consensus;
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Membership;
-using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 

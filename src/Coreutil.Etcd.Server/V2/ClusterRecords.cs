@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
+using Coreutil.Etcd.Server.V3;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 
@@ -93,9 +94,19 @@ internal static class ClusterRecords
     /// <summary>
     /// The command formats that all members read. Learners and members that are down count too, because they get every entry.
     /// </summary>
-    public static FormatRange CommonCommandFormats(StoreView view) => Members(view)
-        .Select(member => (FormatsOf(view, member) ?? ReadableFormats.Unannounced).Command)
-        .Aggregate(new FormatRange(0, int.MaxValue), (common, range) => common.Intersect(range));
+    public static FormatRange CommonCommandFormats(StoreView view)
+    {
+        if (view.V3 is not null)
+        {
+            // No earlier release can take part any more, so a new member must not stop the writes of v3 until its first start.
+            return new(StoreCommandCodec.Format, V3Command.Format);
+        }
+
+        bool isSwitching = V3Records.SecretOf(view) is not null;
+        return Members(view).Where(member => !isSwitching || member.Name.Length > 0)
+            .Select(member => (FormatsOf(view, member) ?? ReadableFormats.Unannounced).Command)
+            .Aggregate(new FormatRange(0, int.MaxValue), (common, range) => common.Intersect(range));
+    }
 
     public static string? VersionOf(StoreView view) => view.Cluster.Find(KeyPath.Parse(VersionKey).Components)?.Value;
 

@@ -3,6 +3,9 @@ namespace Coreutil.Etcd.Server.V2;
 /// <summary>A key as its components. The text form has one leading slash and none at the end. The root is <c>/</c>.</summary>
 internal readonly struct KeyPath
 {
+    /// <summary>A limit of coreutil's etcd. The tree is walked recursively, and deeper keys could overflow the stack.</summary>
+    public const int MaximumDepth = 255;
+
     private readonly string[] _components;
 
     private KeyPath(string[] components, string text) => (_components, Text) = (components, text);

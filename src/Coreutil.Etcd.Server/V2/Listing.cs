@@ -1,4 +1,5 @@
 using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Server.V3;
 
 namespace Coreutil.Etcd.Server.V2;
 
@@ -8,11 +9,12 @@ internal sealed class Listing : AnswerParts
     /// <summary>The directories whose end is not written yet. Each enumerator is before the next child.</summary>
     private readonly Stack<(KeyNode Shown, IEnumerator<(string Name, StoreNode Node)> Children)> _open = [];
     private readonly DateTimeOffset _now;
+    private readonly LeaseTable? _leases;
 
-    public Listing(string key, StoreNode directory, bool isRecursive, DateTimeOffset now)
+    public Listing(string key, StoreNode directory, bool isRecursive, DateTimeOffset now, LeaseTable? leases = null)
         : base("get")
     {
-        _now = now;
+        (_now, _leases) = (now, leases);
         // A flat listing lets go of the lower levels. A slow client would otherwise keep them in memory.
         Begin(key, directory, isRecursive ? directory.Children : directory.Children!.Select(child => (child.Name, Emptied(child.Node))).ToArray());
     }
@@ -38,7 +40,7 @@ internal sealed class Listing : AnswerParts
 
     private void Begin(string key, StoreNode node, IEnumerable<(string Name, StoreNode Node)>? children)
     {
-        var shown = StoreView.Describe(key, node, _now);
+        var shown = StoreView.Describe(key, node, _now, _leases);
         bool hasChildren = children?.Any(child => !KeyPath.IsHidden(child.Name)) == true;
         if (hasChildren)
         {

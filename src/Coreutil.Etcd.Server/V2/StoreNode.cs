@@ -39,6 +39,12 @@ internal sealed record StoreNode
     /// <summary>The index of the last change of this node or of anything below it. Removals count.</summary>
     public ulong ChangedIndex { get; init; }
 
+    /// <summary>The lease that a put of the v3 API has given to a file, or 0.</summary>
+    public long Lease { get; init; }
+
+    /// <summary>True for a directory in which only the v3 API has written. It goes with its last key.</summary>
+    public bool IsImplicit { get; init; }
+
     public bool IsDirectory => Children is not null;
 
     /// <summary>The approximate memory of this node and everything below it.</summary>
@@ -46,8 +52,8 @@ internal sealed record StoreNode
 
     private long ChildBytes { get; init; }
 
-    public static StoreNode File(ByteText content, ulong index, DateTimeOffset? deadline) =>
-        new() { Content = content, CreatedIndex = index, ModifiedIndex = index, ChangedIndex = index, Deadline = deadline };
+    public static StoreNode File(ByteText content, ulong index, DateTimeOffset? deadline, long lease = 0) =>
+        new() { Content = content, CreatedIndex = index, ModifiedIndex = index, ChangedIndex = index, Deadline = deadline, Lease = lease };
 
     public static StoreNode Directory(ulong index, DateTimeOffset? deadline) =>
         new() { Children = ChildMap.Empty, CreatedIndex = index, ModifiedIndex = index, ChangedIndex = index, Deadline = deadline };
@@ -57,7 +63,7 @@ internal sealed record StoreNode
         this with { Children = children, ChangedIndex = index, ChildBytes = children.Sum(child => BytesOf(child.Name, child.Node)) };
 
     /// <summary>This tree with <paramref name="leaf"/> at <paramref name="path"/>. Missing parents are created with the leaf's index.</summary>
-    public StoreNode With(ReadOnlySpan<string> path, StoreNode leaf)
+    public StoreNode With(ReadOnlySpan<string> path, StoreNode leaf, bool areParentsImplicit = false)
     {
         if (path.IsEmpty)
         {
@@ -67,9 +73,10 @@ internal sealed record StoreNode
         var children = Children ?? throw new InvalidOperationException("a file has no children");
         string name = path[0];
         var before = children.Find(name);
-        var after = path.Length == 1 ? leaf : (before ?? Directory(leaf.ChangedIndex, deadline: null)).With(path[1..], leaf);
+        var after = path.Length == 1 ? leaf : (before ?? Parent(leaf.ChangedIndex)).With(path[1..], leaf, areParentsImplicit);
         return this with
         {
+            IsImplicit = IsImplicit && areParentsImplicit,
             Children = children.With(name, after),
             ChangedIndex = Math.Max(ChangedIndex, leaf.ChangedIndex),
             ChildBytes = ChildBytes + BytesOf(name, after) - (before is null ? 0 : BytesOf(name, before)),
@@ -102,6 +109,9 @@ internal sealed record StoreNode
 
         return node;
     }
+
+    private static StoreNode Parent(ulong index) =>
+        new() { Children = ChildMap.Empty, CreatedIndex = index, ModifiedIndex = index, ChangedIndex = index, IsImplicit = true };
 
     private static long BytesOf(string name, StoreNode node) => (sizeof(char) * (long)name.Length) + node.Bytes;
 }

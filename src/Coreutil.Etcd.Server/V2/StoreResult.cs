@@ -26,7 +26,7 @@ internal sealed record StoreResult(StoreOutcome Outcome, ulong RaftIndex, ulong 
         new(_noEvents with { Refusal = new EtcdError(EtcdErrorCode.RaftInternal, $"etcdserver: {cause}", 0) }, 0, 0);
 
     /// <summary>The three texts for timeouts are upstream etcd's.</summary>
-    private static string TextOf(RequestFailure failure) => failure switch
+    public static string TextOf(RequestFailure failure) => failure switch
     {
         RequestFailure.DiskIsFull => "no space left on the disk of the log, writes are refused until there is",
         RequestFailure.NoDescriptor => LogStorage.NoDescriptor,

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Server.V3;
 
 namespace Coreutil.Etcd.Server.V2;
 
@@ -10,11 +11,14 @@ internal sealed record StoreView(StoreNode Keys, StoreNode Cluster, StoreNode Au
 
     public static StoreView Empty { get; } = new(StoreNode.Root, StoreNode.Root, StoreNode.Root, 0);
 
+    /// <summary>Null until the v3 API is switched on.</summary>
+    public V3View? V3 { get; init; }
+
     /// <summary>The sum of all moves of the cluster's time. It is stored in the cluster space, beside the members.</summary>
     public TimeSpan TimeShift => Cluster.Find([TimeShiftName])?.Value is { } ticks ? new(long.Parse(ticks, CultureInfo.InvariantCulture)) : TimeSpan.Zero;
 
     /// <summary>The approximate memory of the store.</summary>
-    public long Bytes => Keys.Bytes + Cluster.Bytes + Auth.Bytes;
+    public long Bytes => Keys.Bytes + Cluster.Bytes + Auth.Bytes + (V3?.Bytes ?? 0);
 
     /// <summary>The highest possible index of an event of this key or below it. If the key does not exist, the nearest existing directory gives it.</summary>
     public ulong LastChangeOf(KeyPath path)
@@ -74,13 +78,17 @@ internal sealed record StoreView(StoreNode Keys, StoreNode Cluster, StoreNode Au
     }
 
     /// <summary>A node without its children, as events show it.</summary>
-    public static KeyNode Describe(string key, StoreNode node, DateTimeOffset now) => new()
+    /// <param name="leases">A file with a lease shows the time that is left of it as its TTL.</param>
+    public static KeyNode Describe(string key, StoreNode node, DateTimeOffset now, LeaseTable? leases = null) =>
+        Describe(key, node, now, node.Lease == 0 ? node.Deadline : leases?.Find(node.Lease)?.EndSeenAt(now));
+
+    public static KeyNode Describe(string key, StoreNode node, DateTimeOffset now, DateTimeOffset? expiration) => new()
     {
         Key = key == "/" ? "" : key,
         Content = node.IsDirectory ? default(ByteText?) : node.Content,
         IsDirectory = node.IsDirectory,
-        Expiration = node.Deadline,
-        TtlSeconds = node.Deadline is { } deadline ? SecondsLeft(deadline - now) : 0,
+        Expiration = expiration,
+        TtlSeconds = expiration is { } deadline ? SecondsLeft(deadline - now) : 0,
         ModifiedIndex = node.ModifiedIndex,
         CreatedIndex = node.CreatedIndex,
     };

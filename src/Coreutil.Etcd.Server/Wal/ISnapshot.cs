@@ -7,6 +7,9 @@ internal interface ISnapshot
 {
     LogPosition Position { get; }
 
+    /// <summary>The oldest format that can hold this state, so that earlier releases can read it for as long as possible.</summary>
+    int Format { get; }
+
     /// <summary>Passes on the state in parts, so that no second copy of it is in memory.</summary>
     void WriteContent(Action<ReadOnlySpan<byte>> writePart);
 }

@@ -17,16 +17,14 @@ internal static class SnapshotFile
 {
     public const string Extension = ".snap";
     private const string StagedExtension = ".tmp";
-    public const string Format = "2";
     private const string MagicWord = "coreutil snap ";
-    private const string Magic = MagicWord + Format + "\n";
     private const int Buffer = 64 << 10;
 
     /// <summary>The file is synced at each multiple of this size. One large sync at its end would hold up the syncs of the log.</summary>
     private const int SyncStep = 2 << 20;
 
     /// <summary>The snapshot formats that this release reads.</summary>
-    public static FormatRange Formats { get; } = new(2, 2);
+    public static FormatRange Formats { get; } = new(2, 3);
 
     public static string NameOf(LogPosition position) =>
         string.Create(CultureInfo.InvariantCulture, $"{position.Term:x16}-{position.Index:x16}{Extension}");
@@ -136,10 +134,10 @@ internal static class SnapshotFile
     }
 
     /// <summary>Passes on the parts of a snapshot file. Returns the checksum, which is also the last part.</summary>
-    private static uint WriteParts(ISnapshot snapshot, Action<ReadOnlySpan<byte>> write)
+    public static uint WriteParts(ISnapshot snapshot, Action<ReadOnlySpan<byte>> write)
     {
         uint crc = 0;
-        WriteChecked(Encoding.ASCII.GetBytes(Magic));
+        WriteChecked(MagicOf(snapshot.Format));
         Span<byte> position = stackalloc byte[2 * sizeof(ulong)];
         BinaryPrimitives.WriteUInt64LittleEndian(position, snapshot.Position.Term);
         BinaryPrimitives.WriteUInt64LittleEndian(position[sizeof(ulong)..], snapshot.Position.Index);
@@ -160,28 +158,32 @@ internal static class SnapshotFile
     /// <summary>Verifies the file, and leaves it at the start of the content. Null if it is damaged.</summary>
     private static LogPosition? ReadPosition(FileStream file)
     {
-        if (file.Length < Magic.Length + sizeof(uint))
+        int magicLength = MagicOf(Formats.Newest).Length;
+        if (file.Length < magicLength + sizeof(uint))
         {
             return null;
         }
 
         using var reader = new BinaryReader(file, Encoding.ASCII, leaveOpen: true);
-        string magic = Encoding.ASCII.GetString(reader.ReadBytes(Magic.Length));
-        bool isWhole = IsRestWhole(file, reader);
-        if (magic == Magic && isWhole)
+        byte[] magic = reader.ReadBytes(magicLength);
+        if (FormatIn(Encoding.ASCII.GetString(magic)) is not { } format)
         {
-            file.Position = Magic.Length;
-            return new LogPosition(reader.ReadUInt64(), reader.ReadUInt64());
+            return null;
         }
 
-        // A newer format may have another checksum. But if the checksum fits this format, damage has changed the number.
-        if (!isWhole && FormatIn(magic) is { } format && !Formats.Contains(format))
+        if (Formats.Contains(format))
         {
-            throw Formats.Refusal(file.Name, "snapshot", format);
+            bool isWhole = magic.SequenceEqual(MagicOf(format)) && IsWhole(file, reader, format);
+            file.Position = magicLength;
+            return isWhole ? new LogPosition(reader.ReadUInt64(), reader.ReadUInt64()) : null;
         }
 
-        return null;
+        // A newer format may have another checksum. But if the checksum fits a known format, damage has changed the number.
+        bool isDamaged = Enumerable.Range(Formats.Oldest, Formats.Newest - Formats.Oldest + 1).Any(known => IsWhole(file, reader, known));
+        return isDamaged ? null : throw Formats.Refusal(file.Name, "snapshot", format);
     }
+
+    private static byte[] MagicOf(int format) => Encoding.ASCII.GetBytes($"{MagicWord}{format}\n");
 
     private static int? FormatIn(string magic)
     {
@@ -189,11 +191,12 @@ internal static class SnapshotFile
         return hasWord && int.TryParse(magic.AsSpan(MagicWord.Length), CultureInfo.InvariantCulture, out int format) ? format : null;
     }
 
-    /// <summary>Whether the checksum fits this release's magic and the bytes after the present position.</summary>
-    private static bool IsRestWhole(FileStream file, BinaryReader reader)
+    /// <summary>Whether the checksum fits the first line of this format and the bytes after the file's own.</summary>
+    private static bool IsWhole(FileStream file, BinaryReader reader, int format)
     {
         byte[] buffer = new byte[Buffer];
-        uint crc = Crc32C.Compute(0, Encoding.ASCII.GetBytes(Magic));
+        uint crc = Crc32C.Compute(0, MagicOf(format));
+        file.Position = MagicOf(format).Length;
         long left = file.Length - file.Position - sizeof(uint);
         while (left > 0)
         {

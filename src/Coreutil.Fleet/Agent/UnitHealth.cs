@@ -164,7 +164,7 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         {
             null => "its port is unknown, so it needs Check= or AnnouncePort=",
             { Host: "" } => "the address of its machine is unknown, so fleetd needs public_ip",
-            { } address => await announcements.KeepAsync(state.UnitName, key, address, cancel),
+            { } address => await announcements.KeepAsync(state.UnitName, key, address, unit.Service.AnnouncesUrl, cancel),
         };
 
     /// <summary>

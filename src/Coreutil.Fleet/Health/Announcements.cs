@@ -1,5 +1,3 @@
-using System.Text.Json;
-using System.Text.Json.Serialization;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Registry;
@@ -19,14 +17,15 @@ public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string mach
     private readonly Dictionary<string, long?> _removed = new(StringComparer.Ordinal);
 
     /// <summary>Writes the key, or renews it when that is due. Returns why this is not possible, or null.</summary>
-    internal async Task<string?> KeepAsync(string unit, string key, ServiceAddress address, CancellationToken cancel)
+    internal async Task<string?> KeepAsync(string unit, string key, ServiceAddress address, bool isUrl, CancellationToken cancel)
     {
         if ($"{key}/".StartsWith(paths.Tree, StringComparison.Ordinal))
         {
             return $"{key} is in the registry of fleet";
         }
 
-        string value = JsonSerializer.Serialize(new(address.Host, address.Port, "healthy", unit, machineId), AnnouncementJson.Default.Announcement);
+        var announcement = new Announcement(address.Host, address.Port, "healthy", unit, machineId);
+        string value = isUrl ? announcement.ToUrl() : announcement.ToJson();
         var last = _written.GetValueOrDefault(unit) is { } known && (known.Key, known.Value) == (key, value) ? known : new(key, value);
 
         // The key is read twice as often as it is renewed, so that a key that somebody has removed is soon back.
@@ -82,7 +81,8 @@ public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string mach
         try
         {
             var node = await keys.FindAsync(key, cancel);
-            bool isOwn = node is not null && Read(node) is { } found && (found.Unit, found.Machine) == (unit, machineId);
+            bool isOwn = node is not null && Announcement.OwnerOf(node.Value) is { } found
+                && (found.Unit, found.Machine) == (unit, machineId);
             if (isOwn && await keys.SwapAsync(key, node, value: null, cancel) > 0)
             {
                 removedAt = time.GetTimestamp();
@@ -106,29 +106,21 @@ public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string mach
     /// </summary>
     private async Task<string?> FindOwnerAsync(string unit, KeyNode node, CancellationToken cancel)
     {
-        var found = Read(node);
+        var found = Announcement.OwnerOf(node.Value);
         if (found?.Unit != unit)
         {
             return found?.Unit ?? "another program";
         }
 
-        if (found.Machine == machineId || (await keys.FindAsync(paths.Target(unit), cancel))?.Value == machineId)
+        if (found.Value.Machine == machineId || (await keys.FindAsync(paths.Target(unit), cancel))?.Value == machineId)
         {
             return null;
         }
 
-        return $"the copy on Machine({found.Machine})";
+        return $"the copy on Machine({found.Value.Machine})";
     }
 
     private bool IsWithin(long? stamp, TimeSpan span) => stamp is { } since && time.GetElapsedTime(since) < span;
 
-    private static Announcement? Read(KeyNode node) => OperationJson.TryRead(node.Value, AnnouncementJson.Default.Announcement);
-
     private sealed record WrittenKey(string Key, string Value, long? WrittenAt = null, long? SeenAt = null);
 }
-
-internal sealed record Announcement(string Host, int Port, string Health, string Unit, string Machine);
-
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
-[JsonSerializable(typeof(Announcement))]
-internal sealed partial class AnnouncementJson : JsonSerializerContext;

@@ -18,6 +18,9 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
     private static readonly TimeSpan _usualDelay = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan _longestDelay = TimeSpan.FromSeconds(30);
 
+    /// <summary>The value of the key is a URL, and no JSON.</summary>
+    public bool AnnouncesUrl { get; private init; }
+
     /// <summary>Leaves out invalid settings, and describes the first one.</summary>
     /// <param name="value">Returns the value of a setting, or null.</param>
     public static (ServiceSettings Settings, string? Mistake) Read(Func<string, string?> value)
@@ -27,7 +30,9 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
         string? key = Take("Announce", text => IsKey(text) ? text : null, "a key such as /services/app/%i");
         int? port = Take("AnnouncePort", ParsePort, "a port");
         var delay = Take("AnnounceDelaySec", text => TimeSpanText.TryParse(text, out var span) && span <= _longestDelay ? span : null, "a time of at most 30s");
-        return (new(check, key, port ?? check?.Port, key is null ? TimeSpan.Zero : delay ?? _usualDelay), mistake);
+        string? format = Take("AnnounceFormat", text => text is "json" or "url" ? text : null, "json or url");
+        var settings = new ServiceSettings(check, key, port ?? check?.Port, key is null ? TimeSpan.Zero : delay ?? _usualDelay);
+        return (settings with { AnnouncesUrl = format == "url" }, mistake);
 
         T? Take<T>(string name, Func<string, T?> parse, string expected)
         {

@@ -20,6 +20,7 @@ public sealed record XFleetRequirements
     [
         "MachineID", "X-ConditionMachineID", "X-ConditionMachineBootID", "MachineOf", "X-ConditionMachineOf", "MachineMetadata",
         "X-ConditionMachineMetadata", "Conflicts", "X-Conflicts", "Replaces", "Global", "Sticky", "Memory", "Check", "Announce", "AnnouncePort", "AnnounceDelaySec",
+        "AnnounceFormat",
         .. ApplicationSettings.Names, SecretPins.Setting,
     ];
 

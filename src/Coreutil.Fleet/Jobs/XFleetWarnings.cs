@@ -106,7 +106,8 @@ public static class XFleetWarnings
 
     private static string? WhyUnused(Rule rule, XFleetRequirements requirements, bool isAnnounced) => rule.Kind switch
     {
-        "AnnouncePort" or "AnnounceDelaySec" when !isAnnounced => "this has no effect without Announce=: add that, or remove the line",
+        "AnnouncePort" or "AnnounceDelaySec" or "AnnounceFormat" when !isAnnounced =>
+            "this has no effect without Announce=: add that, or remove the line",
         "Sticky" when requirements is { IsSticky: true, IsGlobal: true } => "this has no effect on a global unit: remove the line",
         "MoveAfterRestarts" when requirements.IsGlobal || requirements.IsSticky || requirements.MachineId is not null =>
             "this has no effect on a unit with Global=, Sticky= or MachineID=, which cannot move: remove the line",

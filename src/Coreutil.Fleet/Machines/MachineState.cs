@@ -5,7 +5,7 @@ namespace Coreutil.Fleet.Machines;
 /// <summary>A machine in the cluster. Metadata set through the API overrides the configured metadata.</summary>
 public sealed record MachineState
 {
-    public const int CurrentRevision = 3;
+    public const int CurrentRevision = 4;
 
     public required string Id { get; init; }
 
@@ -33,7 +33,8 @@ public sealed record MachineState
 
     /// <summary>
     /// The additions of coreutil that the machine's fleetd knows. Revision 1 is that of d8eabb7 and caacb7b. Revision 2 publishes the
-    /// results of starts, and its engine carries out restarts. Revision 3 knows secrets, downloads, jobs and repair.
+    /// results of starts, and its engine carries out restarts. Revision 3 knows secrets, downloads, jobs and repair. Revision 4 works
+    /// with an etcd whose two APIs share their keys.
     /// </summary>
     public int Revision { get; init; } = CurrentRevision;
 

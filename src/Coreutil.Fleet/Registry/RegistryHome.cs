@@ -23,11 +23,17 @@ public sealed class RegistryHome(EtcdHttpClient http, RegistryKeys paths, ApiVer
     private async Task<IKeysApi> FindAsync(bool isMember, CancellationToken cancel)
     {
         var gateway = new Gateway(http);
-        if (!await gateway.IsServedAsync(cancel))
+        var store = await gateway.FindStoreAsync(cancel);
+        if (store == GatewayStore.None && wanted == ApiVersion.V3)
         {
-            // etcd 2 and coreutil's etcd have only one store.
-            return wanted != ApiVersion.V3 ? new KeysApi(http) { IsBatching = true }
-                : throw new RegistryConflictException("etcd_api is v3, but etcd does not offer this API: use etcd 3.4 or later, or set etcd_api to auto");
+            throw new RegistryConflictException(
+                "etcd_api is v3, but etcd does not offer this API: use etcd 3.4 or later, or set etcd_api to auto");
+        }
+
+        if (store != GatewayStore.Own)
+        {
+            // etcd 2 and coreutil's etcd have only one store. All fleetd use v2 for it, because only that API has real directories.
+            return new KeysApi(http) { IsBatching = true };
         }
 
         try

@@ -1,4 +1,5 @@
 using Coreutil.Etcd.Server;
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Etcd.Server.Startup;
@@ -31,8 +32,8 @@ public sealed class MemberFilesTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Theory]
-    [InlineData("command", "has command format 5, this release reads 2 to 4")]
-    [InlineData("snapshot", "has snapshot format 3, this release reads 2")]
+    [InlineData("command", "has command format 6, this release reads 2 to 5")]
+    [InlineData("snapshot", "has snapshot format 4, this release reads 2 to 3")]
     [InlineData("log", "has log format 2, this release reads 1")]
     public async Task Data_of_a_newer_release_is_refused_and_none_of_its_damage_is_repaired(string kind, string reason)
     {
@@ -59,12 +60,12 @@ public sealed class MemberFilesTests : IDisposable
     [Fact]
     public async Task A_backup_from_a_newer_member_is_refused_and_not_called_incomplete()
     {
-        using var sent = new MemoryStream("coreutil snap 3\nwith another checksum"u8.ToArray());
+        using var sent = new MemoryStream("coreutil snap 4\nwith another checksum"u8.ToArray());
 
         var refusal = await Assert.ThrowsAsync<EtcdStartException>(
             () => DataDirectoryBackup.ReceiveAsync(sent, $"{_directory}/backup", default));
 
-        Assert.Contains("has snapshot format 3", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("has snapshot format 4", refusal.Message, StringComparison.Ordinal);
     }
 
     // No entry follows the snapshot, so no command of format 2 is applied at the start.
@@ -98,7 +99,7 @@ public sealed class MemberFilesTests : IDisposable
     private void WriteNewerData(string kind)
     {
         byte[] command = Encode(default, Set("/k"));
-        WriteLog(kind == "command" ? [5, .. command[1..]] : command);
+        WriteLog(kind == "command" ? [6, .. command[1..]] : command);
         string segment = Assert.Single(Directory.GetFiles(Segments));
         if (kind == "log")
         {
@@ -107,7 +108,7 @@ public sealed class MemberFilesTests : IDisposable
 
         if (kind == "snapshot")
         {
-            File.WriteAllText($"{Snapshots}/1-1.snap", "coreutil snap 3\nwith another checksum");
+            File.WriteAllText($"{Snapshots}/1-1.snap", "coreutil snap 4\nwith another checksum");
         }
 
         byte[] log = File.ReadAllBytes(segment);

@@ -38,6 +38,16 @@ public sealed partial class RecoveryTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _member.DisposeAsync();
 
     [Fact]
+    public async Task A_forced_cluster_without_data_warns_that_it_is_empty()
+    {
+        await using var member = new LoneMember();
+
+        await member.StartAsync(member.Config with { ForcesNewCluster = true });
+
+        Assert.Equal(1, member.Log.Count($"finds no data in {member.Data}"));
+    }
+
+    [Fact]
     public async Task Damage_that_a_snapshot_covers_stops_neither_a_start_nor_a_backup()
     {
         Damage("/k03");

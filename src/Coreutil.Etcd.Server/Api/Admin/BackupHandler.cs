@@ -1,7 +1,7 @@
 using Coreutil.Etcd.Server.Api.V2;
 using Coreutil.Etcd.Server.Auth;
 using Coreutil.Etcd.Server.Http;
-using Coreutil.Etcd.Server.V2;
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 using Microsoft.AspNetCore.Http;
@@ -42,8 +42,7 @@ internal sealed class BackupHandler(ReplicatedStore store, AccessCheck access)
                 return;
             }
 
-            // The backup contains no history, because watchers of the new cluster begin with a read.
-            var snapshot = new StoreSnapshot(new LogPosition(store.Loop.Term, store.Loop.AppliedIndex), store.View, []);
+            var snapshot = StoreSnapshot.ForBackup(new LogPosition(store.Loop.Term, store.Loop.AppliedIndex), store.View);
             context.Features.Get<IHttpBodyControlFeature>()?.AllowSynchronousIO = true;
             context.Features.Get<IHttpMinResponseDataRateFeature>()?.MinDataRate = LargeListings.SlowestReader;
             context.Response.ContentType = "application/octet-stream";

@@ -1,5 +1,6 @@
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Http;
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.V2;
 using Microsoft.AspNetCore.Http;
 

@@ -152,7 +152,8 @@ internal sealed partial class MembersHandler(LocalMember member, AccessCheck acc
             return;
         }
 
-        if (members.Any(known => known.Id == number) && ReconfigurationRules.RefuseRemoving(members, number, IsAvailable, isReconfigurationStrict) is { } refusal)
+        if (members.Any(known => known.Id == number)
+            && ReconfigurationRules.RefuseRemoving(members, number, member.IsAvailable, isReconfigurationStrict) is { } refusal)
         {
             LogRefused(log, $"removing member {id}", refusal);
             await FailAsync(context, $"cannot remove member {id}: {refusal}");
@@ -164,8 +165,6 @@ internal sealed partial class MembersHandler(LocalMember member, AccessCheck acc
             await answer();
         }
     }
-
-    private bool IsAvailable(Member known) => known.Id == member.Self.Id || (known.Name.Length > 0 && member.IsConnectedTo(known.Id));
 
     /// <summary>False if the change failed. The answer with the error has then been sent.</summary>
     private async Task<bool> ChangeAsync(HttpContext context, MembershipChangeKind kind, Member changed, string id)

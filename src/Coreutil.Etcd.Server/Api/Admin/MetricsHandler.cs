@@ -88,6 +88,15 @@ internal sealed class MetricsHandler(
         output.Gauge("etcd_store_history_events", "Number of past events that waitIndex can reach.", events);
         output.Gauge("etcd_store_history_bytes", "Approximate memory of these events.", bytes);
         output.Gauge("etcd_store_watchers", "Count of currently active watchers.", watchers.Count);
+        if (member.Store.View.V3 is { } v3)
+        {
+            output.Gauge("etcd_v3_revision", "The present revision.", v3.Revision);
+            output.Gauge("etcd_v3_compacted_revision", "The oldest revision that can be read.", Math.Max(0, v3.History.CompactedRevision));
+            output.Gauge("etcd_v3_history_bytes", "Approximate memory of the past revisions.", v3.History.Bytes);
+            output.Gauge("etcd_v3_keys", "Number of keys.", v3.Keys.Count);
+            output.Gauge("etcd_v3_leases", "Number of leases.", v3.Leases.Count);
+            output.Gauge("etcd_v3_watches", "Number of watches on this member.", member.Store.V3Watches.Count);
+        }
     }
 
     private void WriteServer(PrometheusText output)

@@ -17,12 +17,18 @@ internal sealed class StatusHandlers(
 {
     public const string ServerVersion = "2.3.8";
 
+    /// <summary>That series has both APIs, and Kubernetes relies on the progress of watches only from 3.5.13 on.</summary>
+    public const string ServerVersionWithV3 = "3.5.24";
+
+    private const string ClusterVersionWithV3 = "3.5.0";
+
     public Task VersionAsync(HttpContext context) => GetAsync(context, () => Reply.WriteAsync(
         context, StatusCodes.Status200OK, Reply.Json, EtcdJson.Write(writer =>
         {
             writer.WriteStartObject();
-            writer.WriteString("etcdserver"u8, ServerVersion);
-            writer.WriteString("etcdcluster"u8, ClusterRecords.VersionOf(member.Store.View) ?? "not_decided");
+            var view = member.Store.View;
+            writer.WriteString("etcdserver"u8, view.V3 is null ? ServerVersion : ServerVersionWithV3);
+            writer.WriteString("etcdcluster"u8, view.V3 is null ? ClusterRecords.VersionOf(view) ?? "not_decided" : ClusterVersionWithV3);
             writer.WriteEndObject();
         })));
 

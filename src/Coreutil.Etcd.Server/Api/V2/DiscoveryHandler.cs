@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using Coreutil.Core.Go;
 using Coreutil.Etcd.Server.Auth;
 using Coreutil.Etcd.Server.Http;
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.V2;
 using Microsoft.AspNetCore.Http;
 

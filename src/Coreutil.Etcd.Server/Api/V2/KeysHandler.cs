@@ -183,8 +183,8 @@ internal sealed class KeysHandler(
 
         SetIndexes(context, view.Index, member.Loop.AppliedIndex, member.Loop.Term);
         return node.IsDirectory
-            ? SendAsync(context, StatusCodes.Status200OK, new Listing(path.Text, node, read.IsRecursive, now), turn)
-            : SendAsync(context, StatusCodes.Status200OK, new KeyEvent("get", StoreView.Describe(path.Text, node, now)));
+            ? SendAsync(context, StatusCodes.Status200OK, new Listing(path.Text, node, read.IsRecursive, now, view.V3?.Leases), turn)
+            : SendAsync(context, StatusCodes.Status200OK, new KeyEvent("get", StoreView.Describe(path.Text, node, now, view.V3?.Leases)));
     }
 
     private static Task SendAsync(HttpContext context, StoreResult result)

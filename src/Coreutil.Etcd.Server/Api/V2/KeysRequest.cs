@@ -9,9 +9,6 @@ namespace Coreutil.Etcd.Server.Api.V2;
 /// <summary>A request to /v2/keys in typed form. It depends only on the request's text and the time.</summary>
 internal abstract record KeysRequest
 {
-    /// <summary>A limit of coreutil's etcd. The tree is walked recursively, and deeper keys could overflow the stack.</summary>
-    public const int MaximumDepth = 255;
-
     /// <summary>A huge TTL overflows and can give a deadline before this date. Upstream etcd then treats the key as permanent (etcd.md §1.8).</summary>
     private static readonly DateTimeOffset _earliestDeadline = new(2000, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
@@ -36,9 +33,9 @@ internal abstract record KeysRequest
             return Refuse(EtcdErrorCode.InvalidForm, failure);
         }
 
-        if (key.AsSpan().Count('/') > MaximumDepth)
+        if (key.AsSpan().Count('/') > KeyPath.MaximumDepth)
         {
-            return Refuse(EtcdErrorCode.InvalidField, $"a key has at most {MaximumDepth} components");
+            return Refuse(EtcdErrorCode.InvalidField, $"a key has at most {KeyPath.MaximumDepth} components");
         }
 
         if (!TryNumber(form["prevIndex"], out ulong prevIndex))

@@ -1,6 +1,7 @@
 using System.Buffers;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Http;
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Metrics;
 using Coreutil.Etcd.Server.Sockets;
 using Coreutil.Etcd.Server.V2;

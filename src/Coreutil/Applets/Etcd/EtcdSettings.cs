@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
+using Coreutil.Cluster.Access;
 using Coreutil.Cluster.Discovery;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
@@ -160,6 +161,7 @@ internal sealed record EtcdSettings(EtcdConfig Config, Joining Joining, bool IsD
             throw new FormatException($"-election-timeout[{election}ms] is too long, and should be set less than 50000ms");
         }
 
+        var usual = new EtcdConfig();
         return new EtcdConfig
         {
             Name = Text(given, "name"),
@@ -180,9 +182,15 @@ internal sealed record EtcdSettings(EtcdConfig Config, Joining Joining, bool IsD
             MaximumSnapshots = Count(given, "max-snapshots"),
             MaximumWals = Count(given, "max-wals"),
             MaximumRequestBytes = Count(given, "max-request-bytes"),
+            MaximumV3RequestBytes =
+                given.ContainsKey("max-request-bytes") ? Count(given, "max-request-bytes") : usual.MaximumV3RequestBytes,
+            MaximumTxnOperations = Count(given, "max-txn-ops"),
+            HistoryBytes = Size(given, "history-bytes") ?? usual.HistoryBytes,
+            EnablesV3 = Flag(given, "enable-v3"),
+            FindV3Obstacle = V3Obstacles.Find,
             MaximumKeyBytes = Count(given, "max-key-bytes"),
             MaximumWatches = Count(given, "max-watches"),
-            QuotaBytes = Number(given, "quota-backend-bytes") is > 0 and <= long.MaxValue and var quota ? (long)quota : new EtcdConfig().QuotaBytes,
+            QuotaBytes = Size(given, "quota-backend-bytes") ?? usual.QuotaBytes,
             CorruptionCheckInterval = Milliseconds(given, "corruption-check-interval"),
             HostWhitelist = List(given, "host-whitelist"),
             ProtectedKeys = List(given, "protected-keys"),
@@ -232,6 +240,10 @@ internal sealed record EtcdSettings(EtcdConfig Config, Joining Joining, bool IsD
             : throw new FormatException($"invalid value {GoQuote.Quote(Text(given, name))} for flag -{name}: not a number");
 
     private static int Count(Dictionary<string, string> given, string name) => (int)Math.Min(Number(given, name), int.MaxValue);
+
+    /// <summary>Returns null for 0, which selects the default.</summary>
+    private static long? Size(Dictionary<string, string> given, string name) =>
+        Number(given, name) is > 0 and <= long.MaxValue and var bytes ? (long)bytes : null;
 
     private static TimeSpan Milliseconds(Dictionary<string, string> given, string name) => TimeSpan.FromMilliseconds(Count(given, name));
 

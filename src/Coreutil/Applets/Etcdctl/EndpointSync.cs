@@ -65,7 +65,7 @@ internal static class EndpointSync
                 return (machines, ApiVersion.V2);
             }
 
-            if (api == ApiVersion.Auto && await new Gateway(given).IsServedAsync(cancel))
+            if (api == ApiVersion.Auto && await new Gateway(given).FindStoreAsync(cancel) == GatewayStore.Own)
             {
                 return await UrlsAsync(given, ApiVersion.V3, cancel);
             }

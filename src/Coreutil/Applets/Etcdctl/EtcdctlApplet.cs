@@ -44,6 +44,7 @@ internal static class EtcdctlApplet
             DumpCommand.Create(session),
             LoadCommand.Create(session),
             ImportDataCommand.Create(session),
+            EnableV3Command.Create(session),
         };
         root.Subcommands.Add(CompletionCommand.Create(session, root));
         foreach (var option in session.Options.All)

@@ -171,7 +171,8 @@ internal sealed class EtcdctlSession(AppletContext context)
         }
     }
 
-    private Task<int> OnBareAsync<T>(ParseResult parsed, Func<T> words, Func<EtcdctlClient, T, CancellationToken, Task<int>> run, CancellationToken cancel) => TryAsync(
+    public Task<int> OnBareAsync<T>(
+        ParseResult parsed, Func<T> words, Func<EtcdctlClient, T, CancellationToken, Task<int>> run, CancellationToken cancel) => TryAsync(
         () =>
         {
             var given = words();

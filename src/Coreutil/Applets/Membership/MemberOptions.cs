@@ -30,6 +30,8 @@ internal sealed class MemberOptions(string applet)
     public Option<string> Group { get; } =
         new("--group") { Description = "let this group use fleetctl, which makes it root on all machines" };
 
+    public Option<bool> EnableV3 { get; } = new("--enable-v3") { Description = "switch etcd's v3 API on for the whole cluster, for good" };
+
     public static Option<bool> CreateWorker() =>
         new("--worker") { Description = "invite a machine that runs units, but is no member of etcd and cannot change the cluster" };
 
@@ -80,6 +82,7 @@ internal sealed class MemberOptions(string applet)
             IsForced = parsed.GetValue(Force),
             Metrics = endpoint?.ToString() ?? metrics,
             Group = group,
+            EnablesV3 = parsed.GetValue(EnableV3),
         };
 
         MemberChoices? Refuse(string reason)

@@ -42,7 +42,7 @@ internal static class NodeApplet
         var root = new Command(Declaration.Name, Declaration.Summary)
         {
             data, name, member.Address, port, listen, member.Join, member.Token, member.Force, confdir, member.Metadata, member.Metrics,
-            member.Group, leaves, invite,
+            member.Group, member.EnableV3, leaves, invite,
             RemoveCommand.Create(context, Declaration.Name, FindPlace),
             ListCommand.Create(context, Declaration.Name, FindPlace),
             backups.CreateBackup(),
@@ -86,6 +86,7 @@ internal static class NodeApplet
                 },
                 Join = choices.Join,
                 IsForced = choices.IsForced,
+                EnablesV3 = choices.EnablesV3,
                 Metrics = choices.Metrics is { Length: > 0 } metrics ? IPEndPoint.Parse(metrics) : null,
                 Group = choices.Group is { Length: > 0 } group ? group : null,
                 ListenAddresses = [.. open],

@@ -28,7 +28,7 @@ internal static class SetupApplet
         var etcd = new EtcdOptions();
         var root = new Command(Declaration.Name, Declaration.Summary)
         {
-            member.Join, member.Token, member.Force, member.Address, member.Metadata, member.Metrics, member.Group,
+            member.Join, member.Token, member.Force, member.Address, member.Metadata, member.Metrics, member.Group, member.EnableV3,
             CreateInvite(context),
             RemoveCommand.Create(context, Declaration.Name, FindPlace),
             ListCommand.Create(context, Declaration.Name, FindPlace),

@@ -95,6 +95,26 @@ public sealed class WorkerTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task The_v3_API_gives_a_worker_no_more_rights()
+    {
+        var member = await _nodes.StartAsync(_nodes.Request("a") with { EnablesV3 = true });
+        var worker = await _nodes.JoinAsync(member, "w", isWorker: true);
+        using var peerPort = new EtcdHttpClient(WithKeyOf(worker, member.Member.PeerUrl));
+        using var loopback = new EtcdHttpClient(new() { Endpoints = [worker.ClientListeners[0]] });
+        string unit = Convert.ToBase64String(Encoding.UTF8.GetBytes($"{Root}/unit/0"));
+
+        foreach (var http in (EtcdHttpClient[])[peerPort, loopback])
+        {
+            await SendAsync(http, HttpMethod.Post, "/v3/kv/put", """{"key":"L2E="}""", 200);
+            await SendAsync(http, HttpMethod.Post, "/v3/kv/put", $$"""{"key":"{{unit}}"}""", 403);
+            await SendAsync(http, HttpMethod.Post, "/v3/kv/deleterange", """{"key":"AA==","range_end":"AA=="}""", 403);
+            await SendAsync(http, HttpMethod.Post, "/v3/kv/compaction", """{"revision":2}""", 403);
+            await SendAsync(http, HttpMethod.Post, "/v3/auth/user/list", "{}", 403);
+            await SendAsync(http, HttpMethod.Post, "/v3/maintenance/snapshot", "{}", 403);
+        }
+    }
+
+    [Fact]
     public async Task An_ordinary_user_of_a_worker_cannot_write_its_state()
     {
         var member = await _nodes.StartAsync(_nodes.Request("a"));

@@ -1,6 +1,7 @@
 using Coreutil.Core.Metrics;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Threads;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;

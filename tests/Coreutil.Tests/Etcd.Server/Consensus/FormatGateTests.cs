@@ -35,11 +35,11 @@ public sealed class FormatGateTests
     public async Task A_leader_drops_a_forwarded_command_that_it_cannot_read_itself()
     {
         await using var member = await StartLeaderAsync();
-        await AnnounceAsync(member, new FormatRange(2, 5), Self, Second, Third);
+        await AnnounceAsync(member, new FormatRange(2, 6), Self, Second, Third);
         ulong before = member.Loop.CommittedIndex;
 
-        await member.ReceiveAsync(Forwarded(InFormat5(Set("/newer"))));
-        await member.ReceiveAsync(Forwarded(InFormat5(Set("/newer")), Encode(default, Set("/k"))));
+        await member.ReceiveAsync(Forwarded(InFormat6(Set("/newer"))));
+        await member.ReceiveAsync(Forwarded(InFormat6(Set("/newer")), Encode(default, Set("/k"))));
 
         Assert.Equal(before + 1, member.Loop.CommittedIndex);
         Assert.Equal(["k"], member.Store.View.Keys.Children!.Names);
@@ -52,17 +52,17 @@ public sealed class FormatGateTests
     public async Task A_follower_stops_before_it_saves_a_command_of_a_newer_release()
     {
         await using var member = await StartAsync(members: 3);
-        var newer = new Entry(1, 1, EntryKind.Command, InFormat5(Set("/k")));
+        var newer = new Entry(1, 1, EntryKind.Command, InFormat6(Set("/k")));
 
         member.Loop.TryPost(new Input.Received(new Message.Append(Second, Self, 1, default, [newer], 1)));
 
         var refusal = await Assert.ThrowsAsync<WalException>(member.UntilFailure);
-        Assert.StartsWith("entry 1 from member 2 has command format 5,", refusal.Message, StringComparison.Ordinal);
+        Assert.StartsWith("entry 1 from member 2 has command format 6,", refusal.Message, StringComparison.Ordinal);
         Assert.Empty(WriteAheadLog.Open(member.Disk.AfterCrash(), "", default).Content.Entries);
         Assert.Empty(member.Peers.SentSince(0));
     }
 
-    private static byte[] InFormat5(StoreCommand command) => [5, .. Encode(default, command)[1..]];
+    private static byte[] InFormat6(StoreCommand command) => [6, .. Encode(default, command)[1..]];
 
     private static async Task AnnounceAsync(LoopMember member, FormatRange commands, params NodeId[] ids)
     {

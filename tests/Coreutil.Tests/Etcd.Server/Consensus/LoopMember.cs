@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Etcd.Server.Auth;
 using Coreutil.Etcd.Server.Consensus;
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Metrics;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;

@@ -1,6 +1,6 @@
 using Coreutil.Etcd.Server.Consensus;
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Metrics;
-using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -81,6 +81,12 @@ public sealed class SnapshotKeeperTests : IDisposable
     [InlineData(false, 900, true)] // --snapshot-count is exact
     public void A_large_store_gets_its_snapshots_less_often(bool followsStoreSize, long storeMegabytes, bool isDue) =>
         Assert.Equal(isDue, new SnapshotPolicy(10, 2, 5) { FollowsStoreSize = followsStoreSize }.IsDue(isCountReached: true, entryBytes: 1 << 20, storeMegabytes << 20));
+
+    [Theory]
+    [InlineData(99, false)]
+    [InlineData(100, true)]
+    public void Few_large_entries_may_take_a_quarter_of_the_memory_of_the_store(long entryMegabytes, bool isDue) =>
+        Assert.Equal(isDue, new SnapshotPolicy(10, 2, 5).IsDue(isCountReached: false, entryMegabytes << 20, storeBytes: 400 << 20));
 
     private static string Name(ulong index) => SnapshotFile.NameOf(new(1, index));
 

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Peers;
 using Coreutil.Etcd.Server.V2;

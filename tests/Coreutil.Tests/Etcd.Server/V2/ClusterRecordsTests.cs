@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Etcd.Server.Consensus;
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Raft;
 

@@ -1,4 +1,5 @@
 using Coreutil.Etcd.Server.Consensus;
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.V2;
 using static Coreutil.Tests.Etcd.Server.Consensus.LoopMember;
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.V2;
 using CsCheck;
 

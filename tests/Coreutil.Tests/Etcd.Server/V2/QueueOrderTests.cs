@@ -1,5 +1,6 @@
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.V2;
 
 namespace Coreutil.Tests.Etcd.Server.V2;

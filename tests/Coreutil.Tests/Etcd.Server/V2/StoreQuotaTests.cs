@@ -1,3 +1,4 @@
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.V2;
 
 namespace Coreutil.Tests.Etcd.Server.V2;

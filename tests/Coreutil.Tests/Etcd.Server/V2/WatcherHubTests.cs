@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.V2;
 
 namespace Coreutil.Tests.Etcd.Server.V2;

@@ -28,6 +28,20 @@ public sealed class AnnouncementTests : IDisposable
         _fleet.Until(() => _fleet.Store[Key]?.Contains("m2", StringComparison.Ordinal) == true);
     }
 
+    [Fact]
+    public void A_key_with_a_URL_follows_its_unit_and_goes_with_it()
+    {
+        _fleet.Start(Text("v", $"{Announce}\nAnnounceFormat=url"), "a");
+        _fleet.Until(() => _fleet.Store[Key] == "http://m1:80#m1/a.service");
+
+        _fleet.Do(_fleet.Machines[0].LosePower);
+        _fleet.Until(() => _fleet.Store[Key] == "http://m2:80#m2/a.service");
+        _fleet.Do(cancel => _fleet.User.SetTargetStateAsync("a.service", TargetState.Loaded, cancel));
+        _fleet.Pass(2);
+
+        Assert.Null(_fleet.Store[Key]);
+    }
+
     [Theory]
     [InlineData(TargetState.Loaded)]
     [InlineData(TargetState.Inactive)]

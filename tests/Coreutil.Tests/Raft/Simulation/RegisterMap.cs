@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Coreutil.Etcd.Server.V2;
 using Coreutil.Raft;
 
 namespace Coreutil.Tests.Raft.Simulation;
@@ -54,22 +55,22 @@ internal sealed record RegisterOperation(long Id, RegisterAction Action, int Key
 }
 
 /// <summary>The state of a state machine, as contained in a snapshot.</summary>
-internal sealed record RegisterSnapshot(SnapshotMetadata Metadata, long[] Values, ulong Hash)
+internal sealed record RegisterSnapshot(SnapshotMetadata Metadata, StoreView View, ulong Hash)
 {
-    public static RegisterSnapshot Empty { get; } = new(SnapshotMetadata.Empty, new long[RegisterMap.Keys], 0);
+    public static RegisterSnapshot Empty { get; } = new(SnapshotMetadata.Empty, StoreRegisters.Empty, 0);
 }
 
 /// <summary>The replicated state machine: a few registers, and a hash of all applied entries that reveals every difference.</summary>
 internal sealed class RegisterMap(RegisterSnapshot start)
 {
     public const int Keys = 4;
-    private readonly long[] _values = [.. start.Values];
+    private readonly StoreRegisters _registers = new(start.View);
 
     public ulong Hash { get; private set; } = start.Hash;
 
     public ulong AppliedIndex { get; private set; } = start.Metadata.Index;
 
-    public long Read(int key) => _values[key];
+    public long Read(RegisterOperation operation) => _registers.Read(operation);
 
     /// <summary>Applies an entry. Returns the operation with the value that it saw, or null if the entry is no command.</summary>
     public RegisterOperation? Apply(Entry entry)
@@ -82,12 +83,12 @@ internal sealed class RegisterMap(RegisterSnapshot start)
         }
 
         var operation = RegisterOperation.Decode(entry.Payload.Span);
-        long before = _values[operation.Key];
-        _values[operation.Key] = RegisterOperation.Step(before, operation).Next;
+        long before = Read(operation);
+        _registers.Write(operation);
         return operation with { Seen = before };
     }
 
-    public RegisterSnapshot Snapshot(SnapshotMetadata metadata) => new(metadata, [.. _values], Hash);
+    public RegisterSnapshot Snapshot(SnapshotMetadata metadata) => new(metadata, _registers.View, Hash);
 
     private static ulong HashAfter(ulong hash, Entry entry)
     {

@@ -129,7 +129,7 @@ internal sealed class SimulatedMember
         {
             if (_world.Mistake == Mistake.ReadWithoutQuorum && Node!.Role == RaftRole.Leader)
             {
-                _world.Answer(operation with { Seen = _registers.Read(operation.Key) });
+                _world.Answer(operation with { Seen = _registers.Read(operation) });
                 return true;
             }
 
@@ -369,7 +369,7 @@ internal sealed class SimulatedMember
             if (index <= _registers.AppliedIndex)
             {
                 _confirmedReads.RemoveAt(at);
-                _world.Answer(operation with { Seen = _registers.Read(operation.Key) });
+                _world.Answer(operation with { Seen = _registers.Read(operation) });
             }
         }
     }

@@ -58,9 +58,22 @@ internal sealed class SystemdUser : IAsyncDisposable
     /// <summary>Ends the bus. systemd starts another one for the next client.</summary>
     public async Task EndBusAsync()
     {
-        foreach (string member in Hierarchies.SelectMany(MembersOf).Where(member => File.ReadAllText($"/proc/{member}/comm") == "dbus-daemon\n"))
+        foreach (string member in Hierarchies.SelectMany(MembersOf).Where(IsBus))
         {
             await KillAsync(member);
+        }
+
+        static bool IsBus(string member)
+        {
+            try
+            {
+                return File.ReadAllText($"/proc/{member}/comm") == "dbus-daemon\n";
+            }
+            catch (IOException)
+            {
+                // The process has ended since it was listed.
+                return false;
+            }
         }
     }
 

@@ -1,6 +1,7 @@
 using Coreutil.Etcd.Server.Consensus;
+using Coreutil.Etcd.Server.V2;
 
-namespace Coreutil.Etcd.Server.V2;
+namespace Coreutil.Etcd.Server.Keyspace;
 
 /// <summary>
 /// Decides when a leader proposes to expire keys. Expiry is an ordinary command. It is proposed only when a key is due, so an idle store writes nothing.

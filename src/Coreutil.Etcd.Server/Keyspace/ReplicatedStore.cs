@@ -1,8 +1,10 @@
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
+using Coreutil.Etcd.Server.V2;
+using Coreutil.Etcd.Server.V3;
 using Coreutil.Raft;
 
-namespace Coreutil.Etcd.Server.V2;
+namespace Coreutil.Etcd.Server.Keyspace;
 
 /// <summary>The store as request handlers see it. Reads use this member's copy, and changes go through the consensus loop.</summary>
 internal sealed class ReplicatedStore(ConsensusLoop loop, StoreStateMachine machine, long quotaBytes)
@@ -11,6 +13,11 @@ internal sealed class ReplicatedStore(ConsensusLoop loop, StoreStateMachine mach
 
     /// <summary>The store with all entries that this member has applied.</summary>
     public StoreView View => machine.Store.View;
+
+    public WatchHub V3Watches => machine.V3Watches;
+
+    /// <inheritdoc cref="StoreStateMachine.LeaderMissed"/>
+    public CancellationToken LeaderMissed => machine.LeaderMissed;
 
     /// <inheritdoc cref="StoreStateMachine.Format2Index"/>
     public ulong Format2Index => machine.Format2Index;

@@ -1,4 +1,6 @@
-namespace Coreutil.Etcd.Server.V2;
+using Coreutil.Etcd.Server.V2;
+
+namespace Coreutil.Etcd.Server.Keyspace;
 
 /// <summary>Refuses writes when the store is full. Each member checks the writes of its own clients. Entries in the log are always applied.</summary>
 internal sealed class StoreQuota(KeyStore store, long maximum)
@@ -30,9 +32,17 @@ internal sealed class StoreQuota(KeyStore store, long maximum)
             return null;
         }
 
-        bool isInReserve = command.Key.Length + command.Value.Length <= SmallWrite && store.View.Bytes <= maximum + (maximum / ReserveDivisor);
-        bool isNoLarger = store.View.Root(command.Space).Find(KeyPath.Parse(command.Key).Components) is { IsDirectory: false } present
-            && Math.Max(present.Content.Length, TinyValue) >= command.Value.Length;
-        return isInReserve || isNoLarger ? null : alarm;
+        var present = store.View.Root(command.Space).Find(KeyPath.Parse(command.Key).Components);
+        int? presentLength = present is { IsDirectory: false } ? present.Content.Length : null;
+        return Allows(command.Key.Length, command.Value.Length, presentLength) ? null : alarm;
+    }
+
+    /// <summary>True if a full store takes this write.</summary>
+    /// <param name="presentLength">The length of the key's value. Null for a new key.</param>
+    public bool Allows(int keyLength, int valueLength, int? presentLength)
+    {
+        bool isInReserve = keyLength + valueLength <= SmallWrite && store.View.Bytes <= maximum + (maximum / ReserveDivisor);
+        bool isNoLarger = presentLength is { } length && Math.Max(length, TinyValue) >= valueLength;
+        return isInReserve || isNoLarger;
     }
 }

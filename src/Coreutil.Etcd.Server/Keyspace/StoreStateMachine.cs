@@ -1,32 +1,48 @@
 using System.Collections.Immutable;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
+using Coreutil.Etcd.Server.V2;
+using Coreutil.Etcd.Server.V3;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 
-namespace Coreutil.Etcd.Server.V2;
+namespace Coreutil.Etcd.Server.Keyspace;
 
 /// <summary>
 /// The store as the consensus loop sees it. It applies committed entries, and passes the resulting events to the watchers.
 /// </summary>
+#pragma warning disable CA1001 // A source without a timer holds nothing to dispose.
 internal sealed class StoreStateMachine : IStateMachine
+#pragma warning restore CA1001
 {
     private readonly ExpirySchedule _expiry;
+    private readonly V3Upkeep _upkeep;
     private (StoreNode? Records, FormatRange Formats) _common;
+    private CancellationTokenSource _leaderMissed = new();
+    private bool _hasV3Turn;
 
     /// <param name="isStartOfFormat2">The last command that <paramref name="start"/> covers has format 2.</param>
-    public StoreStateMachine(StoreSnapshot start, EventWindow history, TimeProvider time, bool isStartOfFormat2 = false)
+    /// <param name="revisionBytes">The budget for the history of the v3 API.</param>
+    public StoreStateMachine(
+        StoreSnapshot start, EventWindow history, TimeProvider time, bool isStartOfFormat2 = false, long revisionBytes = long.MaxValue)
     {
         Format2Index = isStartOfFormat2 ? start.View.Index : 0;
         Store = new KeyStore(start.View);
         Watchers = new WatcherHub(history, start.HistoryStartsAfter, start.History);
         Clock = new ClusterClock(time, Store.TimeShift);
         _expiry = new ExpirySchedule(Store, Clock);
+        _upkeep = new V3Upkeep(Clock, revisionBytes);
+        V3Watches = new WatchHub(start.View.V3);
     }
 
     public KeyStore Store { get; }
 
     public WatcherHub Watchers { get; }
+
+    public WatchHub V3Watches { get; }
+
+    /// <summary>Cancelled at the next time that this member has had no leader for long, so that it receives no events.</summary>
+    public CancellationToken LeaderMissed => Volatile.Read(ref _leaderMissed).Token;
 
     public ClusterClock Clock { get; }
 
@@ -40,7 +56,7 @@ internal sealed class StoreStateMachine : IStateMachine
     /// </summary>
     public ulong Format2Index { get; private set; }
 
-    public long Bytes => Store.View.Bytes;
+    public long Bytes => Store.View.Bytes + (Store.View.V3?.History.Bytes ?? 0);
 
     public ImmutableArray<Member> Members => ClusterRecords.Members(Store.View);
 
@@ -60,6 +76,11 @@ internal sealed class StoreStateMachine : IStateMachine
 
     public object Apply(ulong raftIndex, CommandEnvelope command)
     {
+        if (command.Format == V3Command.Format)
+        {
+            return ApplyV3(command);
+        }
+
         var decoded = StoreCommandCodec.Read(command).InTimeMovedBy(Store.TimeShift);
         Clock.Observe(decoded.Now);
         var outcome = Store.Apply(decoded);
@@ -78,7 +99,7 @@ internal sealed class StoreStateMachine : IStateMachine
         }
 
         Statistics.Count(decoded, outcome);
-        Publish(outcome);
+        Publish(outcome.Events);
         return outcome;
     }
 
@@ -104,36 +125,63 @@ internal sealed class StoreStateMachine : IStateMachine
     }
 
     /// <summary>Applies a command that is not in the log.</summary>
-    public void Record(StoreCommand command) => Publish(Store.Apply(command));
+    public void Record(StoreCommand command) => Publish(Store.Apply(command).Events);
 
-    public ICommand? TakeDueCommand() => _expiry.TryTake();
+    public ICommand? TakeDueCommand(ulong term)
+    {
+        // While one kind of work needs many commands, the other one gets every second tick.
+        _hasV3Turn = !_hasV3Turn;
+        return _hasV3Turn ? TakeOfV3() ?? _expiry.TryTake() : _expiry.TryTake() ?? TakeOfV3();
+
+        ICommand? TakeOfV3() => Store.View.V3 is { } view ? _upkeep.TryTake(view, term) : null;
+    }
 
     public ISnapshot TakeSnapshot(LogPosition position) =>
         new StoreSnapshot(position, Store.View, Watchers.Newest(StoreSnapshot.HistoryWindow));
 
     public ISnapshot ReadSnapshot(LogPosition position, Stream content) => SnapshotCodec.Read(position, content);
 
-    /// <summary>All watches end, because this member does not know the skipped events.</summary>
+    /// <summary>All watches of v2 end, because this member does not know the skipped events.</summary>
     public void Restore(ISnapshot snapshot)
     {
         var restored = (StoreSnapshot)snapshot;
         Store.Restore(restored.View);
         Clock.Follow(Store.TimeShift);
         Watchers.Restore(restored.HistoryStartsAfter, restored.History);
+        if (restored.View.V3 is { } v3)
+        {
+            V3Watches.Restore(v3);
+        }
     }
 
     public int EndWatches()
     {
         int count = Watchers.Count;
         Watchers.EndAll();
+        _ = Interlocked.Exchange(ref _leaderMissed, new()).CancelAsync();
         return count;
     }
 
-    private void Publish(StoreOutcome outcome)
+    private V3Outcome ApplyV3(CommandEnvelope command)
     {
-        foreach (var occurred in outcome.Events)
+        var now = command.Time.Date + (Store.TimeShift - command.Time.Shift);
+        Clock.Observe(now);
+        var decoded = V3Command.Read(command.Body.Span);
+        var outcome = Store.Apply(decoded, now);
+        Publish(outcome.Events);
+        return outcome;
+    }
+
+    private void Publish(ImmutableArray<StoreEvent> events)
+    {
+        foreach (var occurred in events)
         {
             Watchers.Publish(occurred);
+        }
+
+        if (Store.View.V3 is { } v3)
+        {
+            V3Watches.Publish(v3);
         }
     }
 }

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Server.V2;
+using Coreutil.Etcd.Server.V3;
 
-namespace Coreutil.Etcd.Server.V2;
+namespace Coreutil.Etcd.Server.Keyspace;
 
 /// <summary>
 /// The state machine. It applies commands and returns events. It is synchronous and deterministic, has one writer and no clock. Each command is checked in
@@ -13,13 +15,14 @@ internal sealed class KeyStore(StoreView start)
     public const int MaximumExpired = 1000;
 
     private TtlQueue _deadlines = TtlQueue.Of(start.Keys);
-    private volatile StoreView _view = start;
+    private StoreView _view = start;
+    private volatile StoreView _published = start;
 
     /// <summary>The sum of all moves of the cluster's time.</summary>
     public TimeSpan TimeShift { get; private set; } = start.TimeShift;
 
     /// <summary>The store as readers see it. It is replaced as a whole after each command.</summary>
-    public StoreView View => _view;
+    public StoreView View => _published;
 
     /// <summary>When the next key expires. Null if no key has a TTL.</summary>
     public DateTimeOffset? NextDeadline => _deadlines.Next;
@@ -28,11 +31,33 @@ internal sealed class KeyStore(StoreView start)
     public void Restore(StoreView view)
     {
         _deadlines = TtlQueue.Of(view.Keys);
-        _view = view;
+        _published = _view = view;
         TimeShift = view.TimeShift;
     }
 
     public StoreOutcome Apply(StoreCommand command)
+    {
+        var outcome = ChangeTree(command);
+        if (_view.V3 is not null && command.Space == StoreSpace.Keys && !outcome.Events.IsEmpty)
+        {
+            var edit = new StoreEdit(_view, _deadlines, command.Now);
+            edit.Follow(command, outcome.Events);
+            _view = edit.Finish();
+            outcome = outcome with { Events = outcome.Events.AddRange(edit.Events), Index = _view.Index };
+        }
+
+        _published = _view;
+        return outcome;
+    }
+
+    public V3Outcome Apply(V3Command command, DateTimeOffset now)
+    {
+        (_view, var outcome) = V3Commands.Apply(_view, command, _deadlines, now);
+        _published = _view;
+        return outcome;
+    }
+
+    private StoreOutcome ChangeTree(StoreCommand command)
     {
         var path = KeyPath.Parse(command.Key);
         return command.Action switch
@@ -105,11 +130,9 @@ internal sealed class KeyStore(StoreView start)
             return Refuse(refusal!);
         }
 
-        ulong index = _view.Index + 1;
         if (!existing.IsDirectory)
         {
-            var content = command.IsRefresh ? existing.Content : command.Value;
-            return Put(command, path, "update", existing with { Content = content, ModifiedIndex = index, ChangedIndex = index, Deadline = command.Deadline }, existing);
+            return Put(command, path, "update", Changed(existing, command), existing);
         }
 
         if (command.Value.Length > 0 && !command.IsRefresh)
@@ -118,7 +141,9 @@ internal sealed class KeyStore(StoreView start)
         }
 
         // As in upstream etcd, only the event shows the new index. The directory itself keeps its old one.
-        return Put(command, path, "update", existing with { ChangedIndex = index, Deadline = command.Deadline }, existing, shownIndex: index);
+        ulong index = _view.Index + 1;
+        var directory = existing with { ChangedIndex = index, Deadline = command.Deadline, IsImplicit = false };
+        return Put(command, path, "update", directory, existing, shownIndex: index);
     }
 
     private StoreOutcome CompareAndSwap(StoreCommand command, KeyPath path)
@@ -134,10 +159,7 @@ internal sealed class KeyStore(StoreView start)
             return Refuse(refusal!);
         }
 
-        var content = command.IsRefresh ? existing.Content : command.Value;
-        ulong index = _view.Index + 1;
-        var swapped = existing with { Content = content, ModifiedIndex = index, ChangedIndex = index, Deadline = command.Deadline };
-        return Put(command, path, "compareAndSwap", swapped, existing);
+        return Put(command, path, "compareAndSwap", Changed(existing, command), existing);
     }
 
     private StoreOutcome Delete(StoreCommand command, KeyPath path)
@@ -197,7 +219,8 @@ internal sealed class KeyStore(StoreView start)
             keys = keys.With(components, node with { Deadline = new DateTimeOffset(ticks, TimeSpan.Zero) });
         }
 
-        Restore((_view with { Keys = keys }).WithTimeShift(TimeShift + by));
+        var v3 = _view.V3 is { } present ? present with { Leases = present.Leases.MovedBy(by) } : null;
+        Restore((_view with { Keys = keys, V3 = v3 }).WithTimeShift(TimeShift + by));
         return new StoreOutcome([], null, _view.Index);
     }
 
@@ -229,6 +252,16 @@ internal sealed class KeyStore(StoreView start)
         ? StoreNode.Directory(_view.Index + 1, command.Deadline)
         : StoreNode.File(content, _view.Index + 1, command.Deadline);
 
+    /// <summary>The file keeps its creation, and leaves its lease.</summary>
+    private StoreNode Changed(StoreNode file, StoreCommand command) => file with
+    {
+        Content = command.IsRefresh ? file.Content : command.Value,
+        ModifiedIndex = _view.Index + 1,
+        ChangedIndex = _view.Index + 1,
+        Deadline = command.Deadline,
+        Lease = 0,
+    };
+
     private StoreOutcome Put(
         StoreCommand command, KeyPath path, string action, StoreNode node, StoreNode? existing, ulong? shownIndex = null)
     {
@@ -241,7 +274,7 @@ internal sealed class KeyStore(StoreView start)
 
         _view = _view.WithRoot(command.Space, _view.Root(command.Space).With(path.Components, node), index);
         var shown = StoreView.Describe(key, node, command.Now) with { ModifiedIndex = shownIndex ?? node.ModifiedIndex };
-        var previous = existing is null ? null : StoreView.Describe(key, existing, command.Now);
+        var previous = existing is null ? null : StoreView.Describe(key, existing, command.Now, _view.V3?.Leases);
         return new StoreOutcome([new StoreEvent(command.Space, new KeyEvent(action, shown, previous), command.IsRefresh)], null, index);
     }
 
@@ -256,7 +289,7 @@ internal sealed class KeyStore(StoreView start)
 
         _view = _view.WithRoot(space, _view.Root(space).Without(path.Components, index), index);
         var shown = new KeyNode { Key = key, IsDirectory = showsDirectory, ModifiedIndex = index, CreatedIndex = existing.CreatedIndex };
-        var occurred = new KeyEvent(action, shown, StoreView.Describe(key, existing, now));
+        var occurred = new KeyEvent(action, shown, StoreView.Describe(key, existing, now, _view.V3?.Leases));
         return new StoreOutcome([new StoreEvent(space, occurred, Removed: existing.IsDirectory ? existing : null)], null, index);
     }
 

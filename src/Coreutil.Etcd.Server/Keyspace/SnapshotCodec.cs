@@ -1,14 +1,17 @@
 using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 
-namespace Coreutil.Etcd.Server.V2;
+namespace Coreutil.Etcd.Server.Keyspace;
 
 /// <summary>Writes and reads the store in a snapshot, in parts. Wal/README.md describes the format.</summary>
 internal static class SnapshotCodec
 {
     private const byte FileMark = 1;
     private const byte DirectoryMark = 2;
+    private const byte ImplicitDirectoryMark = 3;
+    private const byte LeasedFileMark = 4;
     private const int PartSize = 60 << 10;
 
     /// <summary>More than any key has. A file with deeper keys is damaged and could overflow the stack.</summary>
@@ -28,6 +31,11 @@ internal static class SnapshotCodec
             encoded.Span.CopyTo(part.Append(encoded.Length));
         }
 
+        if (snapshot.View.V3 is { } v3)
+        {
+            V3SnapshotCodec.Write(v3, part, () => PassIfFull(part, writePart));
+        }
+
         writePart(part.Written);
     }
 
@@ -43,16 +51,22 @@ internal static class SnapshotCodec
             history.Add(EventCodec.Encode(EventCodec.Read(ref reader)));
         }
 
-        return new StoreSnapshot(position, view, [.. history]);
+        var v3 = V3Records.HasSwitch(view) ? V3SnapshotCodec.Read(ref reader, view.Keys) : null;
+        return new StoreSnapshot(position, view with { V3 = v3 }, [.. history]);
     }
 
     private static void WriteNode(RentedBuffer part, StoreNode node, Action<ReadOnlySpan<byte>> writePart)
     {
         PassIfFull(part, writePart);
-        part.WriteByte(node.IsDirectory ? DirectoryMark : FileMark);
+        part.WriteByte(MarkOf(node));
         part.WriteNumber(node.CreatedIndex);
         part.WriteNumber(node.ModifiedIndex);
         part.WriteTime(node.Deadline);
+        if (node.Lease != 0)
+        {
+            part.WriteNumber(node.Lease);
+        }
+
         if (node.Children is not { } children)
         {
             part.WriteBytes(node.Content.Span);
@@ -66,6 +80,14 @@ internal static class SnapshotCodec
             WriteNode(part, child, writePart);
         }
     }
+
+    private static byte MarkOf(StoreNode node) => node switch
+    {
+        { IsImplicit: true } => ImplicitDirectoryMark,
+        { IsDirectory: true } => DirectoryMark,
+        { Lease: not 0 } => LeasedFileMark,
+        _ => FileMark,
+    };
 
     private static void PassIfFull(RentedBuffer part, Action<ReadOnlySpan<byte>> writePart)
     {
@@ -83,13 +105,14 @@ internal static class SnapshotCodec
             throw new InvalidDataException($"a key has more than {MaximumDepth} components");
         }
 
-        bool isDirectory = reader.Byte() == DirectoryMark;
+        byte mark = reader.Byte();
         ulong created = reader.Number();
         ulong modified = reader.Number();
         var deadline = reader.Time();
-        if (!isDirectory)
+        if (mark is not (DirectoryMark or ImplicitDirectoryMark))
         {
-            return StoreNode.File(reader.Bytes(), modified, deadline) with { CreatedIndex = created };
+            long lease = mark == LeasedFileMark ? (long)reader.Number() : 0;
+            return StoreNode.File(reader.Bytes(), modified, deadline, lease) with { CreatedIndex = created };
         }
 
         var children = ChildMap.Empty;
@@ -98,6 +121,7 @@ internal static class SnapshotCodec
             children = children.With(reader.Text(), ReadNode(ref reader, snapshotIndex, depth + 1));
         }
 
-        return (StoreNode.Directory(modified, deadline) with { CreatedIndex = created }).Holding(children, snapshotIndex);
+        var directory = StoreNode.Directory(modified, deadline) with { CreatedIndex = created, IsImplicit = mark == ImplicitDirectoryMark };
+        return directory.Holding(children, snapshotIndex);
     }
 }

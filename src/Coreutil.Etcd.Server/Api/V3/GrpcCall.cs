@@ -1,0 +1,98 @@
+using System.Buffers;
+using System.Text;
+using Coreutil.Etcd.Rpc;
+using Coreutil.Etcd.Server.Http;
+using Google.Protobuf;
+using Microsoft.AspNetCore.Http;
+
+namespace Coreutil.Etcd.Server.Api.V3;
+
+/// <summary>A call of gRPC over HTTP/2.</summary>
+internal sealed class GrpcCall(HttpContext http, MessageLimits limits) : RpcCall(http, limits)
+{
+    private bool _hasWritten;
+
+    public override bool RequiresLeader => Http.Request.Headers["hasleader"] == "true";
+
+    public static bool Is(HttpRequest request) =>
+        HttpProtocol.IsHttp2(request.Protocol) && request.ContentType?.StartsWith(GrpcFrame.ContentType, StringComparison.Ordinal) == true;
+
+    /// <summary>Ends a call that has sent nothing yet. The headers then carry the status, and there is no body.</summary>
+    public static void Refuse(HttpResponse response, RpcError error)
+    {
+        response.ContentType = GrpcFrame.ContentType;
+        response.Headers.GrpcStatus = Reply.Text((ulong)error.Code);
+        response.Headers.GrpcMessage = Escape(error.Message);
+    }
+
+    public override void Write(IMessage message, int size)
+    {
+        if (!_hasWritten)
+        {
+            (_hasWritten, Http.Response.ContentType) = (true, GrpcFrame.ContentType);
+        }
+
+        GrpcFrame.Write(Output, message, size);
+    }
+
+    public override void End(RpcError? error)
+    {
+        if (!_hasWritten)
+        {
+            Refuse(Http.Response, error ?? new(RpcCode.Ok, ""));
+            return;
+        }
+
+        Http.Response.AppendTrailer("grpc-status", error is null ? "0" : Reply.Text((ulong)error.Code));
+        if (error is not null)
+        {
+            Http.Response.AppendTrailer("grpc-message", Escape(error.Message));
+        }
+    }
+
+    protected override long? FindEnd(ReadOnlySequence<byte> input, bool isLast)
+    {
+        var header = GrpcFrame.ReadHeader(input);
+        if (header?.IsCompressed == true)
+        {
+            throw new RpcException(new(RpcCode.Unimplemented, "grpc: this server takes no compressed messages"));
+        }
+
+        if (header?.Length > Limits.MostBytes)
+        {
+            string sizes = $"{header.Value.Length} vs. {Limits.MostBytes}";
+            throw new RpcException(new(RpcCode.ResourceExhausted, $"grpc: received message larger than max ({sizes})"));
+        }
+
+        if (GrpcFrame.HeaderSize + header?.Length is { } length && length <= input.Length)
+        {
+            return length;
+        }
+
+        if (isLast && !input.IsEmpty)
+        {
+            throw new RpcException(new(RpcCode.Internal, "grpc: the request ends inside a message"));
+        }
+
+        return isLast ? 0 : null;
+    }
+
+    protected override T Parse<T>(MessageParser<T> parser, ReadOnlySequence<byte> message)
+    {
+        try
+        {
+            return parser.ParseFrom(message.Slice(GrpcFrame.HeaderSize));
+        }
+        catch (InvalidProtocolBufferException malformed)
+        {
+            throw new RpcException(new(RpcCode.Internal, $"grpc: error unmarshalling request: {malformed.Message}"));
+        }
+    }
+
+    protected override T WithoutMessage<T>(MessageParser<T> parser) =>
+        throw new RpcException(new(RpcCode.Internal, "grpc: the request has no message"));
+
+    /// <summary>gRPC escapes the percent sign and each byte that is no printable ASCII.</summary>
+    private static string Escape(string message) => string.Concat(
+        Encoding.UTF8.GetBytes(message).Select(code => (char)code is >= ' ' and <= '~' and not '%' ? $"{(char)code}" : $"%{code:X2}"));
+}

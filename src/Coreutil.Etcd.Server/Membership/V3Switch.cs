@@ -1,0 +1,88 @@
+using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Server.Settings;
+using Coreutil.Etcd.Server.V2;
+using Coreutil.Etcd.Server.V3;
+using Microsoft.Extensions.Logging;
+
+namespace Coreutil.Etcd.Server.Membership;
+
+/// <summary>Switches the v3 API on, but only if that shuts out no program that the cluster has now. There is no way back.</summary>
+internal sealed partial class V3Switch(LocalMember member, EtcdConfig config, ILogger log)
+{
+    private static readonly TimeSpan _shortestPause = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan _longestPause = TimeSpan.FromSeconds(10);
+
+    public bool IsOn => member.Store.View.V3 is not null;
+
+    /// <summary>Returns null when the API is on, and else why it is not.</summary>
+    public async Task<string?> TryAsync(CancellationToken cancel)
+    {
+        if (await member.Store.ReadIndexAsync(cancel) is { } undecided)
+        {
+            return $"no quorum answers ({undecided.Cause})";
+        }
+
+        if (IsOn)
+        {
+            return null;
+        }
+
+        if ((FindOldMembers() ?? config.FindV3Obstacle?.Invoke(new MemberStore(member))) is { } obstacle)
+        {
+            return obstacle;
+        }
+
+        var secret = await member.Store.ProposeAsync(V3Records.CreateSecret(member.Loop.Time.GetUtcNow()), cancel);
+        if (secret.Outcome.Refusal is { Code: not EtcdErrorCode.NodeExist } refusal)
+        {
+            return refusal.Cause;
+        }
+
+        if ((await member.Loop.ProposeAsync(new V3Command.Enable(), cancel)).Failure is { } failure)
+        {
+            return StoreResult.TextOf(failure);
+        }
+
+        LogOn(log);
+        return null;
+    }
+
+    /// <summary>Carries out <c>--enable-v3</c>.</summary>
+    /// <param name="announced">Completes when the cluster knows the formats of this member.</param>
+    public async Task RunAsync(Task announced, CancellationToken cancel)
+    {
+        await announced;
+        string? told = null;
+        for (var pause = _shortestPause; !IsOn && await TryAsync(cancel) is { } obstacle; pause = Longer(pause))
+        {
+            if (obstacle != told)
+            {
+                told = obstacle;
+                LogWaiting(log, obstacle);
+            }
+
+            await Task.Delay(pause, member.Loop.Time, cancel);
+        }
+    }
+
+    private static TimeSpan Longer(TimeSpan pause) => 2 * pause < _longestPause ? 2 * pause : _longestPause;
+
+    /// <summary>A member that has never started does not count. It would name the cause at its start if its release were too old.</summary>
+    private string? FindOldMembers()
+    {
+        var view = member.Store.View;
+        string[] old =
+        [
+            .. ClusterRecords.Members(view)
+                .Where(known => known.Name.Length > 0 && ClusterRecords.FormatsOf(view, known)?.Command.Contains(V3Command.Format) != true)
+                .Select(known => $"{known.Name} ({known.IdText}) at {known.PeerHost}"),
+        ];
+        return old.Length == 0 ? null : $"the release of member {string.Join(" and ", old)} has no v3 API: upgrade and restart it";
+    }
+
+    [LoggerMessage(EventId = 22, Level = LogLevel.Information, Message = "etcdserver: the v3 API is on")]
+    private static partial void LogOn(ILogger logger);
+
+    [LoggerMessage(EventId = 23, Level = LogLevel.Warning, Message = "etcdserver: --enable-v3 waits, because {Obstacle}")]
+    private static partial void LogWaiting(ILogger logger, string obstacle);
+}

@@ -1,0 +1,61 @@
+using Coreutil.Etcd.Server.Consensus;
+
+namespace Coreutil.Etcd.Server.V3;
+
+/// <summary>Decides when a leader proposes to end leases, and to compact a history that has outgrown its budget.</summary>
+internal sealed class V3Upkeep(ClusterClock clock, long historyBudget)
+{
+    private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(500);
+
+    private (ulong Term, long Timestamp) _led;
+    private long _leasesCheckedAt;
+    private (long Revision, long Timestamp) _historyChecked;
+
+    /// <summary>Returns the command that is due, or null.</summary>
+    public V3Command? TryTake(V3View view, ulong term)
+    {
+        if (term != _led.Term)
+        {
+            _led = (term, clock.GetTimestamp());
+        }
+
+        return (V3Command?)TakeCompaction(view) ?? TakeExpiry(view);
+    }
+
+    /// <summary>It leaves the changes since the last check, so that a watcher that keeps up is never cancelled.</summary>
+    private V3Command.Compact? TakeCompaction(V3View view)
+    {
+        if (clock.GetElapsedTime(_historyChecked.Timestamp) < _interval)
+        {
+            return null;
+        }
+
+        long settled = _historyChecked.Revision;
+        _historyChecked = (view.Revision, clock.GetTimestamp());
+        if (view.History.Bytes <= historyBudget)
+        {
+            return null;
+        }
+
+        long revision = Math.Min(view.History.RevisionToKeep(historyBudget / 4 * 3), settled);
+        return revision > view.History.CompactedRevision ? new(revision) : null;
+    }
+
+    private V3Command.ExpireLeases? TakeExpiry(V3View view)
+    {
+        if (clock.GetElapsedTime(_leasesCheckedAt) < _interval)
+        {
+            return null;
+        }
+
+        var ledFor = clock.GetElapsedTime(_led.Timestamp);
+        if (view.Leases.Due(clock.GetUtcNow(), ledFor).Any())
+        {
+            // One command ends a limited number of leases, so the next tick looks for the rest.
+            return new(ledFor);
+        }
+
+        _leasesCheckedAt = clock.GetTimestamp();
+        return null;
+    }
+}
