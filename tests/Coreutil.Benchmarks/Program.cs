@@ -12,6 +12,7 @@ OrderedDictionary<string, Action<Bench>> groups = new()
     ["cluster"] = Requests.MeasureClusters,
     ["watchers"] = Watchers.Measure,
     ["keys"] = Keys.Measure,
+    ["v3"] = V3.Measure,
     ["etcdctl"] = Etcdctl.Measure,
     ["confd"] = Confd.Measure,
     ["fleet"] = Fleet.MeasureStart,

@@ -17,6 +17,7 @@ internal sealed record Scale
         Repeats = 2,
         Watchers = [10, 50],
         Keys = [500, 2_000],
+        Overwrites = 5_000,
         Templates = [1, 5],
         Services = [2, 20],
         Resources = [2, 20],
@@ -44,6 +45,8 @@ internal sealed record Scale
     public int[] Watchers { get; init; } = [50, 500, 5_000];
 
     public int[] Keys { get; init; } = [3_000, 30_000, 300_000];
+
+    public int Overwrites { get; init; } = 1_000_000;
 
     public int[] Templates { get; init; } = [1, 1_000];
 
