@@ -15,6 +15,7 @@ say() { printf '%s\n' "build.sh: $*" >&2; }
 fail() { say "$*"; exit 1; }
 
 . scripts/debian.sh
+. scripts/conda.sh
 . scripts/native.sh
 . scripts/other-builds.sh
 . scripts/test-runs.sh
@@ -46,14 +47,16 @@ Long tests:
       run simulated fleets, and check that no unit runs twice or is lost, and no operation harms a service (default: 500 seeds from 1)
   simulate --target mistakes
       plant mistakes in simulated fleets, also those that few seeds reveal, and check that the simulation detects each one
-  fuzz [--target etcd] [--operations N]
-      send random requests, and compare the answers with upstream etcd (ORIGINALS names a directory with an etcd 2.3)
+  fuzz [--target etcd] [--operations N] [--seed S]
+      send random requests of both APIs, and compare the answers with upstream etcd (ORIGINALS names a directory with an etcd 2.3)
   fuzz --target template [--seconds N] [--seed S]
       render random templates, and check that confd always ends
   fuzz --target unitd [--seconds N] [--seed S]
       give unitd random unit files and notifications, and check that it still answers
   soak [--rounds N]
       kill etcd under load many times, and check that no acknowledged write is lost; let 10000 watchers return at once
+  kubernetes
+      run kube-apiserver and kubectl on three members, and kill them in turn (needs root and micromamba)
   upgrade COMMIT
       build COMMIT, and upgrade a running cluster of three machines, a node and a unitd from it to this tree (needs root)
   arm64
@@ -62,7 +65,7 @@ Long tests:
       boot Debian 13's kernel with only cgroup v2 under QEMU, and test unitd and a node there, also for the other architecture
   debian13
       build the packages in a minimal Debian 13, and test that binary (needs root)
-  bench [--quick] [--target limits,etcd,cluster,watchers,keys,etcdctl,confd,fleet,fleet-idle,fleetctl,deploy,units]
+  bench [--quick] [--target limits,etcd,cluster,watchers,keys,v3,etcdctl,confd,fleet,fleet-idle,fleetctl,deploy,units]
       compare the speed with the upstream programs in ORIGINALS, and write docs/performance.md; --quick uses tiny sizes and writes only to out
   bench --target page
       write docs/performance.md again from the samples in out/bench
@@ -124,12 +127,15 @@ want_peers() {
   want systemd=/lib/systemd/systemd dbus=dbus-daemon systemd-container=systemd-nspawn debootstrap=debootstrap nginx-light=nginx curl=curl chromium=chromium \
     etcd-server=etcd docker.io=dockerd redis-server=redis-server iproute2=ip strace=strace dnsmasq-base=dnsmasq busybox-static=busybox \
     openssh-client=ssh openssh-server=sshd openssl=openssl jq=jq zsh=zsh fish=fish tmux=tmux vagrant=vagrant ignition=ignition-validate \
-    haproxy=haproxy socat=socat || true
+    haproxy=haproxy socat=socat python3-etcd3=/usr/lib/python3/dist-packages/etcd3 || true
+  from_conda proxies traefik coredns || true
   want_patroni
   want_other_headers
-  unpack_packages etcd-3.5 trixie amd64 etcd-server etcd-client || true
+  want_etcd_35
   unpack_packages prometheus bookworm "$(dpkg --print-architecture)" prometheus || true
 }
+
+want_etcd_35() { unpack_packages etcd-3.5 trixie amd64 etcd-server etcd-client || true; }
 
 # The first installation of PostgreSQL also creates a database and starts it. This temporary setting prevents that.
 want_patroni() {
@@ -298,7 +304,9 @@ fuzz() {
   case $target in
     etcd)
       want etcd-server=etcd || true
-      COREUTIL_DIFFERENTIAL_OPERATIONS=$operations run_long '*EtcdDifferentialTests' ;;
+      want_etcd_35
+      say "$operations requests for each test, seed $seed"
+      COREUTIL_DIFFERENTIAL_OPERATIONS=$operations COREUTIL_FUZZ_SEED=$seed run_long '*EtcdDifferentialTests' '*.V3DifferentialTests' ;;
     template)
       need_sdk
       dotnet build tests/Coreutil.Tests -c $configuration -nodeReuse:false -v quiet
@@ -320,6 +328,13 @@ soak() {
   local rounds
   options rounds=100 -- "$@"
   COREUTIL_SOAK=1 COREUTIL_CRASH_ROUNDS=$rounds run_long '*EtcdCrashTests' '*.Etcd.WatchTests'
+}
+
+kubernetes() {
+  [ "$(id -u)" = 0 ] || fail "kubernetes needs root, because it creates network namespaces"
+  need iproute2=ip openssl=openssl
+  from_conda kubernetes kubernetes-server kubernetes-client || exit 1
+  COREUTIL_KUBERNETES=1 run_long '*.KubernetesTests'
 }
 
 # The earlier release is built by its own build.sh, once, below the cache directory.
@@ -346,7 +361,8 @@ upgrade() {
 bench() {
   need_sdk
   if [[ "$*" != *"--target page"* ]]; then
-    need wrk=wrk hyperfine=hyperfine procps=pgrep
+    need wrk=wrk nghttp2-client=h2load hyperfine=hyperfine procps=pgrep
+    want_etcd_35
     need_nginx
     [ -n "${ORIGINALS:-}" ] || want etcd-server=etcd || true
     publish_if_stale
@@ -374,7 +390,7 @@ simulate() {
   case $target in
     raft)
       prefix=COREUTIL_SIMULATE seeds=${seeds:-10000}
-      tests=(-method '*.Raft.Simulation.SimulationTests.No_seed_breaks_an_invariant') ;;
+      tests=(-method '*.Raft.Simulation.SimulationTests.No_seed_breaks_an_invariant' -method '*.StoreSimulationTests.No_seed_*') ;;
     fleet)
       prefix=COREUTIL_FLEETS seeds=${seeds:-500}
       tests=(-method '*.FleetSimulationTests.No_seed_*' -method '*.OperationsSimulationTests.No_seed_*'
@@ -415,6 +431,7 @@ case $verb in
   simulate) simulate "$@" ;;
   fuzz) fuzz "$@" ;;
   soak) soak "$@" ;;
+  kubernetes) kubernetes ;;
   upgrade) upgrade "$@" ;;
   arm64) arm64 "$@" ;;
   vm) vm "$@" ;;

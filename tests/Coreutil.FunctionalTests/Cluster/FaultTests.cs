@@ -4,7 +4,8 @@ namespace Coreutil.FunctionalTests.Cluster;
 
 /// <summary>
 /// Causes faults on real processes while clients work, and checks the histories of the clients. No acknowledged write may be lost, and every key must behave
-/// like a single copy. COREUTIL_FAULT_ROUNDS makes the run longer, and COREUTIL_FAULT_SEED selects its first round.
+/// like a single copy. Three members serve both APIs, with a watcher and a lock, and five serve only v2.
+/// COREUTIL_FAULT_ROUNDS makes the run longer, and COREUTIL_FAULT_SEED selects its first round.
 /// </summary>
 public sealed class FaultTests(ITestOutputHelper output)
 {
@@ -36,11 +37,11 @@ public sealed class FaultTests(ITestOutputHelper output)
     ];
 
     [Fact]
-    public Task Three_members_lose_nothing_under_any_fault() => RunAsync(3, Asked("COREUTIL_FAULT_ROUNDS", RoundsOfThree));
+    public Task Three_members_lose_nothing_under_any_fault() => RunAsync(3, Asked("COREUTIL_FAULT_ROUNDS", RoundsOfThree), hasV3: true);
 
     [Fact]
     public Task Five_members_lose_nothing_under_any_fault() =>
-        RunAsync(5, (int)Math.Ceiling(Asked("COREUTIL_FAULT_ROUNDS", RoundsOfThree) * (double)RoundsOfFive / RoundsOfThree));
+        RunAsync(5, (int)Math.Ceiling(Asked("COREUTIL_FAULT_ROUNDS", RoundsOfThree) * (double)RoundsOfFive / RoundsOfThree), hasV3: false);
 
     // The check must be able to fail: for a lost write, a stale read, or a swap that succeeded twice.
     [Theory]
@@ -74,20 +75,24 @@ public sealed class FaultTests(ITestOutputHelper output)
     private static int Asked(string variable, int otherwise) =>
         int.TryParse(Environment.GetEnvironmentVariable(variable), NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number : otherwise;
 
-    private async Task RunAsync(int size, int rounds)
+    private async Task RunAsync(int size, int rounds, bool hasV3)
     {
         int first = Asked("COREUTIL_FAULT_SEED", 1);
         // Snapshots are frequent, so that a member that was away may need one.
-        await using var cluster = await TestCluster.StartAsync(size, "--snapshot-count", "200");
-        int answered = 0;
+        await using var cluster = await TestCluster.StartAsync(size, "--snapshot-count", "200", $"--enable-v3={hasV3}");
+        string[] urls = [.. cluster.Members.Select(member => member.ClientUrl)];
+        using var watcher = new WatchClient(urls, first);
+        var (answered, taken) = (0, 0);
         for (int round = first; round < first + rounds; round++)
         {
             // The cluster of five begins with the faults that a short run of three members does not reach.
             var (name, strike) = _faults[(round - 1 + (size == 5 ? _faults.Length / 2 : 0)) % _faults.Length];
             var random = new Random(round);
-            using var clients = new RegisterClients([.. cluster.Members.Select(member => member.ClientUrl)], $"r{round}-", round);
+            using var clients = new RegisterClients(urls, $"r{round}-", round) { UsesBothApis = hasV3 };
+            using var locks = new LockClients(urls, $"/lock{round}", round);
             using var until = new CancellationTokenSource();
-            var working = clients.RunAsync(until.Token);
+            Task[] others = hasV3 ? [locks.RunAsync(until.Token), watcher.RunAsync(until.Token)] : [];
+            var working = Task.WhenAll([clients.RunAsync(until.Token), .. others]);
             await Task.Delay(300 + random.Next(300));
             await strike(cluster, random);
             await cluster.UntilHealthyAsync();
@@ -97,11 +102,18 @@ public sealed class FaultTests(ITestOutputHelper output)
             await clients.ReadAllAsync();
             Assert.True(clients.FindViolation() is null, $"{size} members, round {round} ({name}): {clients.FindViolation()}\n{cluster.Logs}");
             Assert.True(clients.AnsweredWrites > 0, $"{size} members, round {round} ({name}): no write was answered\n{cluster.Logs}");
-            answered += clients.Answered;
+            if (hasV3)
+            {
+                await watcher.CatchUpAsync();
+                Assert.Subset(watcher.Puts, clients.AcknowledgedPuts.ToHashSet());
+            }
+
+            (answered, taken) = (answered + clients.Answered, taken + locks.Taken);
             output.WriteLine($"{size} members, round {round}, {name}: {clients.Answered} operations answered");
         }
 
-        output.WriteLine($"{size} members: {rounds} rounds, {answered} operations answered, all linearizable");
+        Assert.Equal(hasV3, taken > 0);
+        output.WriteLine($"{size} members: {rounds} rounds, {answered} operations answered, all linearizable; {taken} locks taken");
     }
 
     private static async Task<ClusterMember[]> FollowersAsync(TestCluster cluster, Random random)

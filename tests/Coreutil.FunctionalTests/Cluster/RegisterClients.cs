@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
+using Coreutil.Etcd.Rpc;
 
 namespace Coreutil.FunctionalTests.Cluster;
 
@@ -42,8 +43,17 @@ internal sealed class RegisterClients(IReadOnlyList<string> urls, string prefix,
 
     private readonly HttpClient _http = new(new SocketsHttpHandler { ConnectTimeout = TimeSpan.FromMilliseconds(500), PooledConnectionIdleTimeout = TimeSpan.FromSeconds(2) });
     private readonly ConcurrentBag<(string Key, TimedOperation<RegisterOperation> Operation)> _history = [];
+    private readonly V3Members _v3 = new(urls, _patience);
     private int _answered;
     private int _writes;
+
+    /// <summary>Every second operation uses the v3 API.</summary>
+    public bool UsesBothApis { get; init; }
+
+    public IEnumerable<(string Key, string Value)> AcknowledgedPuts =>
+        from entry in _history
+        where entry.Operation is { Operation: RegisterOperation.Write, Returned: not null }
+        select ($"/{entry.Key}", ((RegisterOperation.Write)entry.Operation.Operation).Value);
 
     public int Answered => Volatile.Read(ref _answered);
 
@@ -84,7 +94,11 @@ internal sealed class RegisterClients(IReadOnlyList<string> urls, string prefix,
         return null;
     }
 
-    public void Dispose() => _http.Dispose();
+    public void Dispose()
+    {
+        _http.Dispose();
+        _v3.Dispose();
+    }
 
     private async Task RunClientAsync(int client, CancellationToken until)
     {
@@ -94,7 +108,7 @@ internal sealed class RegisterClients(IReadOnlyList<string> urls, string prefix,
             string url = urls[random.Next(urls.Count)];
             string key = $"{prefix}{random.Next(Keys)}";
             string value = string.Create(CultureInfo.InvariantCulture, $"{client}-{number}");
-            switch (random.Next(5))
+            switch (random.Next(UsesBothApis ? 10 : 5))
             {
                 case 0 or 1:
                     await ReadAsync(url, key, _patience);
@@ -102,8 +116,17 @@ internal sealed class RegisterClients(IReadOnlyList<string> urls, string prefix,
                 case 2 or 3:
                     await WriteAsync(url, key, value);
                     break;
-                default:
+                case 4:
                     await SwapAsync(url, key, value);
+                    break;
+                case 5 or 6:
+                    await ReadAsync(_v3[url], key);
+                    break;
+                case 7 or 8:
+                    await WriteAsync(_v3[url], key, value);
+                    break;
+                default:
+                    await SwapAsync(_v3[url], key, value);
                     break;
             }
 
@@ -149,6 +172,45 @@ internal sealed class RegisterClients(IReadOnlyList<string> urls, string prefix,
             Assert.True(status is null or 200 or 404 or 412 or 500, $"a swap was answered {status}: {body}");
             bool? swapped = status switch { 200 => true, 404 or 412 => false, _ => null };
             Record(key, new RegisterOperation.CompareAndSwap(expected, value, swapped), called, swapped is not null);
+        }
+    }
+
+    private async Task<string?> ReadAsync(V3Client client, string key)
+    {
+        long called = Stopwatch.GetTimestamp();
+        var (answer, _) = await V3Members.TryAsync(client.RangeAsync(new() { Key = V3Client.Bytes($"/{key}") }));
+        string? value = answer?.Kvs.SingleOrDefault()?.Value.ToStringUtf8();
+        if (answer is not null)
+        {
+            Record(key, new RegisterOperation.Read(value), called, isKnown: true);
+        }
+
+        return value;
+    }
+
+    private async Task WriteAsync(V3Client client, string key, string value)
+    {
+        long called = Stopwatch.GetTimestamp();
+        if (await V3Members.TryAsync(client.PutAsync(V3Client.Put($"/{key}", value).RequestPut)) is (var answer, WasSent: true))
+        {
+            Record(key, new RegisterOperation.Write(value), called, answer is not null);
+        }
+    }
+
+    private async Task SwapAsync(V3Client client, string key, string value)
+    {
+        if (await ReadAsync(client, key) is not { } expected)
+        {
+            return;
+        }
+
+        var same =
+            new Compare { Key = V3Client.Bytes($"/{key}"), Target = Compare.Types.CompareTarget.Value, Value = V3Client.Bytes(expected) };
+        var swap = new TxnRequest { Compare = { same }, Success = { V3Client.Put($"/{key}", value) } };
+        long called = Stopwatch.GetTimestamp();
+        if (await V3Members.TryAsync(client.TransactAsync(swap)) is (var answer, WasSent: true))
+        {
+            Record(key, new RegisterOperation.CompareAndSwap(expected, value, answer?.Succeeded), called, answer is not null);
         }
     }
 

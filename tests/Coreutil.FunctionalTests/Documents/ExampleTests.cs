@@ -107,6 +107,30 @@ public sealed class ExampleTests
         Assert.Matches(@"\A *\d{3,} 200\n\z", answers);
     }
 
+    [Fact]
+    public async Task Traefik_routes_to_announced_units_and_loses_no_request_in_a_deployment()
+    {
+        string traefik = $"{V3.OtherClientsTests.Find("traefik")}:/usr/local/bin/traefik";
+        Assert.SkipUnless(File.Exists("/bin/busybox"), "busybox is not installed");
+        await using var network = await HostNetwork.StartAsync();
+        var hosts = await SetupTests.StartClusterAsync(
+            network, $"{Published.Root}/examples:/examples", traefik, "/bin/busybox:/usr/bin/busybox");
+        await hosts[0].ShellAsync("cp /examples/traefik/* /root/");
+        using var reader = new Reader(network);
+        await reader.FollowAsync("docs/v3.md", "Switch it on");
+        await reader.FollowAsync("examples/traefik/README.md");
+
+        string answers = await hosts[0].ShellAsync("""
+            until curl -sf -o /dev/null http://10.0.0.1:8080/GPL; do sleep 0.1; done
+            systemd-run -qu load -p StandardOutput=null -p StandardError=file:/root/answers \
+              curl -s -m 20 --rate 20/s -w '%{stderr}%{http_code}\n' 'http://10.0.0.1:8080/GPL?[1-20000]'
+            cd /root && sed -i 's/Web server/New server/' web@.service && fleetctl deploy web@.service >&2
+            systemctl stop load && head -n -1 /root/answers | sort | uniq -c
+            """);
+
+        Assert.Matches(@"\A *\d{2,} 200\n\z", answers);
+    }
+
     /// <summary>Packs a program of this machine as an image, and returns the bind that shows it to a host as <c>/PROGRAM.tar</c>.</summary>
     private static async Task<string> PackImageAsync(HostNetwork network, string program)
     {

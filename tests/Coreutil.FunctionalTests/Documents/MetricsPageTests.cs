@@ -15,7 +15,7 @@ public sealed partial class MetricsPageTests
         {
             tour.Reserve("store", "store-peer", "absent", "proxy", "fleet", "machine", "confd");
             await StartProxyAsync(tour);
-            await EtcdTour.StartMemberAsync(tour, "store", "--initial-cluster store={store-peer} --snapshot-count 5");
+            await EtcdTour.StartMemberAsync(tour, "store", "--initial-cluster store={store-peer} --snapshot-count 5 --enable-v3");
             await VisitFleetAsync(tour);
             await VisitConfdAsync(tour);
             await VisitMemberAsync(tour);

@@ -16,6 +16,7 @@ internal sealed class PatroniCluster : IAsyncDisposable
     private readonly TemporaryDirectory _directory = new();
     private readonly CancellationTokenSource _end = new();
     private readonly Daemon?[] _patronis = new Daemon?[Size];
+    private readonly List<Daemon> _replaced = [];
     private readonly string _programs;
     private RowClient[] _clients = [];
     private Task _writing = Task.CompletedTask;
@@ -67,12 +68,22 @@ internal sealed class PatroniCluster : IAsyncDisposable
         await Etcd.Network.SignalAsync(machine, "KILL");
         await Etcd.Members[machine].UntilEndedAsync();
         await _patronis[machine]!.DisposeAsync();
+        _patronis[machine] = null;
     }
 
     public async Task StartAgainAsync(int machine)
     {
         Etcd.Members[machine].Start();
         await StartPatroniAsync(machine);
+    }
+
+    /// <summary>Replaces the section <c>etcd</c> by <c>etcd3</c>. Only Patroni is restarted, and its PostgreSQL goes on.</summary>
+    public async Task MoveToV3Async(int machine)
+    {
+        // PostgreSQL keeps the output of the old process open, so that process is disposed only at the end.
+        await _patronis[machine]!.SignalAsync("KILL");
+        _replaced.Add(_patronis[machine]!);
+        await StartPatroniAsync(machine, "etcd3");
     }
 
     /// <summary>
@@ -127,6 +138,7 @@ internal sealed class PatroniCluster : IAsyncDisposable
             await (_patronis[machine]?.DisposeAsync() ?? ValueTask.CompletedTask);
         }
 
+        await Task.WhenAll(_replaced.Select(patroni => patroni.DisposeAsync().AsTask()));
         await Etcd.DisposeAsync();
         _directory.Dispose();
         _end.Dispose();
@@ -141,13 +153,16 @@ internal sealed class PatroniCluster : IAsyncDisposable
 
     private string Connection(int machine) => $"host={Etcd.Network.Address(machine)} user=postgres password=choose-one connect_timeout=2";
 
-    private async Task StartPatroniAsync(int machine)
+    private Task StartPatroniAsync(int machine) => StartPatroniAsync(machine, "etcd");
+
+    private async Task StartPatroniAsync(int machine, string section)
     {
         string home = _directory[Name(machine)];
         string address = Etcd.Network.Address(machine);
         string settings = $"{home}.yml";
         await Published.RunAsync("install", ["--directory", "--owner=postgres", "--group=postgres", home]);
-        await File.WriteAllTextAsync(settings, await SettingsAsync(machine, home));
+        string text = await SettingsAsync(machine, home);
+        await File.WriteAllTextAsync(settings, text.Replace("\netcd:\n", $"\n{section}:\n", StringComparison.Ordinal));
         _patronis[machine] = await Daemon.StartAsync(
             "ip",
             ["netns", "exec", Etcd.Network.Namespace(machine), "setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups", "patroni", settings],

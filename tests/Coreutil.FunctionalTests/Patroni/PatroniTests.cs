@@ -59,6 +59,33 @@ public sealed class PatroniTests(ITestOutputHelper output)
         output.WriteLine($"{cluster.Acknowledged.Count} rows, {cluster.Promotions} failovers");
     }
 
+    [Fact]
+    public async Task The_machines_move_to_the_v3_API_one_at_a_time_without_a_failover()
+    {
+        await using var cluster = await PatroniCluster.StartAsync();
+        int primary = await cluster.PrimaryAsync();
+        Assert.Equal(0, (await Cluster.TestCluster.CtlAsync(cluster.Etcd.Members[0], "enable-v3")).ExitCode);
+        using var v3 = new V3Client(cluster.Etcd.Members[0].ClientUrl);
+
+        // The primary moves between its standbys, so that each mode has to follow a leader of the other one.
+        foreach (int machine in (int[])[(primary + 1) % 3, primary, (primary + 2) % 3])
+        {
+            await cluster.MoveToV3Async(machine);
+            string key = machine == primary ? "leader" : $"members/{cluster.Etcd.Members[machine].Name}";
+            await cluster.Etcd.UntilAsync(
+                async () => await v3.GetAsync($"/service/main/{key}") is { Lease: not 0 }, TimeSpan.FromSeconds(30), $"{key} has no lease");
+            await Task.Delay(_longerThanTheLock, TestContext.Current.CancellationToken);
+            await cluster.UntilWrittenAsync(writer => writer == primary);
+        }
+
+        Assert.Equal(0, cluster.Promotions);
+        await cluster.PrimaryAsync();
+        await cluster.KillAsync(primary);
+        await cluster.UntilWrittenAsync(writer => writer != primary);
+        Assert.Null(AcknowledgedRow.FindSecondPrimary(cluster.Acknowledged));
+        output.WriteLine($"{cluster.Acknowledged.Count} rows, and a failover only after the primary was killed");
+    }
+
     // The check must be able to fail. A row is machine:timeline:called:returned.
     [Theory]
     [InlineData(false, "a:1:0:1 b:2:2:3 a:3:4:5")]

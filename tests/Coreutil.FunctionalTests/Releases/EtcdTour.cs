@@ -131,6 +131,7 @@ internal static partial class EtcdTour
             HEAD /v2/machines
             GET /v2/backup
             GET /v2/stats/formats
+            GET /v2/apis/v3
             GET /v2/stats/health
             GET /v2/stats/leader
             GET /v2/stats/store

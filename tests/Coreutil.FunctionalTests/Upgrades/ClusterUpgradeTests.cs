@@ -20,6 +20,8 @@ public sealed class ClusterUpgradeTests
         touch /root/stopped
         """;
 
+    private const string EnableV3 = "coreutil etcdctl --endpoint unix:///run/etcd-root/etcd.sock enable-v3";
+
     [Fact]
     public async Task No_write_is_lost_and_no_unit_restarts()
     {
@@ -40,6 +42,11 @@ public sealed class ClusterUpgradeTests
         await OnEachAsync(hosts, EarlierRelease.RunsInstalled("$(systemctl show -p MainPID --value etcd)"));
         await OnEachAsync(hosts, EarlierRelease.RunsInstalled("$(systemctl show -p MainPID --value fleet)"));
         await CheckWritesAsync(hosts);
+        if (hasSetup)
+        {
+            await hosts[0].UntilAsync(EnableV3);
+            await OnEachAsync(hosts, "systemctl restart fleet");
+        }
 
         // A new unit that runs everywhere shows that the engine and every agent have done their work since the upgrade.
         await hosts[1].ShellAsync("cp /dev/stdin /root/new.service <<<$'[Service]\\nExecStart=/bin/sleep 10000\\n[X-Fleet]\\nGlobal=true'");
@@ -127,6 +134,10 @@ public sealed class ClusterUpgradeTests
             await host.ShellAsync("coreutil setup");
             await UntilWritesSucceedAsync(hosts);
             await UntilAnnouncedAsync(host, at + 1);
+            if (at == 0)
+            {
+                Assert.Contains("has no v3 API", (await host.RunAsync(EnableV3)).Error, StringComparison.Ordinal);
+            }
         }
     }
 
