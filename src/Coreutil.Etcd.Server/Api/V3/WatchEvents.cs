@@ -40,10 +40,10 @@ internal static class WatchEvents
 
     /// <summary>Returns the key as it was in the previous revision. A transaction may put a key, and then delete it with a range.</summary>
     private static KeyEntry? PreviousOf(KeyChange change, List<KeyChange> changes) =>
-        change.Before?.ModRevision == change.Revision ? FindPut(change.Before, changes).Before : change.Before;
+        change.Before?.ModRevision == change.Revision ? FirstOfItsRevision(change, changes).Before : change.Before;
 
-    private static KeyChange FindPut(KeyEntry result, List<KeyChange> changes) =>
-        changes.FindLast(put => put.Revision == result.ModRevision && put.After?.Key.AsSpan().SequenceEqual(result.Key) == true);
+    private static KeyChange FirstOfItsRevision(KeyChange change, List<KeyChange> changes) =>
+        changes.Find(other => other.Revision == change.Revision && ByteKeys.Comparer.Equals(other.Key, change.Key));
 
     private static Event EventOf(KeyChange change, KeyEntry? previous) => new()
     {

@@ -54,6 +54,20 @@ public sealed class StreamTests : MemberWithV3
     }
 
     [Fact]
+    public async Task Each_delete_of_a_key_in_one_revision_shows_its_value_before_that_revision()
+    {
+        await StartAsync();
+        await Client.PutAsync("/a", "old");
+        using var stream = await Client.WatchAsync(new() { Key = Bytes("/a"), PrevKv = true });
+        await stream.ReadAsync();
+        var deleteAll = new RequestOp { RequestDeleteRange = new() { Key = Bytes("/"), RangeEnd = Bytes("\0") } };
+
+        await Client.TransactAsync(new() { Success = { deleteAll, Put("/a", "new"), deleteAll } });
+
+        Assert.Equal(["old", "", "old"], (await stream.ReadAsync()).Events.Select(change => change.PrevKv?.Value.ToStringUtf8() ?? ""));
+    }
+
+    [Fact]
     public async Task A_large_revision_comes_in_fragments_if_the_client_allows_it()
     {
         await Member.StartAsync(Config with { MaximumV3RequestBytes = 1000 });
