@@ -1,8 +1,8 @@
 using System.Net;
-using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using Coreutil.Confd.Templates;
 using Coreutil.Core.Go;
+using Coreutil.Core.Net;
 using static Coreutil.Confd.Functions.FunctionSet;
 
 namespace Coreutil.Confd.Functions;
@@ -40,9 +40,7 @@ internal static class HostFunctions
     /// <summary>As in the fork, the text is empty if there is no such interface or address.</summary>
     private static string FirstAddressOf(string name, AddressFamily family)
     {
-        // .NET reads /etc/resolv.conf with the interfaces, and throws if the directory is missing.
-        var interfaces = Directory.Exists("/etc") ? NetworkInterface.GetAllNetworkInterfaces() : [];
-        return interfaces.Where(network => network.Name == GoText.ToUtf16(name))
+        return NetworkInterfaces.List().Where(network => network.Name == GoText.ToUtf16(name))
             .SelectMany(network => network.GetIPProperties().UnicastAddresses)
             .Where(unicast => unicast.Address.AddressFamily == family)
             .Select(unicast => AsGoWrites(unicast.Address))

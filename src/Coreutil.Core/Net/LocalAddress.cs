@@ -19,8 +19,7 @@ public static class LocalAddress
     /// </summary>
     public static ImmutableArray<IPAddress> All()
     {
-        // .NET reads /etc/resolv.conf with the interfaces, and throws if the directory is missing. A container may have no /etc.
-        var all = (Directory.Exists("/etc") ? NetworkInterface.GetAllNetworkInterfaces() : [])
+        var all = NetworkInterfaces.List()
             .Where(network => network.OperationalStatus != OperationalStatus.Down && network.NetworkInterfaceType != NetworkInterfaceType.Loopback)
             .Where(network => !Directory.Exists($"/sys/class/net/{network.Name}/bridge"))
             .SelectMany(network => network.GetIPProperties().UnicastAddresses)

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Net;
-using System.Net.NetworkInformation;
 using Coreutil.Core.Net;
 
 namespace Coreutil.Fleet.Machines;
@@ -13,7 +12,7 @@ namespace Coreutil.Fleet.Machines;
 public sealed class LocalEtcd(string? socket)
 {
     private ImmutableHashSet<IPAddress> Addresses => field ??=
-        [.. NetworkInterface.GetAllNetworkInterfaces().SelectMany(network => network.GetIPProperties().UnicastAddresses).Select(unicast => unicast.Address)];
+        [.. NetworkInterfaces.List().SelectMany(network => network.GetIPProperties().UnicastAddresses).Select(unicast => unicast.Address)];
 
     /// <summary>Returns the address to use instead of <paramref name="server"/>.</summary>
     public Uri Resolve(Uri server) => socket is not null && IsHere(server) && Directory.Exists(Path.GetDirectoryName(socket)) ? new($"unix://{socket}") : server;

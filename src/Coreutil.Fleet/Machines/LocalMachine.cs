@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using Coreutil.Core.Files;
+using Coreutil.Core.Net;
 using Coreutil.Fleet.Settings;
 using Coreutil.Units.Files;
 
@@ -54,7 +55,7 @@ public static class LocalMachine
     }
 
     // Upstream fleet asks netlink for the interface of the default route. The interface with a gateway is the same one.
-    private static string FindAddress() => NetworkInterface.GetAllNetworkInterfaces()
+    private static string FindAddress() => NetworkInterfaces.List()
         .Where(network => network.OperationalStatus == OperationalStatus.Up && network.NetworkInterfaceType != NetworkInterfaceType.Loopback)
         .Select(network => network.GetIPProperties())
         .OrderByDescending(properties => properties.GatewayAddresses.Any(gateway => gateway.Address.AddressFamily == AddressFamily.InterNetwork))

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
-using System.Net.NetworkInformation;
+using Coreutil.Core.Net;
 
 namespace Coreutil.FunctionalTests.Cluster;
 
@@ -150,7 +150,7 @@ internal sealed class ClusterNetwork : IAsyncDisposable
     /// </summary>
     private static int TakeSubnet(int first, string owner)
     {
-        var bridges = NetworkInterface.GetAllNetworkInterfaces()
+        var bridges = NetworkInterfaces.List()
             .SelectMany(link => link.GetIPProperties().UnicastAddresses)
             .Select(address => address.Address.ToString())
             .ToHashSet();
