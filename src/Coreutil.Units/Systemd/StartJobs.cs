@@ -29,6 +29,9 @@ internal sealed class StartJobs(string directory)
     // A short job can end before the caller that queued or listed it has handled the answer.
     private readonly Queue<(uint Job, StartResult Result)> _removed = new();
 
+    // The units whose next job is systemd's own restart after a failed start.
+    private readonly HashSet<string> _restarted = new(StringComparer.Ordinal);
+
     /// <summary>Translates the result of a job. A start that a condition has skipped is "done" too.</summary>
     public static StartResult ResultOf(string jobResult) => jobResult == "done" ? StartResult.Done : StartResult.Failed;
 
@@ -46,6 +49,7 @@ internal sealed class StartJobs(string directory)
         lock (_lock)
         {
             _starts[unit] = new(0, StartResult.Pending);
+            _restarted.Remove(unit);
             if (File.Exists(PathOf(unit)))
             {
                 File.Delete(PathOf(unit));
@@ -76,6 +80,18 @@ internal sealed class StartJobs(string directory)
         }
     }
 
+    /// <summary>Reports an automatic restart. Its job may be too short for any list, and its signal does not say that it is a start.</summary>
+    public void OnRestarted(string unit)
+    {
+        lock (_lock)
+        {
+            if (_starts.GetValueOrDefault(unit)?.Result == StartResult.Failed)
+            {
+                _restarted.Add(unit);
+            }
+        }
+    }
+
     /// <summary>Reports the end of any job.</summary>
     public void OnRemoved(string unit, uint job, string jobResult)
     {
@@ -92,7 +108,7 @@ internal sealed class StartJobs(string directory)
                 _removed.Dequeue();
             }
 
-            if (start.Job == job)
+            if (_restarted.Remove(unit) || start.Job == job)
             {
                 Replace(unit, start, new(job, ResultOf(jobResult)));
             }

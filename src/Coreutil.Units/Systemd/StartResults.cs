@@ -37,7 +37,7 @@ internal sealed class StartResults(string directory, bool isUser)
             return StartResult.Done;
         }
 
-        var result = before is { Result: StartResult.Pending, Job: > 0 } ? await FindEndAsync(row.Name, before, cancel) : before.Result;
+        var result = before.Job > 0 ? await FindEndAsync(row.Name, before, cancel) : before.Result;
         return result == StartResult.Pending && row.State.Activity == Activity.Failed ? StartResult.Failed : result;
     }
 

@@ -34,8 +34,8 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
     private readonly SystemdRuns _runs;
     private TaskCompletionSource _changed = NewSignal();
 
-    // The watched units by object path, with the last count that systemd reported. A unit is watched from the first read of its state until it is unloaded.
-    private readonly ConcurrentDictionary<string, int> _restarts = new(StringComparer.Ordinal);
+    // By object path, with the last count of restarts that systemd reported. A unit is watched from its first read until it is unloaded.
+    private readonly ConcurrentDictionary<string, (string Name, int Restarts)> _watched = new(StringComparer.Ordinal);
 
     public SystemdUnitManager(SystemdOptions options, TimeProvider time)
     {
@@ -97,7 +97,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
         await IgnoreUnknownAsync(() => _calls.ResetFailedAsync(name, cancel), "reset", name);
         _starts.Jobs.Remove(name);
         File.Delete(PathOf(name));
-        _restarts.TryRemove(SystemdManagerCalls.ObjectPath(name), out _);
+        _watched.TryRemove(SystemdManagerCalls.ObjectPath(name), out _);
     }
 
     public Task ReloadAsync(CancellationToken cancel) => CallAsync("reload unit files", "", () => _calls.ReloadAsync(cancel));
@@ -123,7 +123,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
 
         foreach (string name in names)
         {
-            _restarts.TryAdd(SystemdManagerCalls.ObjectPath(name), 0);
+            _watched.TryAdd(SystemdManagerCalls.ObjectPath(name), (name, 0));
         }
 
         var known = names.Distinct(StringComparer.Ordinal).ToDictionary(name => name, _starts.Jobs.Of, StringComparer.Ordinal);
@@ -134,7 +134,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
             var row = rows[name].FirstOrDefault();
             states[name] = (row?.State ?? UnitState.NotFound) with
             {
-                Restarts = _restarts.GetValueOrDefault(SystemdManagerCalls.ObjectPath(name)),
+                Restarts = _watched.GetValueOrDefault(SystemdManagerCalls.ObjectPath(name)).Restarts,
                 LastStart = row is null ? StartResult.Pending : await _starts.FindAsync(row, start, cancel),
             };
         }
@@ -245,7 +245,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
         string path = signal.MemberAsString == "JobRemoved" ? OnJobRemoved(signal) : signal.PathAsString!;
         bool isNews = signal.MemberAsString switch
         {
-            "PropertiesChanged" or "JobRemoved" => _restarts.ContainsKey(path),
+            "PropertiesChanged" or "JobRemoved" => _watched.ContainsKey(path),
             "Reloading" or "NameOwnerChanged" => true,
             _ => false,
         };
@@ -253,10 +253,18 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
         {
             if (signal.MemberAsString == "PropertiesChanged" && ReadRestarts(signal) is { } restarts)
             {
-                _restarts[path] = restarts;
+                CountRestarts(path, restarts);
             }
 
             _changed.TrySetResult();
+        }
+    }
+
+    private void CountRestarts(string path, int restarts)
+    {
+        if (_watched.TryGetValue(path, out var unit) && _watched.TryUpdate(path, (unit.Name, restarts), unit) && restarts > unit.Restarts)
+        {
+            _starts.Jobs.OnRestarted(unit.Name);
         }
     }
 

@@ -134,6 +134,27 @@ public sealed class SystemdUnitManagerTests
         Assert.Equal(result, await ResultOfAsync(next, Name));
     }
 
+    [Fact]
+    public async Task A_restart_that_no_list_has_shown_replaces_the_result_of_a_failed_start()
+    {
+        const string Name = "retry.service";
+        const string Command = "/bin/sh -c 'cd ${XDG_RUNTIME_DIR}; test -e tried || { touch tried; exit 1; }'";
+        await using var systemd = await SystemdUser.StartAsync();
+        using var manager = ManagerOf(systemd, hasBus: true);
+        using var bus = new SystemdBus([new($"unix:path={systemd.RuntimeDirectory}/bus", IsBus: true)], _ => { }, TimeProvider.System);
+        await manager.LoadAsync(Name, $"[Service]\nType=oneshot\nRestart=on-failure\nExecStart={Command}\n", Cancel);
+        await manager.ReloadAsync(Cancel);
+        await StateOfAsync(manager, Name);
+
+        await manager.StartAsync(Name, Cancel);
+        while ((await new SystemdManagerCalls(bus).ListAsync([Name], Cancel))[0] is not { JobId: 0, State.ActiveState: "inactive" })
+        {
+            await Task.Delay(20, Cancel);
+        }
+
+        Assert.Equal(("inactive", StartResult.Done), await UntilEndedAsync(manager, Name));
+    }
+
     // A restart ends in the state in which it began, so only the counter shows it.
     [Fact]
     public async Task Restarts_are_counted_until_the_next_start()
