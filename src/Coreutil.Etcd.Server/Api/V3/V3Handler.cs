@@ -32,6 +32,14 @@ internal sealed class V3Handler(V3Member member, Func<RpcMethod[]> listMethods, 
         .SelectMany(method => method.Paths.Append($"/{method.Name}"), (method, path) => (path, method))
         .ToDictionary(StringComparer.Ordinal));
 
+    /// <summary>
+    /// A member of upstream etcd notices the end of its leader only after one or two election timeouts, so clients do not expect a refusal
+    /// earlier. Ours notices it at once, and the clients of that leader arrive during the election. Kubernetes would end their watches.
+    /// </summary>
+    private bool MissesLeader =>
+        member.Loop.Status is { HasLeader: false } status
+        && member.Loop.Time.GetUtcNow() - status.LeaderSince > 2 * member.Config.ElectionTimeout;
+
     public static bool Takes(HttpRequest request, string path) => GrpcCall.Is(request) || GatewayPathOf(path) is not null;
 
     public Task HandleAsync(HttpContext context, string path) =>
@@ -104,7 +112,7 @@ internal sealed class V3Handler(V3Member member, Func<RpcMethod[]> listMethods, 
     {
         try
         {
-            RpcException.ThrowIfRefused(call.RequiresLeader && !member.Loop.Status.HasLeader ? V3Errors.NoLeader : null);
+            RpcException.ThrowIfRefused(call.RequiresLeader && MissesLeader ? V3Errors.NoLeader : null);
             if (!method.IsQuick)
             {
                 await LongWork.BeginAsync();
