@@ -45,6 +45,8 @@ internal sealed class KvService(V3Member member)
     public async Task<TxnResponse> TransactAsync(RpcCall call, TxnRequest request)
     {
         RpcException.ThrowIfRefused(TxnRules.Refuse(request, member.Config.MaximumTxnOperations));
+        bool hasLongKey = TxnRules.HasOperation(request, operation => operation.RequestPut?.Key.Length > member.Config.MaximumKeyBytes);
+        RpcException.ThrowIfRefused(hasLongKey ? V3Errors.RequestTooLarge : null);
         member.RightsOf(call).Demand(request, member.View.Leases);
         bool isWrite = TxnRules.HasOperation(request, operation => operation.RequestRange is null);
         var answer = isWrite ? await WriteAsync(call, request) : await ReadAsync(call, request);

@@ -184,7 +184,7 @@ internal sealed record EtcdSettings(EtcdConfig Config, Joining Joining, bool IsD
             MaximumRequestBytes = Count(given, "max-request-bytes"),
             MaximumV3RequestBytes =
                 given.ContainsKey("max-request-bytes") ? Count(given, "max-request-bytes") : usual.MaximumV3RequestBytes,
-            MaximumTxnOperations = Count(given, "max-txn-ops"),
+            MaximumTxnOperations = Math.Max(1, Count(given, "max-txn-ops")),
             HistoryBytes = Size(given, "history-bytes") ?? usual.HistoryBytes,
             EnablesV3 = Flag(given, "enable-v3"),
             FindV3Obstacle = V3Obstacles.Find,

@@ -19,6 +19,7 @@ public sealed class LimitTests : MemberWithV3
         Assert.Equal(V3Errors.TooManyRequests.Message, (await watches.ReadAsync()).CancelReason);
         Assert.Equal(V3Errors.TooManyOperations, await RefusalOfAsync(Client.TransactAsync(many)));
         Assert.Equal(V3Errors.RequestTooLarge, await RefusalOfAsync(Client.PutAsync("/a", new string('x', 1600 << 10))));
+        Assert.Equal(V3Errors.RequestTooLarge, await RefusalOfAsync(Client.PutAsync(new string('k', 33 << 10))));
         Assert.Equal(RpcCode.ResourceExhausted, (await RefusalOfAsync(Client.PutAsync("/a", new string('x', 3 << 20)))).Code);
         Assert.Equal(RpcCode.Unimplemented, (await RefusalOfAsync(Client.CallAsync("etcdserverpb.KV/RangeStream", many))).Code);
         Assert.Equal(2, await Client.PutAsync("/a", new string('x', 1500 << 10)));
