@@ -25,6 +25,20 @@ public static class Waiting
     public static async Task EndAsync(this Task task) =>
         await task.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
 
+    /// <summary>Runs all parts until one ends, and then ends the others. It throws the failure of that part, unless it was cancelled.</summary>
+    public static async Task UntilFirstEndAsync(IEnumerable<Func<CancellationToken, Task>> parts, CancellationToken cancel)
+    {
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        Task[] running = [.. parts.Select(part => part(ending.Token))];
+        var first = await Task.WhenAny(running);
+        await ending.CancelAsync();
+        await Task.WhenAll(running).EndAsync();
+        if (!cancel.IsCancellationRequested)
+        {
+            await first;
+        }
+    }
+
     /// <summary>Processes the items in order, at most <paramref name="writers"/> at a time. It throws the first failure after all work has ended.</summary>
     public static Task EachAsync<T>(IEnumerable<T> items, int writers, Func<T, Task> work)
     {

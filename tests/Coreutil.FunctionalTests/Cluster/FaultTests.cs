@@ -36,12 +36,14 @@ public sealed class FaultTests(ITestOutputHelper output)
             : [],
     ];
 
+    private static int Rounds => TestSetting.Of("COREUTIL_FAULT_ROUNDS", RoundsOfThree);
+
     [Fact]
-    public Task Three_members_lose_nothing_under_any_fault() => RunAsync(3, Asked("COREUTIL_FAULT_ROUNDS", RoundsOfThree), hasV3: true);
+    public Task Three_members_lose_nothing_under_any_fault() => RunAsync(3, Rounds, hasV3: true);
 
     [Fact]
     public Task Five_members_lose_nothing_under_any_fault() =>
-        RunAsync(5, (int)Math.Ceiling(Asked("COREUTIL_FAULT_ROUNDS", RoundsOfThree) * (double)RoundsOfFive / RoundsOfThree), hasV3: false);
+        RunAsync(5, (int)Math.Ceiling(Rounds * (double)RoundsOfFive / RoundsOfThree), hasV3: false);
 
     // The check must be able to fail: for a lost write, a stale read, or a swap that succeeded twice.
     [Theory]
@@ -72,12 +74,9 @@ public sealed class FaultTests(ITestOutputHelper output)
             new Linearizability<string?, RegisterOperation>(RegisterOperation.Step).Check(null, operations));
     }
 
-    private static int Asked(string variable, int otherwise) =>
-        int.TryParse(Environment.GetEnvironmentVariable(variable), NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number : otherwise;
-
     private async Task RunAsync(int size, int rounds, bool hasV3)
     {
-        int first = Asked("COREUTIL_FAULT_SEED", 1);
+        int first = TestSetting.Of("COREUTIL_FAULT_SEED", 1);
         // Snapshots are frequent, so that a member that was away may need one.
         await using var cluster = await TestCluster.StartAsync(size, "--snapshot-count", "200", $"--enable-v3={hasV3}");
         string[] urls = [.. cluster.Members.Select(member => member.ClientUrl)];

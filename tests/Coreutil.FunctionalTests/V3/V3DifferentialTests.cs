@@ -20,7 +20,8 @@ public sealed class V3DifferentialTests(ITestOutputHelper output) : IDisposable
     [InlineData(EtcdVersion.V35)]
     public async Task Random_requests_get_the_answers_revisions_and_events_of_a_real_etcd(EtcdVersion version)
     {
-        var (operations, seed) = (Asked("COREUTIL_DIFFERENTIAL_OPERATIONS", 3000), Asked("COREUTIL_FUZZ_SEED", 1));
+        int operations = TestSetting.Of("COREUTIL_DIFFERENTIAL_OPERATIONS", 3000);
+        int seed = TestSetting.Of("COREUTIL_FUZZ_SEED", 1);
         var (realDaemon, realUrl) = await Daemon.StartAsync(new DebianEtcd(version) { Flags = ["--unsafe-no-fsync"] }, _directory["real"]);
         await using var first = realDaemon;
         var (ownDaemon, ownUrl) = await Daemon.StartEtcdAsync(_directory["own"], arguments: ["--enable-v3"]);
@@ -63,9 +64,6 @@ public sealed class V3DifferentialTests(ITestOutputHelper output) : IDisposable
             return $"{lost.Message}\n{string.Join('\n', daemon.Log.Split('\n').TakeLast(40))}";
         }
     }
-
-    private static int Asked(string variable, int otherwise) =>
-        int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out int number) ? number : otherwise;
 
     private IMessage Choose(RandomRequests random) => random.Next(400) switch
     {

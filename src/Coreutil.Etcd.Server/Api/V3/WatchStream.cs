@@ -33,16 +33,13 @@ internal sealed class WatchStream(V3Member member, RpcCall call)
 
     public async Task RunAsync()
     {
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(call.Cancel);
-        Task[] loops = [ReceiveAsync(ending.Token), SendEventsAsync(ending.Token), NotifyAsync(ending.Token)];
         try
         {
-            await await Task.WhenAny(loops);
+            await Waiting.UntilFirstEndAsync([ReceiveAsync, SendEventsAsync, NotifyAsync], call.Cancel);
+            call.Cancel.ThrowIfCancellationRequested();
         }
         finally
         {
-            await ending.CancelAsync();
-            await Task.WhenAll(loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             foreach (var subscription in _open.Values)
             {
                 member.Watches.Remove(subscription.Watch);

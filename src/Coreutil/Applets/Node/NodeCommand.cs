@@ -9,6 +9,7 @@ using Coreutil.Confd.Settings;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Logging;
+using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Fleet;
 using Coreutil.Fleet.Hosts;
@@ -69,7 +70,7 @@ internal static partial class NodeCommand
             await invitations.ListenAsync(cancel);
             LogUp(log, request.Member.Address, string.Join(',', request.ClientPorts), config.Listen[0]);
             var oldMembers = new OldMemberWatch(NodeRequest.PlaceIn(request.DataDirectory), log, context.Time);
-            await RunUntilFirstEndAsync(
+            await Waiting.UntilFirstEndAsync(
                 [store.WaitForEndAsync, fleet.WaitForFailureAsync, invitations.RunAsync, oldMembers.RunAsync, RunConfdAsync], cancel);
         }
         catch (MachineRemovedException)
@@ -90,24 +91,6 @@ internal static partial class NodeCommand
             LocalUnitManager.EnsureRunningAsync(context, config, manager, new(IPAddress.Loopback, request.Member.Port), stop);
 
         Task RunConfdAsync(CancellationToken stop) => RenderAsync(context, request, logs.CreateLogger("confd"), stop);
-    }
-
-    /// <summary>Runs all parts until the first one ends. Its failure is the failure of the node.</summary>
-    private static async Task RunUntilFirstEndAsync(IEnumerable<Func<CancellationToken, Task>> parts, CancellationToken cancel)
-    {
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        Task[] running = [.. parts.Select(part => part(ending.Token))];
-        var first = await Task.WhenAny(running);
-        await ending.CancelAsync();
-        foreach (var part in running)
-        {
-            await part.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-
-        if (!cancel.IsCancellationRequested)
-        {
-            await first;
-        }
     }
 
     private static async Task RenderAsync(AppletContext context, NodeRequest request, ILogger log, CancellationToken cancel)

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
+using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Fleet.Simulation;
 
@@ -18,9 +19,9 @@ public sealed class FleetSimulationTests(ITestOutputHelper output)
     [InlineData(true)]
     public void No_seed_runs_a_unit_twice_or_loses_one(bool hasOperations)
     {
-        int from = Setting("COREUTIL_FLEETS_FROM", 1);
-        int seeds = Setting("COREUTIL_FLEETS_SEEDS", SeedsByDefault);
-        var cores = new ParallelOptions { MaxDegreeOfParallelism = Setting("COREUTIL_FLEETS_CORES", 1) };
+        int from = TestSetting.Of("COREUTIL_FLEETS_FROM", 1);
+        int seeds = TestSetting.Of("COREUTIL_FLEETS_SEEDS", SeedsByDefault);
+        var cores = new ParallelOptions { MaxDegreeOfParallelism = TestSetting.Of("COREUTIL_FLEETS_CORES", 1) };
         var failures = new ConcurrentDictionary<int, string>();
         var watch = Stopwatch.StartNew();
         Parallel.For(from, from + seeds, cores, seed =>
@@ -87,7 +88,7 @@ public sealed class FleetSimulationTests(ITestOutputHelper output)
 
     /// <summary>Few seeds reveal such a mistake, so the search for the next one takes minutes after a change of the fleet.</summary>
     internal static void SkipUnlessRareMistakesAreWanted() =>
-        Assert.SkipWhen(Setting("COREUTIL_FLEETS_RARE", 0) == 0, "./build.sh simulate --target mistakes runs this test");
+        Assert.SkipWhen(TestSetting.Of("COREUTIL_FLEETS_RARE", 0) == 0, "./build.sh simulate --target mistakes runs this test");
 
     private void AssertDetects(Mistake mistake, int first)
     {
@@ -111,7 +112,4 @@ public sealed class FleetSimulationTests(ITestOutputHelper output)
         return $"{plan}\nrun it again: ./build.sh simulate --target fleet --seeds 1 --from {plan.Seed}\n"
             + $"the last {Math.Min(StepsShown, trace.Count)} of its {trace.Count} steps:\n{string.Join('\n', trace.TakeLast(StepsShown))}";
     }
-
-    internal static int Setting(string name, int otherwise) =>
-        Environment.GetEnvironmentVariable(name) is { Length: > 0 } text ? int.Parse(text, CultureInfo.InvariantCulture) : otherwise;
 }

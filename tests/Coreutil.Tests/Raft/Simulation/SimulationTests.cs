@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
+using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Raft.Simulation;
 
@@ -14,9 +15,9 @@ public sealed class SimulationTests(ITestOutputHelper output)
     [Fact]
     public void No_seed_breaks_an_invariant()
     {
-        int from = Setting("COREUTIL_SIMULATE_FROM", 1);
-        int seeds = Setting("COREUTIL_SIMULATE_SEEDS", SeedsByDefault);
-        var cores = new ParallelOptions { MaxDegreeOfParallelism = Setting("COREUTIL_SIMULATE_CORES", 1) };
+        int from = TestSetting.Of("COREUTIL_SIMULATE_FROM", 1);
+        int seeds = TestSetting.Of("COREUTIL_SIMULATE_SEEDS", SeedsByDefault);
+        var cores = new ParallelOptions { MaxDegreeOfParallelism = TestSetting.Of("COREUTIL_SIMULATE_CORES", 1) };
         var failures = new ConcurrentDictionary<int, SimulationFailure>();
         var watch = Stopwatch.StartNew();
         Parallel.For(from, from + seeds, cores, seed =>
@@ -64,7 +65,4 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.Contains("drop 0 %, duplicate 0 %, late 0 %", report, StringComparison.Ordinal);
         Assert.Contains("FAILED", report.Split('\n')[^1], StringComparison.Ordinal);
     }
-
-    private static int Setting(string name, int otherwise) =>
-        Environment.GetEnvironmentVariable(name) is { Length: > 0 } text ? int.Parse(text, CultureInfo.InvariantCulture) : otherwise;
 }

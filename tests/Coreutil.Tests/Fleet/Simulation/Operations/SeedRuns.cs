@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 using Coreutil.Tests.Raft.Simulation;
+using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Fleet.Simulation.Operations;
 
@@ -14,9 +15,9 @@ internal sealed class SeedRuns(string name, Func<SimulatedCluster, ClusterWorld>
     /// <summary>Runs the seeds that the environment names, or else this many from 1.</summary>
     public void AssertNoneFails(int seedsByDefault)
     {
-        int from = FleetSimulationTests.Setting("COREUTIL_FLEETS_FROM", 1);
-        int seeds = FleetSimulationTests.Setting("COREUTIL_FLEETS_SEEDS", seedsByDefault);
-        var cores = new ParallelOptions { MaxDegreeOfParallelism = FleetSimulationTests.Setting("COREUTIL_FLEETS_CORES", 1) };
+        int from = TestSetting.Of("COREUTIL_FLEETS_FROM", 1);
+        int seeds = TestSetting.Of("COREUTIL_FLEETS_SEEDS", seedsByDefault);
+        var cores = new ParallelOptions { MaxDegreeOfParallelism = TestSetting.Of("COREUTIL_FLEETS_CORES", 1) };
         var failures = new ConcurrentDictionary<int, IReadOnlyList<SimulationFailure>>();
         var watch = Stopwatch.StartNew();
         Parallel.For(from, from + seeds, cores, seed =>
