@@ -25,7 +25,7 @@ public static class Waiting
     public static async Task EndAsync(this Task task) =>
         await task.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
 
-    /// <summary>Runs all parts until one ends, and then ends the others. It throws the failure of that part, unless it was cancelled.</summary>
+    /// <summary>Runs all parts until one ends, and then ends the others. Without a cancellation it throws that part's failure.</summary>
     public static async Task UntilFirstEndAsync(IEnumerable<Func<CancellationToken, Task>> parts, CancellationToken cancel)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancel);

@@ -80,7 +80,9 @@ internal sealed class StartJobs(string directory)
         }
     }
 
-    /// <summary>Reports an automatic restart. Its job may be too short for any list, and its signal does not say that it is a start.</summary>
+    /// <summary>
+    /// Reports an automatic restart. Its job may be too short for any list, and its signal does not say that it is a start.
+    /// </summary>
     public void OnRestarted(string unit)
     {
         lock (_lock)

@@ -46,6 +46,7 @@ public sealed class ClusterUpgradeTests
         {
             await hosts[0].UntilAsync(EnableV3);
             await OnEachAsync(hosts, "systemctl restart fleet");
+            await Task.WhenAll(hosts.Select(host => host.UntilAsync("coreutil fleetctl list-machines")));
         }
 
         // A new unit that runs everywhere shows that the engine and every agent have done their work since the upgrade.

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Coreutil.Etcd.Rpc;
 using Google.Protobuf;
 

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Etcd.Server.V3;
