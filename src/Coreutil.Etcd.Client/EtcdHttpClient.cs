@@ -143,8 +143,7 @@ public sealed class EtcdHttpClient : IDisposable
     {
         using var message = MessageOf(endpoint, request);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        var patience = request.IsLongPoll || _options.EndpointTimeout == TimeSpan.Zero ? Timeout.InfiniteTimeSpan
-            : request.Patience > _options.EndpointTimeout ? request.Patience : _options.EndpointTimeout;
+        var patience = request.IsLongPoll ? Timeout.InfiniteTimeSpan : LimitOf(request.Patience);
         limit.CancelAfter(patience);
 
         using var reply = await _http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, limit.Token);
@@ -162,6 +161,30 @@ public sealed class EtcdHttpClient : IDisposable
             ? await ReadLongPollAsync(reply, endpoint, index, cancel)
             : await ReadAsync(reply, limit, patience);
         return begun with { Body = body };
+    }
+
+    /// <summary>Returns how long a request waits for an endpoint.</summary>
+    internal TimeSpan LimitOf(TimeSpan patience)
+    {
+        if (_options.EndpointTimeout == TimeSpan.Zero)
+        {
+            return Timeout.InfiniteTimeSpan;
+        }
+
+        return patience > _options.EndpointTimeout ? patience : _options.EndpointTimeout;
+    }
+
+    /// <summary>Sends a request over HTTP/2 to one endpoint, and returns its reply as soon as the headers have arrived.</summary>
+    internal async Task<HttpResponseMessage> SendHttp2Async(
+        ChosenEndpoint chosen, EtcdRequest request, HttpContent body, CancellationToken cancel)
+    {
+        var candidates = _candidates;
+        var endpoint = _options.Resolve(candidates[chosen.Number % candidates.Length]);
+        _options.OnRequest?.Invoke(request, endpoint);
+        using var message = MessageOf(endpoint, request);
+        (message.Version, message.VersionPolicy, message.Content) = (HttpVersion.Version20, HttpVersionPolicy.RequestVersionExact, body);
+        message.Headers.TryAddWithoutValidation("te", "trailers");
+        return await _http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, cancel);
     }
 
     /// <summary>Reads the body. The time limit applies to each part of it, because the listing of a large store has many megabytes.</summary>

@@ -18,8 +18,9 @@ public static class ClientConnections
         handler.ConnectCallback = async (context, cancel) =>
         {
             var plain = await open(context, cancel);
-            return context.InitialRequestMessage.RequestUri?.Scheme == Uri.UriSchemeHttps
-                ? await files.ConnectAsync(plain, context.DnsEndPoint.Host, cancel)
+            var request = context.InitialRequestMessage;
+            return request.RequestUri?.Scheme == Uri.UriSchemeHttps
+                ? await files.ConnectAsync(plain, context.DnsEndPoint.Host, cancel, isHttp2: request.Version.Major == 2)
                 : plain;
         };
     }

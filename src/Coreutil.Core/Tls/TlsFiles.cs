@@ -88,7 +88,7 @@ public sealed class TlsFiles
 
     /// <summary>Secures the client's side of a connection. Disposing the result also closes <paramref name="plain"/>.</summary>
     /// <exception cref="AuthenticationException">One side refused the other.</exception>
-    public async Task<SslStream> ConnectAsync(Stream plain, string host, CancellationToken cancel)
+    public async Task<SslStream> ConnectAsync(Stream plain, string host, CancellationToken cancel, bool isHttp2 = false)
     {
         var (own, authorities) = Current();
         var filter = _settings.Servers;
@@ -97,6 +97,7 @@ public sealed class TlsFiles
         var options = new SslClientAuthenticationOptions
         {
             TargetHost = host,
+            ApplicationProtocols = isHttp2 ? [SslApplicationProtocol.Http2] : null,
             ClientCertificateContext = own,
             CertificateChainPolicy = authorities.Policy(),
             RemoteCertificateValidationCallback = (_, shown, chain, errors) =>

@@ -6,7 +6,7 @@ namespace Coreutil.Etcd.Client.V3;
 
 /// <summary>
 /// Sends requests to the JSON gateway of etcd 3.4 and later. It logs in with the user of the client, and again when etcd has forgotten the token. No other class
-/// knows the transport.
+/// chooses the transport.
 /// </summary>
 public sealed class Gateway(EtcdHttpClient http)
 {
@@ -19,7 +19,12 @@ public sealed class Gateway(EtcdHttpClient http)
     /// <summary>Empty before the first login. etcd then asks for one if authentication is on.</summary>
     private string _token = "";
 
+    private GrpcShortcut? _grpc;
+
     internal RestoreDetector Restores { get; init; } = new();
+
+    /// <summary>Returns a gateway for a client with many requests, which uses <see cref="GrpcShortcut"/>.</summary>
+    public static Gateway WithGrpc(EtcdHttpClient http, TimeProvider time) => new(http) { _grpc = new(http, time) };
 
     /// <exception cref="EtcdUnavailableException">No server answers.</exception>
     public async Task<GatewayStore> FindStoreAsync(CancellationToken cancel)
@@ -72,9 +77,15 @@ public sealed class Gateway(EtcdHttpClient http)
     internal async Task<TransactionResult> TransactAsync(Transaction transaction, TimeSpan patience, CancellationToken cancel)
     {
         var before = Restores.Now;
-        using var answer = await SendAsync("/v3/kv/txn", transaction.Write, cancel, patience);
-        var result = Understand(answer.RootElement, GatewayJson.ReadTransaction);
-        Restores.OnAnswer(before, Understand(answer.RootElement, GatewayJson.ClusterId), result.Revision, transaction.IsLinearizable);
+        var result = _grpc is null ? null : await _grpc.TryTransactAsync(transaction, _token, patience, cancel);
+        if (result is null)
+        {
+            using var answer = await SendAsync("/v3/kv/txn", transaction.Write, cancel, patience);
+            result = Understand(answer.RootElement, GatewayJson.ReadTransaction);
+            _grpc?.OnGatewayAnswered();
+        }
+
+        Restores.OnAnswer(before, result.ClusterId, result.Revision, transaction.IsLinearizable);
         return result;
     }
 
@@ -100,7 +111,8 @@ public sealed class Gateway(EtcdHttpClient http)
     internal async Task<GatewayWatch> OpenWatchAsync(KeyRange range, ulong firstRevision, CancellationToken cancel)
     {
         string token = _token;
-        var watch = await TryOpenWatchAsync(range, firstRevision, token, cancel);
+        var watch = _grpc is null ? null : await _grpc.TryWatchAsync(range, firstRevision, token, _longestOpening, cancel);
+        watch ??= await TryOpenWatchAsync(range, firstRevision, token, cancel);
         if (http.HasUser && watch.Refusal is { } refusal && GatewayFailure.IsAboutToken(refusal))
         {
             await watch.DisposeAsync();
@@ -138,7 +150,8 @@ public sealed class Gateway(EtcdHttpClient http)
         limit.CancelAfter(_longestOpening);
         try
         {
-            return await GatewayWatch.OpenAsync(await http.OpenStreamAsync(request, limit.Token), limit.Token);
+            var answer = await http.OpenStreamAsync(request, limit.Token);
+            return await GatewayWatch.OpenAsync(answer, GatewayJson.TryTakeWatchMessage, limit.Token);
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {

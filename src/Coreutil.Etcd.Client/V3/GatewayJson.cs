@@ -37,21 +37,25 @@ internal static class GatewayJson
     public static TransactionResult ReadTransaction(JsonElement answer) => new(
         answer.TryGetProperty("succeeded"u8, out var held) && held.GetBoolean(),
         Number(answer.GetProperty("header"u8), "revision"),
-        [.. Elements(answer, "responses").Select(response => ReadResult(response.EnumerateObject().First().Value))]);
+        [.. Elements(answer, "responses").Select(response => ReadResult(response.EnumerateObject().First().Value))])
+    {
+        ClusterId = ClusterId(answer),
+    };
 
     public static string ClusterId(JsonElement answer) => Text(answer.GetProperty("header"u8), "cluster_id");
 
-    /// <summary>Reads an event of a watch.</summary>
-    public static KeyEvent ReadEvent(JsonElement happened)
+    /// <summary>Removes the first line of a watch from the input. Returns null if it has not arrived whole.</summary>
+    public static WatchMessage? TryTakeWatchMessage(ref ReadOnlySequence<byte> input)
     {
-        var node = ReadKey(happened.GetProperty("kv"u8));
-        var previous = happened.TryGetProperty("prev_kv"u8, out var before) ? ReadKey(before) : null;
-        return Text(happened, "type") == "DELETE"
-            ? new("delete", new() { Key = node.Key, ModifiedIndex = node.Modified, CreatedIndex = previous?.Created ?? 0 }, previous is null ? null : NodeOf(previous))
-            : new("set", NodeOf(node), previous is null ? null : NodeOf(previous));
-    }
+        if (input.PositionOf((byte)'\n') is not { } end)
+        {
+            return null;
+        }
 
-    public static KeyNode NodeOf(StoredKey key) => new() { Key = key.Key, Content = key.Value, ModifiedIndex = key.Modified, CreatedIndex = key.Created };
+        using var line = JsonDocument.Parse(input.Slice(0, end));
+        input = input.Slice(input.GetPosition(1, end));
+        return Gateway.Understand(line.RootElement, ReadWatchMessage);
+    }
 
     public static IEnumerable<JsonElement> Elements(JsonElement parent, string name) =>
         parent.TryGetProperty(name, out var array) && array.ValueKind == JsonValueKind.Array ? array.EnumerateArray() : Enumerable.Empty<JsonElement>();
@@ -63,6 +67,25 @@ internal static class GatewayJson
     public static ImmutableArray<string> Texts(JsonElement parent, string name) => [.. Elements(parent, name).Select(text => text.GetString() ?? "")];
 
     public static string Bytes(JsonElement parent, string name) => RawText.Decode(RawBytes(parent, name));
+
+    private static WatchMessage ReadWatchMessage(JsonElement answer)
+    {
+        if (!answer.TryGetProperty("result"u8, out var result))
+        {
+            string reason = answer.TryGetProperty("error"u8, out var error) ? $": {error}" : "";
+            throw new EtcdUnavailableException([$"etcd ended the watch{reason}"]);
+        }
+
+        bool isCanceled = result.TryGetProperty("canceled"u8, out var canceled) && canceled.GetBoolean();
+        return new(Number(result.GetProperty("header"u8), "revision"), ClusterId(result), [.. Elements(result, "events").Select(ReadEvent)])
+        {
+            CancelReason = isCanceled ? Text(result, "cancel_reason") : null,
+            Compacted = Number(result, "compact_revision"),
+        };
+    }
+
+    private static KeyEvent ReadEvent(JsonElement happened) => ReadKey(happened.GetProperty("kv"u8))
+        .ToEvent(happened.TryGetProperty("prev_kv"u8, out var before) ? ReadKey(before) : null, Text(happened, "type") == "DELETE");
 
     private static OperationResult ReadResult(JsonElement result) => new(
         [.. Elements(result, "kvs").Concat(Elements(result, "prev_kvs")).Concat(result.TryGetProperty("prev_kv"u8, out var replaced) ? [replaced] : []).Select(ReadKey)],

@@ -19,6 +19,7 @@ public sealed class GatewayKeys(Gateway gateway, TimeProvider time) : IKeysApi
     private const int Readers = 16;
     private const int MostAttempts = 100;
     private readonly Leases _leases = new(gateway, time);
+    private readonly BatchingSender _sender = new((transaction, cancel) => gateway.TransactAsync(transaction, TimeSpan.Zero, cancel), time);
 
     /// <summary>The number of directories at the top that this user may not read, because it has rights for a part of the tree only.</summary>
     private int _hiddenLevels;
@@ -52,7 +53,7 @@ public sealed class GatewayKeys(Gateway gateway, TimeProvider time) : IKeysApi
             ? throw new EtcdException(new(EtcdErrorCode.KeyNotFound, name, first.Revision))
             : new(new("get", new() { Key = name, IsDirectory = true, Nodes = leaf is null ? nodes : [ToNode(leaf), .. nodes] }), first.Revision);
 
-        KeyNode ToNode(StoredKey stored) => WithTtl(GatewayJson.NodeOf(stored), ttls.GetValueOrDefault(stored.Lease));
+        KeyNode ToNode(StoredKey stored) => WithTtl(stored.ToNode(), ttls.GetValueOrDefault(stored.Lease));
     }
 
     public async Task<KeyResponse> SetAsync(string key, string? value, SetOptions options, CancellationToken cancel)
@@ -130,9 +131,8 @@ public sealed class GatewayKeys(Gateway gateway, TimeProvider time) : IKeysApi
 
         var previous = removed.Results[0].Keys.FirstOrDefault();
         var node = new KeyNode { Key = name, IsDirectory = previous is null, ModifiedIndex = removed.Revision, CreatedIndex = previous?.Created ?? 0 };
-        return new(
-            new(conditions.Count > 0 ? "compareAndDelete" : "delete", node, previous is null ? new() { Key = name, IsDirectory = true } : GatewayJson.NodeOf(previous)),
-            removed.Revision);
+        var gone = previous?.ToNode() ?? new() { Key = name, IsDirectory = true };
+        return new(new(conditions.Count > 0 ? "compareAndDelete" : "delete", node, gone), removed.Revision);
     }
 
     public async IAsyncEnumerable<KeyEvents> WatchAsync(string key, bool isRecursive, ulong firstIndex, [EnumeratorCancellation] CancellationToken cancel)
@@ -248,7 +248,7 @@ public sealed class GatewayKeys(Gateway gateway, TimeProvider time) : IKeysApi
     {
         var previous = written.Results[0].Keys.FirstOrDefault();
         var node = new KeyNode { Key = name, Value = value ?? previous?.Value.ToString() ?? "", ModifiedIndex = written.Revision, CreatedIndex = previous?.Created ?? written.Revision };
-        return new(new(action, WithTtl(node, (long)(ttl?.TotalSeconds ?? 0)), previous is null ? null : GatewayJson.NodeOf(previous)), written.Revision);
+        return new(new(action, WithTtl(node, (long)(ttl?.TotalSeconds ?? 0)), previous?.ToNode()), written.Revision);
     }
 
     private KeyNode WithTtl(KeyNode node, long seconds) =>
@@ -271,7 +271,7 @@ public sealed class GatewayKeys(Gateway gateway, TimeProvider time) : IKeysApi
                 if (ttl is { Ticks: > 0 } lifetime)
                 {
                     // A new lease would stay for its whole time if the write were refused.
-                    if (!_leases.IsKnown(name, lifetime) && await gateway.TransactAsync(write, TimeSpan.Zero, cancel) is { HasHeld: false } refused)
+                    if (!_leases.IsKnown(name, lifetime) && await _sender.SendAsync(write, cancel) is { HasHeld: false } refused)
                     {
                         return refused;
                     }
@@ -279,7 +279,7 @@ public sealed class GatewayKeys(Gateway gateway, TimeProvider time) : IKeysApi
                     lease = await _leases.TakeAsync(name, lifetime, cancel);
                 }
 
-                var written = await gateway.TransactAsync(write with { Operations = [new Operation.Put(name, value, lease)] }, TimeSpan.Zero, cancel);
+                var written = await _sender.SendAsync(write with { Operations = [new Operation.Put(name, value, lease)] }, cancel);
                 _hiddenLevels = hidden;
                 return written;
             }
@@ -350,7 +350,9 @@ public sealed class GatewayKeys(Gateway gateway, TimeProvider time) : IKeysApi
     {
         try
         {
-            return await gateway.TransactAsync(transaction, patience, cancel);
+            return patience == default
+                ? await _sender.SendAsync(transaction, cancel)
+                : await gateway.TransactAsync(transaction, patience, cancel);
         }
         catch (EtcdApiException refused)
         {

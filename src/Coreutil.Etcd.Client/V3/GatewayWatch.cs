@@ -7,14 +7,28 @@ using Coreutil.Etcd.Api;
 
 namespace Coreutil.Etcd.Client.V3;
 
-/// <summary>An open watch of the gateway. Each line of the answer is a message. etcd never divides the events of one revision between two messages.</summary>
+/// <param name="Revision">The revision of the store.</param>
+internal sealed record WatchMessage(ulong Revision, string ClusterId, ImmutableArray<KeyEvent> Events)
+{
+    /// <summary>Null unless etcd has refused or ended the watch.</summary>
+    public string? CancelReason { get; init; }
+
+    /// <summary>The revision of the compaction that has ended the watch, or 0.</summary>
+    public ulong Compacted { get; init; }
+}
+
+/// <summary>Removes the first message from the input. Returns null if it has not arrived whole.</summary>
+internal delegate WatchMessage? WatchMessageReader(ref ReadOnlySequence<byte> input);
+
+/// <summary>An open watch, as JSON or over gRPC. etcd never divides the events of one revision between two messages.</summary>
 internal sealed class GatewayWatch : IAsyncDisposable
 {
     /// <summary>More than etcd sends: a thousand events with the largest usual values.</summary>
-    private const long LongestLine = 256 << 20;
-    private readonly PipeReader _lines;
+    private const long LongestMessage = 256 << 20;
+    private readonly PipeReader _input;
+    private readonly WatchMessageReader _tryTake;
 
-    private GatewayWatch(PipeReader lines) => _lines = lines;
+    private GatewayWatch(PipeReader input, WatchMessageReader tryTake) => (_input, _tryTake) = (input, tryTake);
 
     /// <summary>The revision of the store when the watch began.</summary>
     public ulong Begun { get; private set; }
@@ -33,14 +47,13 @@ internal sealed class GatewayWatch : IAsyncDisposable
         writer.WriteEndObject();
     });
 
-    public static async Task<GatewayWatch> OpenAsync(Stream answer, CancellationToken cancel)
+    public static async Task<GatewayWatch> OpenAsync(Stream answer, WatchMessageReader tryTake, CancellationToken cancel)
     {
-        var watch = new GatewayWatch(PipeReader.Create(answer, new(bufferSize: 64 * 1024)));
+        var watch = new GatewayWatch(PipeReader.Create(answer, new(bufferSize: 64 * 1024)), tryTake);
         try
         {
-            using var created = await watch.ReadLineAsync(cancel);
-            (watch.Begun, watch.Refusal) = Gateway.Understand(created.RootElement, ReadCreated);
-            watch.ClusterId = Gateway.Understand(ResultOf(created.RootElement), GatewayJson.ClusterId);
+            var created = await watch.ReadMessageAsync(cancel);
+            (watch.Begun, watch.ClusterId, watch.Refusal) = (created.Revision, created.ClusterId, created.CancelReason);
             return watch;
         }
         catch
@@ -53,59 +66,41 @@ internal sealed class GatewayWatch : IAsyncDisposable
     /// <summary>Returns the next events, in groups of the same revision.</summary>
     public async Task<ImmutableArray<ImmutableArray<KeyEvent>>> ReadAsync(CancellationToken cancel)
     {
-        using var line = await ReadLineAsync(cancel);
-        return Gateway.Understand(line.RootElement, ReadEvents);
-    }
-
-    public ValueTask DisposeAsync() => _lines.CompleteAsync();
-
-    private static bool IsCanceled(JsonElement result) => result.TryGetProperty("canceled"u8, out var canceled) && canceled.GetBoolean();
-
-    private static (ulong Begun, string? Refusal) ReadCreated(JsonElement answer)
-    {
-        var result = ResultOf(answer);
-        return (GatewayJson.Number(result.GetProperty("header"u8), "revision"), IsCanceled(result) ? GatewayJson.Text(result, "cancel_reason") : null);
-    }
-
-    private static ImmutableArray<ImmutableArray<KeyEvent>> ReadEvents(JsonElement answer)
-    {
-        var result = ResultOf(answer);
-        if (!IsCanceled(result))
+        var message = await ReadMessageAsync(cancel);
+        if (message.CancelReason is null)
         {
-            return [.. GatewayJson.Elements(result, "events").Select(GatewayJson.ReadEvent).GroupBy(happened => happened.Node.ModifiedIndex).Select(ImmutableArray.ToImmutableArray)];
+            return [.. message.Events.GroupBy(happened => happened.Node.ModifiedIndex).Select(ImmutableArray.ToImmutableArray)];
         }
 
-        throw GatewayJson.Number(result, "compact_revision") is > 0 and var compacted
-            ? new EtcdException(new(EtcdErrorCode.EventIndexCleared, "etcd has compacted its history", compacted))
-            : Ended($"etcd ended the watch: {GatewayJson.Text(result, "cancel_reason")}");
+        throw message.Compacted > 0
+            ? new EtcdException(new(EtcdErrorCode.EventIndexCleared, "etcd has compacted its history", message.Compacted))
+            : Ended($"etcd ended the watch: {message.CancelReason}");
     }
 
-    private static JsonElement ResultOf(JsonElement answer) => answer.TryGetProperty("result"u8, out var result)
-        ? result
-        : throw Ended(answer.TryGetProperty("error"u8, out var error) ? $"etcd ended the watch: {error}" : "etcd ended the watch");
+    public ValueTask DisposeAsync() => _input.CompleteAsync();
 
     private static EtcdUnavailableException Ended(string reason, Exception? inner = null) => new([reason], inner);
 
-    private async Task<JsonDocument> ReadLineAsync(CancellationToken cancel)
+    private async Task<WatchMessage> ReadMessageAsync(CancellationToken cancel)
     {
         try
         {
             for (; ; )
             {
-                var read = await _lines.ReadAsync(cancel);
-                if (read.Buffer.PositionOf((byte)'\n') is { } end)
+                var read = await _input.ReadAsync(cancel);
+                var rest = read.Buffer;
+                if (_tryTake(ref rest) is { } message)
                 {
-                    var line = JsonDocument.Parse(read.Buffer.Slice(0, end).ToArray());
-                    _lines.AdvanceTo(read.Buffer.GetPosition(1, end));
-                    return line;
+                    _input.AdvanceTo(rest.Start);
+                    return message;
                 }
 
-                if (read.IsCompleted || read.Buffer.Length > LongestLine)
+                if (read.IsCompleted || rest.Length > LongestMessage)
                 {
                     throw Ended(read.IsCompleted ? "unexpected EOF" : "etcd sent a message without an end");
                 }
 
-                _lines.AdvanceTo(read.Buffer.Start, read.Buffer.End);
+                _input.AdvanceTo(rest.Start, rest.End);
             }
         }
         catch (Exception broken) when (broken is IOException or HttpRequestException or JsonException)

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text.Json;
+using Coreutil.Core.Tasks;
 
 namespace Coreutil.Etcd.Client.V3;
 
@@ -14,10 +15,13 @@ internal sealed class Leases(Gateway gateway, TimeProvider time)
     private const int MostRemembered = 1000;
     private static readonly TimeSpan _shared = TimeSpan.FromHours(1);
     private readonly ConcurrentDictionary<(string Key, long Seconds), (long Id, long RenewedAt)> _leases = new();
+    private readonly Turns _sharing = new();
 
     /// <summary>Returns the lease for a write of a key.</summary>
     public async Task<long> TakeAsync(string key, TimeSpan ttl, CancellationToken cancel)
     {
+        // Writes of the same moment would otherwise each take a lease to share.
+        using var turn = ttl >= _shared ? await _sharing.TakeAsync(cancel) : null;
         var name = NameOf(key, ttl);
         long now = time.GetTimestamp();
         if (_leases.TryGetValue(name, out var known))

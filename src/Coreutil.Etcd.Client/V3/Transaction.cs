@@ -14,6 +14,8 @@ internal sealed record Transaction(ImmutableArray<Condition> Conditions, Immutab
     /// <summary>A member answers alone only if all operations allow it.</summary>
     public bool IsLinearizable => Operations.Concat(Otherwise).Any(operation => operation is not Operation.Read { IsLocal: true });
 
+    public bool IsWrite => Operations.Any(operation => operation is not Operation.Read);
+
     public static Transaction Of(params ReadOnlySpan<Operation> operations) => new([], [.. operations], []);
 
     public void Write(Utf8JsonWriter writer)
@@ -38,25 +40,37 @@ internal sealed record Transaction(ImmutableArray<Condition> Conditions, Immutab
 }
 
 /// <summary>A condition of a transaction. A condition of a range must hold for each key in it.</summary>
-internal sealed record Condition(KeyRange Range, string Target, string Result, Action<Utf8JsonWriter> WriteOperand)
+/// <param name="Value">The value that the key must have, or null.</param>
+/// <param name="Index">The revision of the key's last change, or null.</param>
+/// <param name="MustExist">Counts without a value and an index. False: no key may exist in the range.</param>
+internal sealed record Condition(KeyRange Range, string? Value = null, ulong? Index = null, bool MustExist = false)
 {
-    /// <summary>No key exists in the range. A missing key has the version 0.</summary>
-    public static Condition IsMissing(KeyRange range) => new(range, "VERSION", "EQUAL", writer => writer.WriteString("version"u8, "0"u8));
+    public static Condition IsMissing(KeyRange range) => new(range);
 
-    public static Condition Exists(string key) => new(KeyRange.Only(key), "VERSION", "GREATER", writer => writer.WriteString("version"u8, "0"u8));
+    public static Condition Exists(string key) => new(KeyRange.Only(key), MustExist: true);
 
-    public static Condition HasIndex(string key, ulong index) =>
-        new(KeyRange.Only(key), "MOD", "EQUAL", writer => writer.WriteString("mod_revision"u8, index.ToString(CultureInfo.InvariantCulture)));
+    public static Condition HasIndex(string key, ulong index) => new(KeyRange.Only(key), Index: index);
 
-    public static Condition HasValue(string key, string value) =>
-        new(KeyRange.Only(key), "VALUE", "EQUAL", writer => writer.WriteBase64String("value"u8, RawText.Encode(value)));
+    public static Condition HasValue(string key, string value) => new(KeyRange.Only(key), value);
 
     public void Write(Utf8JsonWriter writer)
     {
         GatewayJson.WriteRange(writer, Range);
-        writer.WriteString("target"u8, Target);
-        writer.WriteString("result"u8, Result);
-        WriteOperand(writer);
+        writer.WriteString("target"u8, this switch { { Value: not null } => "VALUE", { Index: not null } => "MOD", _ => "VERSION" });
+        writer.WriteString("result"u8, MustExist ? "GREATER" : "EQUAL");
+        if (Value is { } value)
+        {
+            writer.WriteBase64String("value"u8, RawText.Encode(value));
+        }
+        else if (Index is { } index)
+        {
+            writer.WriteString("mod_revision"u8, index.ToString(CultureInfo.InvariantCulture));
+        }
+        else
+        {
+            // A missing key has the version 0.
+            writer.WriteString("version"u8, "0"u8);
+        }
     }
 }
 
@@ -66,6 +80,9 @@ internal abstract record Operation
     private Operation()
     {
     }
+
+    /// <summary>The keys that it reads or writes.</summary>
+    public abstract KeyRange Keys { get; }
 
     public abstract void Write(Utf8JsonWriter writer);
 
@@ -77,6 +94,8 @@ internal abstract record Operation
     {
         /// <summary>Begins at the end of the range.</summary>
         public bool IsBackward { get; init; }
+
+        public override KeyRange Keys => Range;
 
         public override void Write(Utf8JsonWriter writer)
         {
@@ -95,10 +114,12 @@ internal abstract record Operation
     /// <param name="Lease">The key expires with this lease. 0 means never.</param>
     public sealed record Put(string Key, string? Value, long Lease) : Operation
     {
+        public override KeyRange Keys => KeyRange.Only(Key);
+
         public override void Write(Utf8JsonWriter writer)
         {
             writer.WriteStartObject("requestPut"u8);
-            GatewayJson.WriteRange(writer, KeyRange.Only(Key));
+            GatewayJson.WriteRange(writer, Keys);
             if (Value is { } value)
             {
                 writer.WriteBase64String("value"u8, RawText.Encode(value));
@@ -116,6 +137,8 @@ internal abstract record Operation
 
     public sealed record Delete(KeyRange Range) : Operation
     {
+        public override KeyRange Keys => Range;
+
         public override void Write(Utf8JsonWriter writer)
         {
             writer.WriteStartObject("requestDeleteRange"u8);
@@ -128,7 +151,10 @@ internal abstract record Operation
 
 /// <param name="HasHeld">The conditions held, and the operations were carried out.</param>
 /// <param name="Revision">The revision of the store after the transaction.</param>
-internal sealed record TransactionResult(bool HasHeld, ulong Revision, ImmutableArray<OperationResult> Results);
+internal sealed record TransactionResult(bool HasHeld, ulong Revision, ImmutableArray<OperationResult> Results)
+{
+    public string ClusterId { get; init; } = "";
+}
 
 /// <param name="Keys">The keys that were read, replaced or removed.</param>
 /// <param name="Removed">The number of removed keys.</param>

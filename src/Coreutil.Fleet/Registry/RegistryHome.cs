@@ -22,7 +22,7 @@ public sealed class RegistryHome(EtcdHttpClient http, RegistryKeys paths, ApiVer
 
     private async Task<IKeysApi> FindAsync(bool isMember, CancellationToken cancel)
     {
-        var gateway = new Gateway(http);
+        var gateway = Gateway.WithGrpc(http, time);
         var store = await gateway.FindStoreAsync(cancel);
         if (store == GatewayStore.None && wanted == ApiVersion.V3)
         {

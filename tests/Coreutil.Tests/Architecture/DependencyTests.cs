@@ -12,7 +12,7 @@ public sealed class DependencyTests
     [InlineData("Coreutil.Etcd.Api", "")]
     [InlineData("Coreutil.Etcd.Rpc", "")]
     [InlineData("Coreutil.Yaml", "")]
-    [InlineData("Coreutil.Etcd.Client", "Coreutil.Core Coreutil.Etcd.Api")]
+    [InlineData("Coreutil.Etcd.Client", "Coreutil.Core Coreutil.Etcd.Api Coreutil.Etcd.Rpc")]
     [InlineData("Coreutil.Etcd.Server", "Coreutil.Core Coreutil.Etcd.Api Coreutil.Etcd.Rpc Coreutil.Raft")]
     [InlineData("Coreutil.Units", "Coreutil.Core")]
     [InlineData("Coreutil.Supervisor", "Coreutil.Core Coreutil.Units")]

@@ -1,6 +1,7 @@
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Client.Detection;
+using Coreutil.Etcd.Client.V3;
 using Coreutil.Etcd.Server;
 using Coreutil.Tests.Etcd.Server;
 using Coreutil.Tests.Shared;
@@ -25,10 +26,12 @@ public abstract class KeysContract : IAsyncLifetime
 
     private protected abstract ValueTask StopAsync();
 
+    private protected virtual IKeysApi KeysOf(EtcdHttpClient http) => ApiDetection.KeysOf(http, ApiVersion.Auto, TimeProvider.System);
+
     public async ValueTask InitializeAsync()
     {
         _http = await StartAsync();
-        _keys = ApiDetection.KeysOf(_http, ApiVersion.Auto, TimeProvider.System);
+        _keys = KeysOf(_http);
     }
 
     public async ValueTask DisposeAsync()
@@ -241,6 +244,21 @@ public abstract class RealEtcdKeysContract(EtcdVersion version, ApiVersion api) 
 
     private protected override ValueTask StopAsync() => _etcd?.DisposeAsync() ?? ValueTask.CompletedTask;
 }
+
+/// <summary>The keys as fleet uses them: over gRPC after the first request.</summary>
+public abstract class GrpcKeysContract(EtcdVersion version) : RealEtcdKeysContract(version, ApiVersion.V3)
+{
+    private protected override IKeysApi KeysOf(EtcdHttpClient http) => new DeferredKeys(async cancel =>
+    {
+        var keys = new GatewayKeys(Gateway.WithGrpc(http, TimeProvider.System), TimeProvider.System);
+        await keys.GetAsync("/", new(), cancel);
+        return keys;
+    });
+}
+
+public sealed class Etcd34GrpcKeysTests() : GrpcKeysContract(EtcdVersion.V34);
+
+public sealed class Etcd35GrpcKeysTests() : GrpcKeysContract(EtcdVersion.V35);
 
 public sealed class Etcd34V2KeysTests() : RealEtcdKeysContract(EtcdVersion.V34, ApiVersion.V2);
 

@@ -23,6 +23,7 @@ public sealed class ClientCertificateTests : IDisposable
         await using var etcd = await StartAsync(version, files);
         await SucceedsAsync($"{Etcdctl(etcd, files)} user add root:pw");
         await SucceedsAsync($"{Etcdctl(etcd, files)} auth enable");
+        string lastPath = "";
         using var http = new EtcdHttpClient(new()
         {
             Endpoints = [etcd.Url],
@@ -32,6 +33,7 @@ public sealed class ClientCertificateTests : IDisposable
             CaFile = files["ca.pem"],
             CertFile = files["client.pem"],
             KeyFile = files["client.key"],
+            OnRequest = (request, _) => lastPath = request.PathAndQuery,
         });
 
         await SucceedsAsync($"{Etcdctl(etcd, files)} -u root:pw set /k value");
@@ -40,7 +42,9 @@ public sealed class ClientCertificateTests : IDisposable
         Assert.Equal("value", await RenderAsync(etcd, files, "etcdv3"));
         var registry = new RegistryHome(http, new("/_coreos.com/fleet/"), ApiVersion.Auto, TimeProvider.System).Keys(isMember: true);
         var read = await registry.GetAsync("/k", new(), Cancel);
-        Assert.Equal("value", read.Node.Value);
+        Assert.Equal(("value", "/etcdserverpb.KV/Txn"), (read.Node.Value, lastPath));
+        await registry.WatchAsync("/k", isRecursive: false, read.Node.ModifiedIndex, Cancel).FirstAsync(Cancel);
+        Assert.Equal("/etcdserverpb.Watch/Watch", lastPath);
 
         // This watch is the first request of its gateway, so it has no token yet.
         var watch = new GatewayKeys(new(http), TimeProvider.System).WatchAsync("/k", isRecursive: false, read.Node.ModifiedIndex, Cancel);

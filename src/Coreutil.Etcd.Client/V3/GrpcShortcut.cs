@@ -1,0 +1,110 @@
+using System.Buffers;
+using Coreutil.Etcd.Rpc;
+using Google.Protobuf;
+
+namespace Coreutil.Etcd.Client.V3;
+
+/// <summary>
+/// Sends transactions and watches over gRPC while that works, because etcd spends most of the time of a request to its gateway on JSON.
+/// <para>
+/// Whatever does not succeed here is repeated through the gateway, which therefore remains the only place that logs in, explains a refusal
+/// and tries other endpoints. After a failure of the connection the shortcut rests. The endpoint may be a proxy without HTTP/2, and the
+/// one connection of HTTP/2 can stay dead long after the network is back.
+/// </para>
+/// </summary>
+internal sealed class GrpcShortcut(EtcdHttpClient http, TimeProvider time)
+{
+    private const string Status = "grpc-status";
+
+    /// <summary>An unused connection is closed within this time.</summary>
+    private static readonly TimeSpan _rest = TimeSpan.FromMinutes(2);
+
+    private long _restsUntil = long.MaxValue;
+
+    /// <summary>
+    /// The shortcut begins after a success of the gateway, because the other requests need that too. gRPC would also accept the common name
+    /// of a certificate as a user, which the gateway refuses.
+    /// </summary>
+    public void OnGatewayAnswered() => Interlocked.CompareExchange(ref _restsUntil, long.MinValue, long.MaxValue);
+
+    /// <summary>Returns null if the gateway must answer.</summary>
+    public Task<TransactionResult?> TryTransactAsync(Transaction transaction, string token, TimeSpan patience, CancellationToken cancel)
+    {
+        return TryAsync(http.LimitOf(patience), CallAsync, cancel);
+
+        async Task<TransactionResult?> CallAsync(ChosenEndpoint endpoint, CancellationToken limit)
+        {
+            var request = new EtcdRequest(HttpMethod.Post, "/etcdserverpb.KV/Txn") { Authorization = token };
+            using var reply = await http.SendHttp2Async(endpoint, request, BodyOf(GrpcMessages.RequestOf(transaction)), limit);
+            var body = new ReadOnlySequence<byte>(await reply.Content.ReadAsByteArrayAsync(limit));
+            if (!reply.TrailingHeaders.TryGetValues(Status, out var status) && !reply.Headers.TryGetValues(Status, out status))
+            {
+                throw new IOException("the answer is not from gRPC");
+            }
+
+            return status.First() == "0" && GrpcMessages.TryTake(ref body, TxnResponse.Parser) is { Header: not null } answer
+                ? GrpcMessages.ResultOf(answer)
+                : null;
+        }
+    }
+
+    /// <summary>Returns null if the gateway must answer. Otherwise the server has created the watch.</summary>
+    public Task<GatewayWatch?> TryWatchAsync(KeyRange range, ulong firstRevision, string token, TimeSpan atMost, CancellationToken cancel)
+    {
+        return TryAsync(atMost, OpenAsync, cancel);
+
+        async Task<GatewayWatch?> OpenAsync(ChosenEndpoint endpoint, CancellationToken limit)
+        {
+            var request = new EtcdRequest(HttpMethod.Post, "/etcdserverpb.Watch/Watch", IsLongPoll: true) { Authorization = token };
+
+            // Without this header, a member that is cut off from the others would keep the watch open and send nothing.
+            var body = BodyOf(GrpcMessages.WatchOf(range, firstRevision));
+            body.Headers.Add("hasleader", "true");
+            var reply = await http.SendHttp2Async(endpoint, request, body, limit);
+            var watch = await GatewayWatch.OpenAsync(await reply.Content.ReadAsStreamAsync(limit), GrpcMessages.TryTakeWatchMessage, limit);
+            if (watch.Refusal is null)
+            {
+                return watch;
+            }
+
+            await watch.DisposeAsync();
+            return null;
+        }
+    }
+
+    private static ReadOnlyMemoryContent BodyOf(IMessage message)
+    {
+        int size = message.CalculateSize();
+        var frame = new ArrayBufferWriter<byte>(GrpcFrame.HeaderSize + size);
+        GrpcFrame.Write(frame, message, size);
+        return new(frame.WrittenMemory) { Headers = { ContentType = new(GrpcFrame.ContentType) } };
+    }
+
+    private async Task<T?> TryAsync<T>(TimeSpan atMost, Func<ChosenEndpoint, CancellationToken, Task<T?>> call, CancellationToken cancel)
+        where T : class
+    {
+        if (time.GetTimestamp() < Volatile.Read(ref _restsUntil))
+        {
+            return null;
+        }
+
+        var endpoint = http.Choice.Current;
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        limit.CancelAfter(atMost);
+        try
+        {
+            return await call(endpoint, limit.Token);
+        }
+        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
+        {
+            http.Choice.Leave(endpoint.Number);
+        }
+        catch (Exception failure) when (failure is HttpRequestException or IOException or EtcdUnavailableException)
+        {
+            // The gateway shows whether the endpoint is down.
+        }
+
+        Volatile.Write(ref _restsUntil, time.GetTimestamp() + (long)(_rest.TotalSeconds * time.TimestampFrequency));
+        return null;
+    }
+}

@@ -1,0 +1,55 @@
+using System.Collections.Immutable;
+
+namespace Coreutil.Etcd.Client.V3;
+
+/// <summary>
+/// Transactions that etcd can carry out as one, with all their conditions and all their operations. That has the same result as one after
+/// the other, because none of them writes a key that another one tests, reads or writes.
+/// <para>
+/// Nested transactions could fail singly, but etcd 3.4 and 3.5 do not count their puts for the quota, and treat their reads as writes.
+/// </para>
+/// </summary>
+internal sealed class TransactionBatch(bool isWrite)
+{
+    /// <summary>The default of etcd's --max-txn-ops, which limits the conditions too.</summary>
+    private const int MostOperations = 128;
+
+    /// <summary>With this limit a batch stays below the default of etcd's --max-request-bytes.</summary>
+    private const int LongestValue = 2048;
+
+    // Most conditions are about the directories above a key, so the transactions share them.
+    private readonly HashSet<Condition> _conditions = [];
+    private readonly List<Operation> _operations = [];
+
+    public Transaction Merged => new([.. _conditions], [.. _operations], []);
+
+    /// <summary>A local read stays alone, because a member answers it also without a leader.</summary>
+    public static bool CanTake(Transaction transaction) =>
+        transaction.IsLinearizable && !transaction.Operations.Any(operation => operation is Operation.Put { Value.Length: > LongestValue });
+
+    /// <summary>Returns the place of the transaction's first operation in the batch, or null if it does not fit.</summary>
+    public int? TryAdd(Transaction transaction)
+    {
+        int conditions = _conditions.Count + transaction.Conditions.Count(condition => !_conditions.Contains(condition));
+        if (transaction.IsWrite != isWrite || Math.Max(conditions, _operations.Count + transaction.Operations.Length) > MostOperations)
+        {
+            return null;
+        }
+
+        if (Writes(_operations, transaction.Operations, transaction.Conditions) || Writes(transaction.Operations, _operations, _conditions))
+        {
+            return null;
+        }
+
+        _conditions.UnionWith(transaction.Conditions);
+        _operations.AddRange(transaction.Operations);
+        return _operations.Count - transaction.Operations.Length;
+    }
+
+    /// <summary>True if one of the operations writes a key that the others or the conditions use.</summary>
+    private static bool Writes(IEnumerable<Operation> operations, IEnumerable<Operation> others, IEnumerable<Condition> conditions)
+    {
+        ImmutableArray<KeyRange> used = [.. others.Select(other => other.Keys), .. conditions.Select(condition => condition.Range)];
+        return operations.Any(operation => operation is not Operation.Read && used.Any(operation.Keys.Overlaps));
+    }
+}
