@@ -224,6 +224,12 @@ public sealed class AgentLoop(
         await RunAllAsync(stopsByDelay[false], skipped, cancel);
         if (tasks.OfType<AgentTask.Start>().Any())
         {
+            if (tasks.OfType<AgentTask.Load>().Count() > 1)
+            {
+                // Each start would otherwise publish the first state of its unit, and they would do that in turns.
+                await publisher.PublishAsync(cancel);
+            }
+
             skipped.UnionWith(stops.FindHeld(stopping));
             skipped.UnionWith(AgentTasks.FindEarly(orders.Units, units.Current));
             await RunAllAsync(tasks.OfType<AgentTask.Start>(), skipped, cancel);

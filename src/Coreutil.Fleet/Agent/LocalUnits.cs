@@ -44,7 +44,8 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
                 unit => unit.Key,
                 unit => Recall(unit.Key, LoadedText.SourceOf(unit.Value), states.GetValueOrDefault(unit.Key, UnitState.NotFound)),
                 StringComparer.Ordinal);
-            Volatile.Write(ref _units, units);
+            bool isSame = units.Count == known.Count && units.All(unit => ReferenceEquals(unit.Value, known.GetValueOrDefault(unit.Key)));
+            Volatile.Write(ref _units, isSame ? known : units);
 
             // No unit waits for one that has been started, whichever process has started it.
             ChangeInterruptions(units.Keys, waitsFor => waitsFor?.RemoveAll(IsStarted));

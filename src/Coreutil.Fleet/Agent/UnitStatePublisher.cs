@@ -16,9 +16,11 @@ public sealed class UnitStatePublisher(
     IRegistry registry, AssignmentWatch watch, IUnitManager manager, LocalUnits units, MachineContainers containers, UnitHealth health,
     UnitRuns runs, UnitRepairs repairs, string machineId, TimeSpan agentTtl, TimeProvider time, ILogger log)
 {
+    private const int Writers = 16;
     private static readonly TimeSpan _longestPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _patrol = TimeSpan.FromSeconds(10);
     private readonly Turns _turns = new();
-    private readonly Dictionary<string, Published> _published = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, Published> _published = new(StringComparer.Ordinal);
 
     // The time of the last launch key by unit. Frequent state changes must not delay the next refresh.
     private readonly ConcurrentDictionary<string, (long Stamp, RegistryLayout Layout)> _beats = new(StringComparer.Ordinal);
@@ -28,28 +30,31 @@ public sealed class UnitStatePublisher(
     private readonly HashSet<string> _withdrawn = new(StringComparer.Ordinal);
 
     // For each unit that was started here: whether it was in trouble when it was last seen before a stop.
-    private readonly Dictionary<string, (bool IsGlobal, bool HadTrouble)> _runs = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, (bool IsGlobal, bool HadTrouble)> _runs = new(StringComparer.Ordinal);
     private string? _lastFailure;
+
+    // The units of the last complete publication, if only the unit manager can change their states.
+    private volatile ImmutableSortedDictionary<string, LocalUnit>? _calmUnits;
 
     /// <summary>Null if no fence is configured.</summary>
     public FencePromise? Promise { get; init; }
 
     public async Task RunAsync(CancellationToken cancel)
     {
-        for (; ; )
+        var changed = WaitForManagerAsync(cancel);
+        for (bool isDue = false; ;)
         {
-            try
+            await Waiting.AnyAsync(time, _longestPause, cancel, changed);
+            if (changed.IsCompleted)
             {
-                await manager.WaitForChangeAsync(_longestPause, cancel);
-            }
-            catch (Exception failure) when (ExpectedFailure.Is(failure))
-            {
-                TellFailure(failure.Message);
-                await Task.Delay(_longestPause, time, cancel);
+                // The next wait begins before the states are read, so that no change falls between the two.
+                await changed;
+                (changed, isDue) = (WaitForManagerAsync(cancel), true);
             }
 
-            if (watch.IsLive)
+            if (watch.IsLive && (isDue || !IsCalm))
             {
+                isDue = false;
                 await PublishAsync(cancel);
             }
         }
@@ -63,27 +68,20 @@ public sealed class UnitStatePublisher(
         {
             var layout = watch.Layout;
             var current = units.Current;
+            _calmUnits = null;
             await PublishAsync(current, layout, cancel);
 
-            foreach (string gone in _published.Keys.Concat(_withdrawn).Where(name => !current.ContainsKey(name)).ToHashSet(StringComparer.Ordinal))
+            string[] gone = [.. _published.Keys.Union(_withdrawn).Where(name => !current.ContainsKey(name)).Order(StringComparer.Ordinal)];
+            foreach (string name in gone)
             {
-                await health.ForgetAsync(gone, cancel);
-                repairs.Forget(gone);
-                if (_runs.TryGetValue(gone, out var run))
-                {
-                    // All machines of a global unit write this one key. The ones with trouble take precedence.
-                    await registry.NoteDepartureAsync(gone, new(machineId, run.HadTrouble), run.HadTrouble || !run.IsGlobal, cancel);
-                    _runs.Remove(gone);
-                }
-
-                await registry.RemoveStateAsync(gone, machineId, layout, cancel);
-                _published.Remove(gone);
-                _beats.TryRemove(gone, out _);
-                _cleared.TryRemove(gone, out _);
+                await health.ForgetAsync(name, cancel);
+                repairs.Forget(name);
             }
 
+            await Waiting.EachAsync(gone, Writers, name => RemoveAsync(name, layout, cancel));
             _withdrawn.Clear();
             _lastFailure = null;
+            _calmUnits = layout == RegistryLayout.Native && current.Values.All(unit => unit.IsPlain) ? current : null;
         }
         catch (Exception failure) when (ExpectedFailure.Is(failure))
         {
@@ -127,6 +125,7 @@ public sealed class UnitStatePublisher(
     {
         using var turn = await _turns.TakeAsync(cancel);
         _withdrawn.Add(name);
+        _calmUnits = null;
     }
 
     /// <summary>Forgets what was published. It must be published again after the store has forgotten this machine.</summary>
@@ -135,42 +134,98 @@ public sealed class UnitStatePublisher(
         using var turn = await _turns.TakeAsync(cancel);
         _published.Clear();
         _beats.Clear();
+        _calmUnits = null;
+    }
+
+    /// <summary>True if a look at the units would show nothing new. In upstream's layout the states expire too soon for that.</summary>
+    private bool IsCalm => _calmUnits == units.Current && watch.Layout == RegistryLayout.Native;
+
+    private async Task WaitForManagerAsync(CancellationToken cancel)
+    {
+        try
+        {
+            await manager.WaitForChangeAsync(_patrol, cancel);
+        }
+        catch (Exception failure) when (ExpectedFailure.Is(failure))
+        {
+            TellFailure(failure.Message);
+            await Task.Delay(_longestPause, time, cancel);
+        }
     }
 
     private async Task PublishAsync(IReadOnlyCollection<KeyValuePair<string, LocalUnit>> current, RegistryLayout layout, CancellationToken cancel)
     {
         var states = await manager.ReadStatesAsync([.. current.Select(unit => unit.Key)], cancel);
         var running = containers.Follow([.. units.Current.Values.Select(unit => unit.Container).OfType<ContainerReference>()]);
-        foreach (var (name, unit) in current)
+
+        // The units are observed one after the other, but their writes overlap. The store then syncs them together.
+        var writes = new Queue<Task>();
+        try
         {
-            // The state was read after the unit. If the agent has started or stopped the unit since, the two may not belong together.
-            if (!ReferenceEquals(units.Current.GetValueOrDefault(name), unit))
+            foreach (var (name, unit) in current)
             {
-                continue;
+                if (writes.Count == Writers)
+                {
+                    await writes.Dequeue();
+                }
+
+                // The state was read after the unit. If the agent has started or stopped the unit since, the two may not belong together.
+                if (ReferenceEquals(units.Current.GetValueOrDefault(name), unit))
+                {
+                    var container = unit.Container is { } reference ? running.GetValueOrDefault(reference) : null;
+                    var state = await ObserveAsync(name, unit, states.GetValueOrDefault(name, UnitState.NotFound), container, cancel);
+                    writes.Enqueue(PublishUnitAsync(new(state, HasLaunchKey(name, unit), layout), cancel));
+                }
             }
-
-            var read = states.GetValueOrDefault(name, UnitState.NotFound);
-            var state = new PublishedState(name, machineId, read with { LastStart = default }, unit.Hash)
-            {
-                Container = unit.Container is { } container ? running.GetValueOrDefault(container) : null,
-                Start = unit.IsStarted && read.Activity.IsDown() ? read.LastStart : null,
-            };
-            string? trouble = await health.ObserveAsync(unit, state, cancel);
-            if (unit.IsWaiting && !read.Activity.IsUp())
-            {
-                trouble = $"waits for the start of {string.Join(" and ", unit.Interruption!.WaitsFor)}, which it needs";
-            }
-
-            state = repairs.Observe(unit, state with { Trouble = trouble });
-            await runs.ObserveAsync(name, unit, cancel);
-            NoteRun(unit, state);
-
-            // A unit that was only stopped with another one stays launched, as in upstream fleet.
-            bool isLaunched = unit.IsStarted || (unit.IsWaiting && !_cleared.ContainsKey(name));
-
-            // No client needs to know where a global unit was launched, and all machines would write the same key.
-            await PublishUnitAsync(new(state, isLaunched && !unit.IsGlobal, layout), cancel);
         }
+        finally
+        {
+            await Task.WhenAll(writes);
+        }
+    }
+
+    private async Task<PublishedState> ObserveAsync(
+        string name, LocalUnit unit, UnitState read, Container? container, CancellationToken cancel)
+    {
+        var state = new PublishedState(name, machineId, read with { LastStart = default }, unit.Hash)
+        {
+            Container = container,
+            Start = unit.IsStarted && read.Activity.IsDown() ? read.LastStart : null,
+        };
+        string? trouble = await health.ObserveAsync(unit, state, cancel);
+        if (unit.IsWaiting && !read.Activity.IsUp())
+        {
+            trouble = $"waits for the start of {string.Join(" and ", unit.Interruption!.WaitsFor)}, which it needs";
+        }
+
+        state = repairs.Observe(unit, state with { Trouble = trouble });
+        await runs.ObserveAsync(name, unit, cancel);
+        NoteRun(unit, state);
+        return state;
+    }
+
+    private bool HasLaunchKey(string name, LocalUnit unit)
+    {
+        // A unit that was only stopped with another one stays launched, as in upstream fleet.
+        bool isLaunched = unit.IsStarted || (unit.IsWaiting && !_cleared.ContainsKey(name));
+
+        // No client needs to know where a global unit was launched, and all machines would write the same key.
+        return isLaunched && !unit.IsGlobal;
+    }
+
+    private async Task RemoveAsync(string name, RegistryLayout layout, CancellationToken cancel)
+    {
+        if (_runs.TryGetValue(name, out var run))
+        {
+            // All machines of a global unit write this one key. The ones with trouble take precedence.
+            await registry.NoteDepartureAsync(name, new(machineId, run.HadTrouble), run.HadTrouble || !run.IsGlobal, cancel);
+            _runs.TryRemove(name, out _);
+        }
+
+        await registry.RemoveStateAsync(name, machineId, layout, cancel);
+        _published.TryRemove(name, out _);
+        _beats.TryRemove(name, out _);
+        _cleared.TryRemove(name, out _);
     }
 
     private void NoteRun(LocalUnit unit, PublishedState state)

@@ -47,6 +47,26 @@ public sealed class UnitStatePublisherTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_plain_unit_is_read_when_its_manager_reports_a_change_and_otherwise_rarely()
+    {
+        int reads = 0;
+        _machine.Manager.OnReadingStates = () => Interlocked.Increment(ref reads);
+        _machine.FollowEngine(RegistryLayout.Native);
+        await _machine.Registry.WriteAssignmentAsync(FakeMachine.Id, new(IsStandby: false, []), CancellationToken.None);
+        await UntilOrdersAsync<Orders.Assigned>();
+        _machine.Run(_machine.Publisher.RunAsync);
+        for (int second = 0; second < 30; second++)
+        {
+            await PassAsync(_second);
+        }
+
+        Assert.InRange(reads, 2, 6);
+        await _machine.Time.UntilAwaitedAsync(_second);
+        _machine.Manager.Become(Unit, "failed", "failed");
+        await Eventually.IsTrueAsync(() => State!.Contains("failed", StringComparison.Ordinal), "the change is not published");
+    }
+
+    [Fact]
     public async Task Frequent_changes_of_the_state_do_not_let_the_launched_key_expire()
     {
         _machine.FollowEngine(RegistryLayout.Original);
