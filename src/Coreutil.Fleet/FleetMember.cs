@@ -9,6 +9,7 @@ using Coreutil.Fleet.Health;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
 using Coreutil.Fleet.Settings;
 using Coreutil.Fleet.Supplies;
 using Coreutil.Units;
@@ -52,6 +53,8 @@ internal sealed record MemberGround(IKeysApi Keys, IUnitManager Manager, Machine
     /// <summary>Answers a <c>Check=</c> with its failure or null. Null: request the URL.</summary>
     public Func<Uri, string?>? Check { get; init; }
 
+    public IPassWitness? Witness { get; init; }
+
     /// <inheritdoc cref="UnitSupplies.Fetch"/>
     public Func<IEnumerable<FetchItem>, CancellationToken, Task>? Fetch { get; init; }
 }
@@ -90,6 +93,7 @@ internal sealed class FleetMember
             AgentTtl = config.AgentTtl,
             CanLead = !config.DisableEngine,
             Random = ground.Random,
+            Witness = ground.Witness,
         };
         Lease = new(ground.Keys, paths, _id, EngineLoop.ProtocolVersion, engine.LeaseTtl);
         var known = new KnownRegistry(Path.Combine(config.StateDirectory, "registry"));

@@ -23,17 +23,18 @@ internal sealed class OperationRunner(IRegistry registry, TimeProvider time, ILo
 
     /// <summary>Returns the index of the write that the next call's state must contain, or 0.</summary>
     /// <param name="sight">Changes when this engine may have missed events. All waiting times then begin again.</param>
-    public async Task<ulong> RunAsync(ClusterState state, object sight, CancellationToken cancel)
+    public async Task<ulong> RunAsync(ClusterState state, RegistryIndex index, object sight, CancellationToken cancel)
     {
         var (next, held) = Drains.Next(state);
         IsBusy = state.Deployment is not null || state.Move is not null || !state.Restarts.IsEmpty || !held.IsEmpty;
-        Job[] failing = [.. state.Jobs.Values.Where(job => Repairs.KeepsFailing(state, job))];
+        var troubled = index.Troubled.Select(state.Jobs.GetValueOrDefault).OfType<Job>();
+        Job[] failing = [.. troubled.Where(job => Repairs.KeepsFailing(state, job))];
         _steadiness.BeginPass(sight);
 
         // All decisions come before the first write, so that each waiting time is measured in each pass.
         Func<Task<ulong>>?[] writes =
         [
-            Surge.RemoveLeftover(state) is { } leftover ? () => ChangeExtraAsync(leftover, cancel) : null,
+            Surge.RemoveLeftover(state, index.Extras) is { } leftover ? () => ChangeExtraAsync(leftover, cancel) : null,
             state.Deployment is { } deployment ? Deploy(deployment, state, cancel) : null,
             state.Move is { } move ? ContinueMove(move, state, cancel) : null,
             .. state.Restarts.Select(restart => ContinueRestart(restart, state, cancel)),
@@ -43,9 +44,9 @@ internal sealed class OperationRunner(IRegistry registry, TimeProvider time, ILo
         ];
         foreach (var write in writes.OfType<Func<Task<ulong>>>())
         {
-            if (await write() is > 0 and var index)
+            if (await write() is > 0 and var written)
             {
-                return index;
+                return written;
             }
         }
 

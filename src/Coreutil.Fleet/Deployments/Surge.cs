@@ -25,8 +25,8 @@ internal sealed class Surge(Deployment deployment, ClusterState state)
         deployment.Plan.Surge is null ? [] : [.. state.Jobs.Values.Where(job => job.Requirements.ExtraOf == deployment.Number)];
 
     /// <summary>Returns the removal of an extra instance that a halted or damaged deployment has left, or null.</summary>
-    public static RolloutAction.ChangeExtra? RemoveLeftover(ClusterState state) =>
-        Remove(state.Jobs.Values.FirstOrDefault(job => job.IsExtra && job.Requirements.ExtraOf != state.Deployment?.Number));
+    public static RolloutAction.ChangeExtra? RemoveLeftover(ClusterState state, IEnumerable<string> extras) =>
+        Remove(extras.Select(name => state.Jobs[name]).FirstOrDefault(job => job.Requirements.ExtraOf != state.Deployment?.Number));
 
     public static ClusterState WithoutExtras(ClusterState state) =>
         state with { Jobs = state.Jobs.RemoveRange(state.Jobs.Values.Where(job => job.IsExtra).Select(job => job.Name)) };

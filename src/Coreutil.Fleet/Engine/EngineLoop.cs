@@ -9,25 +9,6 @@ using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Fleet.Engine;
 
-/// <summary>The settings of an engine. The defaults are those of upstream fleet.</summary>
-public sealed record EngineSettings
-{
-    public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(2);
-
-    public TimeSpan RescheduleGrace { get; init; }
-
-    /// <summary>The time after which a machine's object expires without a heartbeat.</summary>
-    public TimeSpan AgentTtl { get; init; } = TimeSpan.FromSeconds(30);
-
-    /// <summary>False: the engine never takes the lease and only reads who holds it.</summary>
-    public bool CanLead { get; init; } = true;
-
-    /// <summary>Varies the times of periodic work across the machines, and creates the names of registries.</summary>
-    public Random Random { get; init; } = Random.Shared;
-
-    public TimeSpan LeaseTtl => Interval * EngineLoop.LeaseIntervals;
-}
-
 /// <summary>
 /// Tries to hold the lease. While it holds the lease, it carries out the decisions of <see cref="Schedule"/>, after every change of the registry and at least
 /// once per interval. Then it writes the assignment of each machine.
@@ -41,7 +22,7 @@ public sealed class EngineLoop(
     /// <summary>The duration of the lease in intervals.</summary>
     public const int LeaseIntervals = 5;
 
-    // The limit of decisions per pass. With it, the first agents do not have to wait for the last decisions.
+    // The limit of decisions per pass. With it, the first agents do not have to wait for the last of very many decisions.
     private const int LargestPass = 1000;
 
     // A full pass has 2,000 writes. They must end within the lease, also on a slow store.
@@ -49,12 +30,14 @@ public sealed class EngineLoop(
     private static readonly TimeSpan _patrol = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan _tidyPeriod = TimeSpan.FromSeconds(10);
     private readonly WaitingUnits _waiting = new(log);
+    private readonly AssignmentPace _pace = new(settings.Interval, time);
     private readonly OlderEngines _olderEngines = new(registry, time);
     private readonly OperationRunner _operations = new(registry, time, log);
     private readonly LateMachines _lateMachines = new(settings.RescheduleGrace, settings.AgentTtl, settings.AgentTtl);
     private readonly TimeSpan _longestBlindness = settings.LeaseTtl * 2;
     private readonly long _start = time.GetTimestamp();
     private ImmutableSortedDictionary<string, string> _late = ImmutableSortedDictionary<string, string>.Empty;
+    private Planner? _planner;
     private RegistrySnapshot? _decidedFor;
     private ImmutableHashSet<string> _refused = [];
     private ulong _needed;
@@ -94,7 +77,7 @@ public sealed class EngineLoop(
 
             // Check more often while machines are late, because heartbeats also matter then and do not wake this loop. Operations wait for time too.
             var interval = _late.IsEmpty && !_operations.IsBusy ? settings.Interval : settings.Interval / 4;
-            await (isLeader ? registry.WaitForChangeAsync(seen, interval, cancel) : RestAsync(cancel));
+            await (isLeader ? registry.WaitForChangeAsync(seen, _pace.Shorten(interval), cancel) : RestAsync(cancel));
         }
     }
 
@@ -258,6 +241,7 @@ public sealed class EngineLoop(
             _leaderships++;
             _seen = time.GetTimestamp();
             _waiting.Clear();
+            _planner = null;
             _decidedFor = null;
             metrics.OnLeadership(isLeader, time.GetUtcNow());
             log.LeadershipChanged(isLeader ? "Engine leadership acquired" : "Engine leadership lost");
@@ -283,7 +267,8 @@ public sealed class EngineLoop(
             return;
         }
 
-        var snapshot = registry.Snapshot;
+        var planner = FollowRegistry();
+        var snapshot = planner.Registry.Snapshot;
         int reading = registry.Listings;
         if (!snapshot.Layout.HasAssignments() && !await TellAsync(snapshot.Layout, cancel))
         {
@@ -299,25 +284,31 @@ public sealed class EngineLoop(
             return;
         }
 
-        var late = _lateMachines.Judge(snapshot, reading + _lapses, registry.MachinesDue(snapshot.Machines.Keys, settings.AgentTtl), time.GetElapsedTime(_start));
+        var late = _lateMachines.Judge(
+            planner.Registry,
+            reading + _lapses,
+            findDue: () => registry.MachinesDue(snapshot.Machines.Keys, settings.AgentTtl),
+            time.GetElapsedTime(_start));
         foreach (var (id, reason) in late.Where(machine => !_late.ContainsKey(machine.Key)))
         {
             log.MachineLate(id, reason);
         }
 
-        bool isSame = _layout == snapshot.Layout && ReferenceEquals(snapshot, _decidedFor) && late.Keys.SequenceEqual(_late.Keys);
+        bool isTold = _layout == snapshot.Layout && !_pace.IsHolding;
+        bool isSame = isTold && ReferenceEquals(snapshot, _decidedFor) && late.Keys.SequenceEqual(_late.Keys);
         _late = late;
+        var state = ClusterState.Of(snapshot, late.Keys);
         if (!isSame)
         {
             long started = time.GetTimestamp();
-            await DecideAsync(snapshot, late, cancel);
+            await DecideAsync(planner, state, cancel);
             metrics.OnPass(time.GetElapsedTime(started));
         }
 
         // Operations begin from a placement that needs no further decision.
         if (snapshot.Layout.HasOperations() && (_operations.IsBusy || (!isSame && (_decidedFor is not null || !_refused.IsEmpty))))
         {
-            Need(await _operations.RunAsync(ClusterState.Of(snapshot, late.Keys), (_leaderships, _lapses, reading), cancel));
+            Need(await _operations.RunAsync(state, planner.Registry, (_leaderships, _lapses, reading), cancel));
         }
 
         if (time.GetElapsedTime(_tidied) >= _tidyPeriod)
@@ -327,12 +318,28 @@ public sealed class EngineLoop(
         }
     }
 
-    private async Task DecideAsync(RegistrySnapshot snapshot, ImmutableSortedDictionary<string, string> late, CancellationToken cancel)
+    private Planner FollowRegistry()
     {
-        var state = ClusterState.Of(snapshot, late.Keys);
-        var all = Schedule.Decide(state);
-        _waiting.Tell(all);
-        Decision[] decisions = [.. all.Where(decision => decision is not Decision.Wait).Take(LargestPass)];
+        var (snapshot, changes) = registry.TakeChanges();
+        if (_planner is null || changes is null)
+        {
+            return _planner = new(snapshot, settings.Witness);
+        }
+
+        _planner.Follow(snapshot, changes);
+        return _planner;
+    }
+
+    private async Task DecideAsync(Planner planner, ClusterState state, CancellationToken cancel)
+    {
+        var snapshot = planner.Registry.Snapshot;
+        var all = planner.Decide(state, LargestPass);
+        Decision[] decisions = [.. all.Where(decision => decision is not Decision.Wait)];
+        if (decisions.Length < LargestPass)
+        {
+            _waiting.Tell(all);
+        }
+
         var refused = ImmutableHashSet<string>.Empty;
         foreach (var phase in (Decision[][])[[.. decisions.Where(decision => decision is Decision.Unschedule)], [.. decisions.Where(decision => decision is Decision.Schedule)]])
         {
@@ -347,9 +354,11 @@ public sealed class EngineLoop(
         // in a row has an invalid key, and must not block the others.
         bool isBehind = !refused.IsEmpty && !refused.SetEquals(_refused);
         _refused = refused;
-        if (!isBehind)
+        if (!isBehind && _pace.TryBegin())
         {
-            await AssignAsync(snapshot, state.With(decisions.Where(decision => !refused.Contains(decision.UnitName))), cancel);
+            var orders = planner.Assign(state, [.. decisions.Where(decision => !refused.Contains(decision.UnitName))]);
+            await AssignAsync(orders, snapshot.Layout, cancel);
+            _pace.OnWritten(orders.Written.Length);
         }
 
         _decidedFor = decisions.Length == 0 ? snapshot : null;
@@ -383,12 +392,11 @@ public sealed class EngineLoop(
         }
     }
 
-    private async Task AssignAsync(RegistrySnapshot snapshot, ClusterState after, CancellationToken cancel)
+    private async Task AssignAsync(AssignmentPlan orders, RegistryLayout layout, CancellationToken cancel)
     {
-        var orders = AssignmentPlan.Of(snapshot, after);
         await Waiting.EachAsync(orders.Written, Writers, async pair => Need(await registry.WriteAssignmentAsync(pair.Key, pair.Value, cancel)));
         await Waiting.EachAsync(orders.Removed, Writers, id => registry.RemoveAssignmentAsync(id, cancel));
-        await TellAsync(snapshot.Layout, cancel);
+        await TellAsync(layout, cancel);
     }
 
     /// <summary>Publishes the layout in the lease, where all agents read whether assignments are used. Returns false if another engine has the lease.</summary>

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Engine;
 
@@ -20,51 +22,50 @@ namespace Coreutil.Fleet.Engine;
 /// <param name="window">Machines that vanish within this time vanish "together".</param>
 public sealed class LateMachines(TimeSpan grace, TimeSpan settling, TimeSpan window)
 {
-    private readonly HashSet<string> _seen = new(StringComparer.Ordinal);
     private readonly Dictionary<string, TimeSpan> _missing = new(StringComparer.Ordinal);
     private readonly HashSet<string> _guarded = new(StringComparer.Ordinal);
+    private ImmutableSortedDictionary<string, MachineState> _seen = RegistrySnapshot.Empty.Machines;
     private TimeSpan _settledAt;
-    private bool _isMajorityOpen;
     private int _reading = -1;
 
     /// <summary>Returns the machines that keep their units, each with the reason.</summary>
-    /// <param name="snapshot">The registry.</param>
+    /// <param name="registry">The registry.</param>
     /// <param name="reading">A number that changes when the registry was read again, or the lease of the engine ran out.</param>
-    /// <param name="due">Registered machines whose heartbeat is due or overdue.</param>
+    /// <param name="findDue">Returns the registered machines whose heartbeat is due or overdue.</param>
     /// <param name="now">The time since any fixed moment.</param>
-    public ImmutableSortedDictionary<string, string> Judge(RegistrySnapshot snapshot, int reading, IReadOnlySet<string> due, TimeSpan now)
+    public ImmutableSortedDictionary<string, string> Judge(
+        RegistryIndex registry, int reading, Func<IReadOnlySet<string>> findDue, TimeSpan now)
     {
+        var snapshot = registry.Snapshot;
         if (reading != _reading)
         {
             _reading = reading;
             _settledAt = now + settling;
-            _seen.Clear();
+            _seen = snapshot.Machines;
         }
 
-        foreach (string id in snapshot.Machines.Keys)
+        foreach (string back in _missing.Keys.Where(snapshot.Machines.ContainsKey).ToArray())
         {
-            _seen.Add(id);
-            _missing.Remove(id);
-            _guarded.Remove(id);
+            Forget(back);
         }
 
         // Also count machines with published states. A unit that was destroyed and created again has no target machine, but may still run on the vanished one.
         // A sticky unit names its machine for ever, so it does not count.
-        var targets = snapshot.Jobs.Values.Where(job => job.TargetState != TargetState.Inactive && !job.Requirements.IsSticky).Select(job => job.TargetMachine).OfType<string>()
-            .Union(snapshot.States.Select(state => state.MachineId))
-            .Where(id => !snapshot.Machines.ContainsKey(id)).ToHashSet(StringComparer.Ordinal);
+        var targets = registry.Absent
+            .Where(id => registry.StatesOn(id).Count > 0 || registry.JobsOn(id).Any(name => IsMovable(snapshot.Jobs[name])))
+            .ToHashSet(StringComparer.Ordinal);
 
         // A machine without units counts for the majority, too. A new engine has never seen it, but finds its assignment.
-        foreach (string id in targets.Concat(_seen.Union(snapshot.Assignments.Keys).Where(id => !snapshot.Machines.ContainsKey(id))))
+        var left = _seen == snapshot.Machines ? [] : _seen.Keys.Where(id => !snapshot.Machines.ContainsKey(id));
+        foreach (string id in targets.Concat(left).Concat(registry.Absent.Where(snapshot.Assignments.ContainsKey)))
         {
             _missing.TryAdd(id, now);
         }
 
+        _seen = snapshot.Machines;
         foreach (string gone in _missing.Keys.Where(id => snapshot.Absent.TryGetValue(id, out var absent) && absent.IsGone).ToArray())
         {
-            _missing.Remove(gone);
-            _guarded.Remove(gone);
-            _seen.Remove(gone);
+            Forget(gone);
             targets.Remove(gone);
         }
 
@@ -74,23 +75,30 @@ public sealed class LateMachines(TimeSpan grace, TimeSpan settling, TimeSpan win
             _guarded.UnionWith(vanished);
         }
 
-        _isMajorityOpen = IsMajority(vanished.Length + snapshot.Machines.Keys.Count(due.Contains));
-
         foreach (string forgotten in _missing.Keys.Except(vanished).ToArray())
         {
-            _missing.Remove(forgotten);
-            _guarded.Remove(forgotten);
-            _seen.Remove(forgotten);
+            Forget(forgotten);
         }
 
-        return targets.Select(id => (Id: id, Reason: WhyLate(id, snapshot.Absent.GetValueOrDefault(id)?.Hold ?? TimeSpan.Zero, now)))
+        var isMajorityOpen = new Lazy<bool>(() => IsMajority(vanished.Length + snapshot.Machines.Keys.Count(findDue().Contains)));
+        return targets.Select(id => (Id: id, Reason: WhyLate(id, HoldOf(id), isMajorityOpen, now)))
             .Where(machine => machine.Reason is not null)
             .ToImmutableSortedDictionary(machine => machine.Id, machine => machine.Reason!, StringComparer.Ordinal);
+
+        TimeSpan HoldOf(string id) => snapshot.Absent.GetValueOrDefault(id)?.Hold ?? TimeSpan.Zero;
 
         bool IsMajority(int count) => count * 2 > snapshot.Machines.Count + vanished.Length;
     }
 
-    private string? WhyLate(string id, TimeSpan hold, TimeSpan now)
+    private static bool IsMovable(Job job) => job.TargetState != TargetState.Inactive && !job.Requirements.IsSticky;
+
+    private void Forget(string id)
+    {
+        _missing.Remove(id);
+        _guarded.Remove(id);
+    }
+
+    private string? WhyLate(string id, TimeSpan hold, Lazy<bool> isMajorityOpen, TimeSpan now)
     {
         if (now < _missing[id] + hold)
         {
@@ -108,7 +116,7 @@ public sealed class LateMachines(TimeSpan grace, TimeSpan settling, TimeSpan win
         }
 
         // Within this time, each machine with a due heartbeat either sends a heartbeat or expires as well.
-        if (_isMajorityOpen && now < _missing[id] + window)
+        if (now < _missing[id] + window && isMajorityOpen.Value)
         {
             return "more than half of the machines may have vanished together, which will be clear soon";
         }

@@ -39,6 +39,9 @@ public sealed record Job
 
     public bool IsGlobal => Requirements.IsGlobal;
 
+    /// <summary>The job waits for the engine.</summary>
+    public bool NeedsMachine => !IsGlobal && TargetMachine is null && TargetState != TargetState.Inactive;
+
     /// <summary>The job is an extra instance of <c>deploy --surge</c>, so no user wants it to stay.</summary>
     public bool IsExtra => Requirements.ExtraOf is not null;
 

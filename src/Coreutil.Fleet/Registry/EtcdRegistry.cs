@@ -3,6 +3,7 @@ using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Registry.Watching;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -18,6 +19,8 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
     private static readonly TimeSpan _departureTtl = TimeSpan.FromDays(1);
 
     public RegistrySnapshot Snapshot => mirror.Snapshot;
+
+    public (RegistrySnapshot Snapshot, RegistryChanges? Changes) TakeChanges() => mirror.TakeChanges();
 
     public bool IsLive => mirror.IsLive;
 
@@ -39,19 +42,25 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
 
     public async Task CreateJobAsync(string name, StoredUnit unit, TargetState target, CancellationToken cancel)
     {
-        await StoreUnitAsync(unit, cancel);
+        // A file that no job uses may be removed at any time, so it is checked before the job exists, and afterwards.
+        if (!IsStored(unit))
+        {
+            await StoreUnitAsync(unit, cancel);
+        }
 
         // Lower the desired state first. Otherwise the unit could briefly run with its new file.
-        if (TargetStateNames.Parse(await TryReadAsync(paths.TargetState(name), new(IsQuorum: true), cancel)) > target)
+        if (target != TargetState.Launched
+            && TargetStateNames.Parse(await TryReadAsync(paths.TargetState(name), new(IsQuorum: true), cancel)) > target)
         {
             await SetTargetStateAsync(name, target, cancel);
         }
 
         await keys.SetAsync(paths.JobObject(name), RegistryJson.WriteJobObject(name, JobVersion.Of(unit.Hash)), new(), cancel);
-
-        // Write the file again, because an engine may have removed it as unused before the job existed.
-        await StoreUnitAsync(unit, cancel);
-        await SetTargetStateAsync(name, target, cancel);
+        var written = await keys.SetAsync(paths.TargetState(name), target.ToWireName(), new(), cancel);
+        if (!await mirror.WaitForIndexAsync(written.Node.ModifiedIndex, _longestEcho, cancel) || !IsStored(unit))
+        {
+            await StoreUnitAsync(unit, cancel);
+        }
     }
 
     public Task SetTargetStateAsync(string name, TargetState target, CancellationToken cancel) =>
@@ -251,6 +260,13 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
         {
             return null;
         }
+    }
+
+    /// <summary>True if the mirror shows all keys that <see cref="StoreUnitAsync"/> writes.</summary>
+    private bool IsStored(StoredUnit unit)
+    {
+        var snapshot = Snapshot;
+        return IsLive && snapshot.UnitFiles.ContainsKey(unit.Hash) && (snapshot.HasNewerUnits || !unit.NeedsNewerFleetd);
     }
 
     private async Task StoreUnitAsync(StoredUnit unit, CancellationToken cancel)

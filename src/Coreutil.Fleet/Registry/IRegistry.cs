@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Registry.Watching;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -11,6 +12,11 @@ namespace Coreutil.Fleet.Registry;
 public interface IRegistry : IApplicationRegistry
 {
     RegistrySnapshot Snapshot { get; }
+
+    /// <summary>
+    /// Returns the snapshot, and what has changed since the last call, or null if that is not known. Only the engine calls it.
+    /// </summary>
+    (RegistrySnapshot Snapshot, RegistryChanges? Changes) TakeChanges();
 
     /// <summary>False while the store does not answer. The snapshot is then the last known one.</summary>
     bool IsLive { get; }

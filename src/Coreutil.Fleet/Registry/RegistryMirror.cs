@@ -79,6 +79,15 @@ public sealed class RegistryMirror(IKeysApi keys, RegistryKeys layout, TimeProvi
         }
     }
 
+    /// <inheritdoc cref="IRegistry.TakeChanges"/>
+    public (RegistrySnapshot Snapshot, RegistryChanges? Changes) TakeChanges()
+    {
+        lock (_lock)
+        {
+            return _view.TakeChanges();
+        }
+    }
+
     /// <inheritdoc cref="IRegistry.MachinesDue"/>
     public IReadOnlySet<string> MachinesDue(IEnumerable<string> machineIds, TimeSpan agentTtl)
     {

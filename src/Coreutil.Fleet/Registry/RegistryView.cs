@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Serialization.Metadata;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Registry.Watching;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -19,6 +20,9 @@ internal sealed class RegistryView
     private readonly HashSet<Branch> _dirty = [];
     private readonly HashSet<string> _departed = new(StringComparer.Ordinal);
     private RegistrySnapshot _snapshot = RegistrySnapshot.Empty;
+
+    // Null while nobody takes them.
+    private RegistryChanges? _changes;
 
     /// <summary>Returns true if the value changed.</summary>
     /// <param name="name">The key relative to the root, such as <c>job/x.service/target</c>.</param>
@@ -119,6 +123,14 @@ internal sealed class RegistryView
         return isChanged;
     }
 
+    /// <inheritdoc cref="IRegistry.TakeChanges"/>
+    public (RegistrySnapshot Snapshot, RegistryChanges? Changes) TakeChanges()
+    {
+        var taken = (Snapshot(), _changes);
+        _changes = new();
+        return taken;
+    }
+
     public RegistrySnapshot Snapshot()
     {
         if (_dirty.Count == 0)
@@ -145,6 +157,7 @@ internal sealed class RegistryView
         foreach (var branch in _dirty)
         {
             var leaves = _branches.GetValueOrDefault(branch) ?? [];
+            NoteChange(branch);
             switch (branch.Category)
             {
                 case "machines":
@@ -210,9 +223,10 @@ internal sealed class RegistryView
         }
 
         _dirty.Clear();
+        var registered = machines.ToImmutable();
         return _snapshot = new()
         {
-            Machines = machines.ToImmutable(),
+            Machines = registered,
             Absent = absent.ToImmutable(),
             Hosts = hosts.ToImmutable(),
             MemberMachines = members.ToImmutable(),
@@ -232,8 +246,31 @@ internal sealed class RegistryView
             Deployments = deployments,
             Epoch = _branches.GetValueOrDefault(new("x-registry", "epoch"))?.GetValueOrDefault("").Value,
             IsSettling = _branches.GetValueOrDefault(new("x-registry", "settling")) is { Count: > 0 },
-            Layout = RegistryLayouts.Select([.. machines.Values]),
+            Layout = registered == _snapshot.Machines ? _snapshot.Layout : RegistryLayouts.Select([.. registered.Values]),
         };
+    }
+
+    private void NoteChange(Branch branch)
+    {
+        if (_changes is not { } changes)
+        {
+            return;
+        }
+
+        if (branch.Category is "job" or "states")
+        {
+            changes.Units.Add(branch.Name);
+        }
+        else if (branch.Category is "machines" or "x-assigned")
+        {
+            changes.Machines.Add(branch.Name);
+        }
+
+        // A former leader would otherwise keep the name of each unit that comes and goes.
+        if (changes.Units.Count + changes.Machines.Count > _branches.Count)
+        {
+            _changes = null;
+        }
     }
 
     private static MachineState? ReadMachine(string id, Dictionary<string, MirroredKey> leaves)

@@ -15,25 +15,31 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
     /// </summary>
     private const int Standbys = 6;
 
-    /// <param name="snapshot">The present registry.</param>
+    /// <param name="registry">The present registry.</param>
     /// <param name="after">The cluster after the decisions.</param>
-    public static AssignmentPlan Of(RegistrySnapshot snapshot, ClusterState after)
+    /// <param name="board">The board of that cluster.</param>
+    /// <param name="machineIds">The machines whose assignment may be wrong.</param>
+    internal static AssignmentPlan Of(RegistryIndex registry, ClusterState after, Board board, IEnumerable<string> machineIds)
     {
+        var snapshot = registry.Snapshot;
         if (!snapshot.Layout.HasAssignments())
         {
             return new([], [.. snapshot.Assignments.Keys]);
         }
 
-        var board = new Board(after);
-        var standbys = snapshot.Machines.Values.Where(machine => !machine.IsEngineDisabled).Take(Standbys).Select(machine => machine.Id).ToHashSet(StringComparer.Ordinal);
-        var states = snapshot.States.ToLookup(state => state.MachineId, state => state.UnitName, StringComparer.Ordinal);
-        var wanted = snapshot.Machines.Keys.Select(id => KeyValuePair.Create(
-            id, OrdersFor(id, UnitsOn(id, board, after), states[id], snapshot.Epoch) with { IsStandby = standbys.Contains(id) }));
-        var absent = snapshot.Assignments.Where(told => !snapshot.Machines.ContainsKey(told.Key));
+        string[] standbys = [.. StandbysOf(snapshot)];
+        var byPresence = machineIds.Order(StringComparer.Ordinal).ToLookup(snapshot.Machines.ContainsKey);
+        var wanted = byPresence[true].Select(id => KeyValuePair.Create(id, OrdersOf(id)));
         return new(
             [.. wanted.Where(pair => !IsTold(snapshot.Assignments.GetValueOrDefault(pair.Key)?.Orders, pair.Value))],
-            [.. absent.Where(told => IsOutdated(told.Key, told.Value.Orders, after)).Select(told => told.Key)]);
+            [.. byPresence[false].Where(id => snapshot.Assignments.TryGetValue(id, out var told) && IsOutdated(id, told.Orders, after))]);
+
+        Assignment OrdersOf(string id) =>
+            OrdersFor(id, UnitsOn(id, board, after), registry.StatesOn(id), snapshot.Epoch) with { IsStandby = standbys.Contains(id) };
     }
+
+    internal static IEnumerable<string> StandbysOf(RegistrySnapshot snapshot) =>
+        snapshot.Machines.Values.Where(machine => !machine.IsEngineDisabled).Take(Standbys).Select(machine => machine.Id);
 
     /// <summary>
     /// A restart stops its unit only through the orders of the machine. The desired state stays "launched", so the unit starts again as

@@ -11,37 +11,37 @@ internal sealed class Board
     private readonly List<Job> _globals = [];
     private readonly Dictionary<string, UnitIndex> _placed = new(StringComparer.Ordinal);
     private readonly Dictionary<string, MachineUnits> _units = new(StringComparer.Ordinal);
-    private readonly SortedSet<(int Load, string MachineId)> _byLoad =
-        new(Comparer<(int Load, string MachineId)>.Create((one, other) => one.Load != other.Load ? one.Load.CompareTo(other.Load) : string.CompareOrdinal(one.MachineId, other.MachineId)));
+    private readonly SortedSet<MachineUnits> _byLoad = new(Comparer<MachineUnits>.Create(CompareLoads));
 
-    private readonly ImmutableSortedDictionary<string, Job> _jobs;
-
-    // The timers, sockets and paths with their services, in both directions.
-    private readonly Dictionary<string, List<Job>> _partners = new(StringComparer.Ordinal);
+    // The timers, sockets and paths by the unit that they start.
+    private readonly NameIndex _triggers = new();
 
     // The jobs whose machine differs from that in the state. Null: the job has none.
     private readonly Dictionary<string, string?> _moved = new(StringComparer.Ordinal);
 
-    // Counted on first use, because most passes place no unit.
-    private Spread? _spread;
+    private ImmutableSortedDictionary<string, Job> _jobs;
+
+    // By service. Counted on first use, because most boards place no unit.
+    private Dictionary<string, Spread>? _spreads;
 
     public Board(ClusterState state)
     {
         (Machines, _jobs) = (state.Machines, state.Jobs);
-        foreach (var job in state.Jobs.Values.Where(job => job.TargetState != TargetState.Inactive))
+        foreach (var job in state.Jobs.Values)
         {
-            if (job.IsGlobal)
+            if (job.IsGlobal && job.TargetState != TargetState.Inactive)
             {
                 _globals.Add(job);
             }
-            else if (job.TargetMachine is { } machineId)
+
+            if (PlaceOf(job) is { } machineId)
             {
                 PlacedOn(machineId).Add(job);
             }
 
-            if (!job.IsGlobal && Ties.ServiceOf(job, _jobs) is { TargetState: not TargetState.Inactive } service)
+            if (job.Requirements.Triggered is { } service)
             {
-                Tie(job, service);
+                _triggers.Add(service, job.Name);
             }
         }
 
@@ -51,10 +51,16 @@ internal sealed class Board
         }
     }
 
-    public ImmutableSortedDictionary<string, MachineState> Machines { get; }
+    public ImmutableSortedDictionary<string, MachineState> Machines { get; private set; }
+
+    /// <summary>The machines whose units have been counted anew since the owner of the board has cleared this set.</summary>
+    public HashSet<string> Changed { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The machines, sorted by load and then by ID.</summary>
-    public IEnumerable<MachineState> ByLoad => _byLoad.Select(entry => Machines[entry.MachineId]);
+    public IEnumerable<MachineState> ByLoad => _byLoad.Select(units => units.Machine);
+
+    /// <summary>The global units that are loaded or launched.</summary>
+    public IReadOnlyList<Job> Globals => _globals;
 
     /// <summary>The jobs that are scheduled to the machine, without global units.</summary>
     public UnitIndex JobsOn(string machineId) => _placed.GetValueOrDefault(machineId, _noJobs);
@@ -70,8 +76,22 @@ internal sealed class Board
     public IEnumerable<string> MachinesOf(Job job) => job.IsGlobal ? Machines.Keys.Where(id => On(id).Has(job.Name))
         : job.TargetMachine is { } machineId ? [machineId] : [];
 
+    /// <summary>Returns the timers, sockets and paths that name this unit, whether they are tied to it or not.</summary>
+    public IEnumerable<Job> TriggersOf(string name) => _triggers.Of(name).Select(trigger => _jobs[trigger]);
+
     /// <summary>Returns the service of a timer, socket or path, or the triggers of a service (<see cref="Ties"/>).</summary>
-    public IReadOnlyList<Job> PartnersOf(Job job) => _partners.TryGetValue(job.Name, out var partners) ? partners : Array.Empty<Job>();
+    public IReadOnlyList<Job> PartnersOf(Job job)
+    {
+        bool mayHaveAny = job.Requirements.Triggered is not null || _triggers.Of(job.Name).Count > 0;
+        if (!mayHaveAny || !_jobs.TryGetValue(job.Name, out var stored))
+        {
+            return [];
+        }
+
+        // A global service does not follow its trigger.
+        var triggers = stored.IsGlobal ? [] : TriggersOf(job.Name).Where(trigger => TiedServiceOf(trigger) is not null);
+        return TiedServiceOf(stored) is { } service ? [service, .. triggers] : [.. triggers];
+    }
 
     public string? MachineOf(Job job) => _moved.GetValueOrDefault(job.Name, job.TargetMachine);
 
@@ -105,21 +125,15 @@ internal sealed class Board
     }
 
     /// <summary>Returns the number of the service's instances that are scheduled to the machine.</summary>
-    public int CountOf(string service, string machineId) => Spread.CountOf(service, machineId);
+    public int CountOf(string service, string machineId) => SpreadOf(service)?.CountOn(machineId) ?? 0;
 
     /// <summary>Returns the lowest number of the service's instances on any machine.</summary>
-    public int FewestOf(string service) => Spread.FewestOf(service);
+    public int FewestOf(string service) => SpreadOf(service)?.FewestAmong(Machines.Count) ?? 0;
 
     public MachineUse UseOf(MachineState machine) => new(On(machine.Id).Resources, machine.Memory, machine.Cpus);
 
     /// <summary>Returns the share of the machine's memory or processors that its units may use with these needs, whichever share is larger.</summary>
-    public double PressureOn(MachineState machine, Resources needs)
-    {
-        var sum = On(machine.Id).Resources.Plus(needs);
-
-        // A machine that reports no size counts as full.
-        return machine is { Memory: > 0, Cpus: > 0 } ? Math.Max(sum.Memory / machine.Memory, sum.Cpus / machine.Cpus) : 1;
-    }
+    public double PressureOn(MachineState machine, Resources needs) => On(machine.Id).PressureWith(needs);
 
     /// <summary>
     /// Returns the best machine that fits. It has the fewest instances of the service, so that the loss of a machine costs few of them.
@@ -128,14 +142,15 @@ internal sealed class Board
     public MachineState? Choose(string service, Resources needs, Func<MachineState, bool> fits)
     {
         int fewest = FewestOf(service);
+        var spread = SpreadOf(service);
         MachineState? best = null;
         (int Instances, double Pressure) bestRank = (int.MaxValue, 0);
-        foreach (var (_, id) in _byLoad)
+        foreach (var units in _byLoad)
         {
-            var rank = (CountOf(service, id), needs == default ? 0 : PressureOn(Machines[id], needs));
-            if (rank.CompareTo(bestRank) < 0 && fits(Machines[id]))
+            var rank = (spread?.CountOn(units.Machine.Id) ?? 0, needs == default ? 0 : units.PressureWith(needs));
+            if (rank.CompareTo(bestRank) < 0 && fits(units.Machine))
             {
-                (best, bestRank) = (Machines[id], rank);
+                (best, bestRank) = (units.Machine, rank);
             }
 
             if (bestRank == (fewest, 0))
@@ -151,15 +166,18 @@ internal sealed class Board
     {
         PlacedOn(machineId).Add(job);
         _moved[job.Name] = machineId;
-        _spread?.Add(job.Service, machineId, 1);
+        CountInstances([job], machineId, 1);
         Recount(machineId);
     }
 
     public void Take(Job job, string machineId)
     {
-        int taken = PlacedOn(machineId).Remove(job.Name) ? 1 : 0;
+        if (PlacedOn(machineId).Remove(job.Name))
+        {
+            CountInstances([job], machineId, -1);
+        }
+
         _moved[job.Name] = null;
-        _spread?.Add(job.Service, machineId, -taken);
         Recount(machineId);
     }
 
@@ -178,19 +196,118 @@ internal sealed class Board
         }
     }
 
-    private Spread Spread => _spread ??= new(Machines, _placed);
+    /// <summary>
+    /// Makes this board equal to a new one of the state, and so takes back all moves. The work depends only on the units of the machines
+    /// that have changed.
+    /// </summary>
+    /// <param name="units">At least the jobs that differ from the board's last state. None of them may be global.</param>
+    /// <param name="machineIds">At least the machines that differ from it.</param>
+    public void Follow(ClusterState state, IEnumerable<string> units, IEnumerable<string> machineIds)
+    {
+        var changed = machineIds.Where(id => !ReferenceEquals(Machines.GetValueOrDefault(id), state.Machines.GetValueOrDefault(id)))
+            .Concat(_moved.Values.OfType<string>())
+            .ToHashSet(StringComparer.Ordinal);
+        var arrivals = new NameIndex();
+        foreach (string name in units.Union(_moved.Keys))
+        {
+            var (before, after) = (_jobs.GetValueOrDefault(name), state.Jobs.GetValueOrDefault(name));
+            if (ReferenceEquals(before, after) && !_moved.ContainsKey(name))
+            {
+                continue;
+            }
+
+            FollowTrigger(name, before, after);
+            changed.UnionWith(new[] { before?.TargetMachine, after?.TargetMachine }.OfType<string>());
+            if (after?.TargetMachine is { } machineId)
+            {
+                arrivals.Add(machineId, name);
+            }
+        }
+
+        // Only registered machines count for the spread, so the old units leave it before the new machines are known.
+        foreach (string id in changed)
+        {
+            CountInstances(JobsOn(id).Jobs, id, -1);
+        }
+
+        (Machines, _jobs) = (state.Machines, state.Jobs);
+        _moved.Clear();
+        foreach (string id in changed)
+        {
+            Refill(id, [.. JobsOn(id).Jobs.Select(job => job.Name).Union(arrivals.Of(id)).Order(StringComparer.Ordinal)]);
+        }
+    }
+
+    private static string? PlaceOf(Job job) => job.IsGlobal || job.TargetState == TargetState.Inactive ? null : job.TargetMachine;
+
+    private static int CompareLoads(MachineUnits one, MachineUnits other) =>
+        one.Count != other.Count ? one.Count.CompareTo(other.Count) : string.CompareOrdinal(one.Machine.Id, other.Machine.Id);
+
+    private void FollowTrigger(string name, Job? before, Job? after)
+    {
+        if (before?.Requirements.Triggered is { } earlier)
+        {
+            _triggers.Remove(earlier, name);
+        }
+
+        if (after?.Requirements.Triggered is { } service)
+        {
+            _triggers.Add(service, name);
+        }
+    }
+
+    /// <summary>Gives the machine those of the sorted units that are placed on it.</summary>
+    private void Refill(string machineId, string[] names)
+    {
+        _placed.Remove(machineId);
+        foreach (var job in names.Select(_jobs.GetValueOrDefault).OfType<Job>().Where(job => PlaceOf(job) == machineId))
+        {
+            PlacedOn(machineId).Add(job);
+        }
+
+        CountInstances(JobsOn(machineId).Jobs, machineId, 1);
+        Recount(machineId);
+    }
+
+    private Spread? SpreadOf(string service)
+    {
+        if (_spreads is null)
+        {
+            _spreads = new(StringComparer.Ordinal);
+            foreach (var (machineId, placed) in _placed)
+            {
+                CountInstances(placed.Jobs, machineId, 1);
+            }
+        }
+
+        return _spreads.GetValueOrDefault(service);
+    }
+
+    private void CountInstances(IEnumerable<Job> jobs, string machineId, int change)
+    {
+        if (_spreads is null || !Machines.ContainsKey(machineId))
+        {
+            return;
+        }
+
+        foreach (string service in jobs.Select(job => job.Service))
+        {
+            var spread = _spreads[service] = _spreads.GetValueOrDefault(service) ?? new();
+            spread.Add(machineId, change);
+            if (spread.IsEmpty)
+            {
+                _spreads.Remove(service);
+            }
+        }
+    }
 
     private IEnumerable<Job> PeersOf(Job job, UnitIndex jobs) =>
         jobs.InOrder(job.Requirements.Peers.Concat(PartnersOf(job).Select(partner => partner.Name))).Concat(jobs.FollowersOf(job.Name));
 
-    /// <summary>A global service does not follow its trigger.</summary>
-    private void Tie(Job trigger, Job service)
+    private Job? TiedServiceOf(Job trigger)
     {
-        _partners[trigger.Name] = [service, .. PartnersOf(trigger)];
-        if (!service.IsGlobal)
-        {
-            _partners[service.Name] = [.. PartnersOf(service), trigger];
-        }
+        var service = trigger.IsGlobal || trigger.TargetState == TargetState.Inactive ? null : Ties.ServiceOf(trigger, _jobs);
+        return service?.TargetState == TargetState.Inactive ? null : service;
     }
 
     private static ImmutableArray<Job> GroupOf(Job job, Func<Job, IEnumerable<Job>> findTied)
@@ -217,18 +334,15 @@ internal sealed class Board
 
     private void Recount(string machineId)
     {
-        if (!Machines.TryGetValue(machineId, out var machine))
+        Changed.Add(machineId);
+        if (_units.Remove(machineId, out var before))
         {
-            return;
+            _byLoad.Remove(before);
         }
 
-        if (_units.TryGetValue(machineId, out var before))
+        if (Machines.TryGetValue(machineId, out var machine))
         {
-            _byLoad.Remove((before.Count, machineId));
+            _byLoad.Add(_units[machineId] = new(machine, JobsOn(machineId), _globals));
         }
-
-        var after = new MachineUnits(machine, JobsOn(machineId), _globals);
-        _units[machineId] = after;
-        _byLoad.Add((after.Count, machineId));
     }
 }

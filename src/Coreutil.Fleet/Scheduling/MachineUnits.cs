@@ -10,7 +10,6 @@ namespace Coreutil.Fleet.Scheduling;
 /// </summary>
 internal sealed class MachineUnits
 {
-    private readonly MachineState _machine;
     private readonly UnitIndex _placed;
     private readonly IReadOnlyList<Job> _allGlobals;
     private readonly UnitIndex _globals;
@@ -19,10 +18,12 @@ internal sealed class MachineUnits
 
     public MachineUnits(MachineState machine, UnitIndex placed, IReadOnlyList<Job> globals)
     {
-        (_machine, _placed, _allGlobals) = (machine, placed, globals);
+        (Machine, _placed, _allGlobals) = (machine, placed, globals);
         _globals = FitGlobals(absent: null);
         Count = placed.Jobs.Count + _globals.Jobs.Count;
     }
+
+    public MachineState Machine { get; }
 
     public int Count { get; }
 
@@ -30,6 +31,15 @@ internal sealed class MachineUnits
 
     public Resources Resources =>
         _resources ??= _globals.Jobs.Aggregate(_placed.Resources, (sum, job) => sum.Plus(job.Requirements.Resources));
+
+    /// <inheritdoc cref="Board.PressureOn"/>
+    public double PressureWith(Resources needs)
+    {
+        var sum = Resources.Plus(needs);
+
+        // A machine that reports no size counts as full.
+        return Machine is { Memory: > 0, Cpus: > 0 } ? Math.Max(sum.Memory / Machine.Memory, sum.Cpus / Machine.Cpus) : 1;
+    }
 
     public bool Has(string name) => _placed.Has(name) || _globals.Has(name);
 
@@ -45,7 +55,7 @@ internal sealed class MachineUnits
     }
 
     /// <inheritdoc cref="Placement.FindObstacle"/>
-    public string? FindObstacle(Job job) => Placement.FindMismatch(job, _machine, Around(job)) ?? FindShortage(job, job.Name, _globals);
+    public string? FindObstacle(Job job) => Placement.FindMismatch(job, Machine, Around(job)) ?? FindShortage(job, job.Name, _globals);
 
     /// <summary>Returns why the job would lack memory if it arrived now. The global units that it keeps away then count too.</summary>
     public string? FindShortageOnArrival(Job job) => FindShortage(job, job.Name, FitGlobals(absent: job.Name));
@@ -58,7 +68,7 @@ internal sealed class MachineUnits
         foreach (var job in _allGlobals)
         {
             var neighbours = _placed.Around(job).Where(other => other.Name != absent).Concat(fitting.Around(job));
-            if ((Placement.FindMismatch(job, _machine, neighbours) ?? FindShortage(job, absent ?? job.Name, fitting)) is null)
+            if ((Placement.FindMismatch(job, Machine, neighbours) ?? FindShortage(job, absent ?? job.Name, fitting)) is null)
             {
                 fitting.Add(job);
             }
@@ -68,5 +78,5 @@ internal sealed class MachineUnits
     }
 
     private string? FindShortage(Job job, string absent, UnitIndex globals) =>
-        Placement.FindShortage(job, _machine, _placed.ReservedBeside(absent) + globals.ReservedBeside(job.Name));
+        Placement.FindShortage(job, Machine, _placed.ReservedBeside(absent) + globals.ReservedBeside(job.Name));
 }

@@ -21,20 +21,26 @@ public static class Schedule
 
     private const int LongestList = 8;
 
-    public static ImmutableArray<Decision> Decide(ClusterState state)
+    public static ImmutableArray<Decision> Decide(ClusterState state) =>
+        [.. Decide(state, new(state), [.. state.Jobs.Values], new(ImmutableHashSet<string>.Empty, []))];
+
+    /// <summary>Returns the removals, the placements, and then the jobs that wait. The board follows each decision.</summary>
+    /// <param name="jobs">
+    /// Sorted by name: all jobs that need a machine, and all jobs of the machines that one of them may have to leave.
+    /// </param>
+    internal static IEnumerable<Decision> Decide(ClusterState state, Board board, IReadOnlyList<Job> jobs, Misfits misfits)
     {
-        var decisions = ImmutableArray.CreateBuilder<Decision>();
-        var board = new Board(state);
-        var homeless = new SortedDictionary<string, Job>(StringComparer.Ordinal);
-        foreach (var job in state.Jobs.Values)
+        foreach (var removal in TakeMisplaced(state, board, jobs))
         {
-            if (job is { IsGlobal: false, TargetMachine: null } && job.TargetState != TargetState.Inactive)
-            {
-                homeless[job.Name] = job;
-            }
+            yield return removal;
         }
 
-        decisions.AddRange(TakeMisplaced(state, board));
+        var homeless = new SortedDictionary<string, Job>(StringComparer.Ordinal);
+        foreach (var job in jobs.Where(job => job.NeedsMachine))
+        {
+            homeless[job.Name] = job;
+        }
+
         var waiting = new SortedDictionary<string, Job>(StringComparer.Ordinal);
         var followers = homeless.Values.SelectMany(job => job.Requirements.Peers, (job, peer) => (Job: job, Peer: peer))
             .ToLookup(pair => pair.Peer, pair => pair.Job, StringComparer.Ordinal);
@@ -42,14 +48,14 @@ public static class Schedule
         {
             var job = homeless.First().Value;
             homeless.Remove(job.Name);
-            if (FindPlace(job, state, board) is not { } placed)
+            if (FindPlace(job, state, board, misfits) is not { } placed)
             {
                 waiting[job.Name] = job;
                 continue;
             }
 
-            decisions.Add(placed);
             board.Place(job, placed.MachineId);
+            yield return placed;
 
             // A new placement can only help the jobs that need this job as a peer.
             foreach (var follower in followers[job.Name].Where(other => waiting.ContainsKey(other.Name)))
@@ -59,8 +65,10 @@ public static class Schedule
             }
         }
 
-        decisions.AddRange(waiting.Values.Select(job => new Decision.Wait(job.Name, WhyNowhere(job, state, board))));
-        return decisions.ToImmutable();
+        foreach (var job in waiting.Values)
+        {
+            yield return new Decision.Wait(job.Name, WhyNowhere(job, state, board));
+        }
     }
 
     /// <summary>Explains why a job is on its machine, or why it has none, with the same texts as the decisions.</summary>
@@ -100,7 +108,7 @@ public static class Schedule
     internal static bool HasNoPlace(Job job, ClusterState state, Board board) =>
         job is { IsGlobal: false, TargetMachine: null } && !state.HoldersOf(job.Name).Any() && Choose(job, state, board) is null;
 
-    private static IEnumerable<Decision.Unschedule> TakeMisplaced(ClusterState state, Board board)
+    private static IEnumerable<Decision.Unschedule> TakeMisplaced(ClusterState state, Board board, IReadOnlyList<Job> jobs)
     {
         // The jobs are sorted already. Only the few that need a second look go through a queue.
         var again = new SortedSet<string>(StringComparer.Ordinal);
@@ -112,8 +120,8 @@ public static class Schedule
                 continue;
             }
 
-            yield return new(job.Name, machineId, reason);
             board.Take(job, machineId);
+            yield return new(job.Name, machineId, reason);
 
             // Removing this job can only affect jobs that need it as a peer on the same machine.
             again.UnionWith(board.JobsOn(machineId).FollowersOf(job.Name).Select(other => other.Name));
@@ -121,7 +129,7 @@ public static class Schedule
 
         IEnumerable<Job> InOrder()
         {
-            foreach (var next in state.Jobs.Values.Where(job => job is { IsGlobal: false, TargetMachine: not null }))
+            foreach (var next in jobs.Where(job => job is { IsGlobal: false, TargetMachine: not null }))
             {
                 again.Remove(next.Name);
                 yield return next;
@@ -215,7 +223,7 @@ public static class Schedule
         : job.CreatedIndex != other.CreatedIndex ? job.CreatedIndex < other.CreatedIndex
         : string.CompareOrdinal(job.Name, other.Name) < 0;
 
-    private static Decision.Schedule? FindPlace(Job job, ClusterState state, Board board)
+    private static Decision.Schedule? FindPlace(Job job, ClusterState state, Board board, Misfits misfits)
     {
         if (FindCircular(job, board) is not null)
         {
@@ -239,7 +247,7 @@ public static class Schedule
             return new(job.Name, move.To, $"it moves here from Machine({move.From})");
         }
 
-        if (Choose(job, state, board) is { } best)
+        if (misfits.Choose(job, board, Fits) is { } best)
         {
             return new(job.Name, best.Id, $"least loaded machine that fits, with {board.On(best.Id).Count} units");
         }
@@ -253,7 +261,9 @@ public static class Schedule
     private static string WhyNotBeside(Job other) => $"it and Unit({other.Name}), which is scheduled, replace each other: only one of them can be";
 
     private static Job? FindCircular(Job job, Board board) =>
-        job.Requirements.Replaces.IsEmpty ? null : board.AllJobs.FirstOrDefault(other => Placement.IsCircular(job, other));
+        (job.Requirements.Replaces.IsEmpty ? [] : board.AllJobs)
+            .Where(other => Placement.IsCircular(job, other))
+            .MinBy(other => other.Name, StringComparer.Ordinal);
 
     private static bool CanReturn(Job job, string machineId, ClusterState state, Board board) =>
         state.Move?.Takes(job.Name, machineId) != true

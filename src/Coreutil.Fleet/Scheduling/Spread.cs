@@ -1,49 +1,42 @@
-using System.Collections.Immutable;
-using Coreutil.Fleet.Machines;
-
 namespace Coreutil.Fleet.Scheduling;
 
-/// <summary>Counts the instances of each service on the registered machines.</summary>
+/// <summary>Counts the instances of one service on the registered machines.</summary>
 internal sealed class Spread
 {
-    private readonly ImmutableSortedDictionary<string, MachineState> _machines;
+    // A machine without an instance has no entry.
+    private readonly Dictionary<string, int> _instances = new(StringComparer.Ordinal);
 
-    // By service and machine. A machine without an instance has no entry.
-    private readonly Dictionary<string, Dictionary<string, int>> _counts = new(StringComparer.Ordinal);
+    // For each number of instances, the number of machines that have so many.
+    private readonly SortedDictionary<int, int> _machines = [];
 
-    public Spread(ImmutableSortedDictionary<string, MachineState> machines, Dictionary<string, UnitIndex> placed)
+    public bool IsEmpty => _instances.Count == 0;
+
+    public int CountOn(string machineId) => _instances.GetValueOrDefault(machineId);
+
+    /// <summary>Returns the lowest number of instances on any of the registered machines.</summary>
+    public int FewestAmong(int machines) => _instances.Count == machines ? _machines.First().Key : 0;
+
+    public void Add(string machineId, int change)
     {
-        _machines = machines;
-        foreach (var (machineId, jobs) in placed)
+        int before = CountOn(machineId);
+        Add(_instances, machineId, change);
+        if (before > 0)
         {
-            foreach (var job in jobs.Jobs)
-            {
-                Add(job.Service, machineId, 1);
-            }
+            Add(_machines, before, -1);
+        }
+
+        if (before + change > 0)
+        {
+            Add(_machines, before + change, 1);
         }
     }
 
-    public int CountOf(string service, string machineId) => _counts.GetValueOrDefault(service)?.GetValueOrDefault(machineId) ?? 0;
-
-    public int FewestOf(string service) =>
-        _counts.TryGetValue(service, out var counts) && counts.Count == _machines.Count ? counts.Values.Min() : 0;
-
-    public void Add(string service, string machineId, int change)
+    private static void Add<TKey>(IDictionary<TKey, int> counts, TKey key, int change)
     {
-        if (!_machines.ContainsKey(machineId))
+        counts.Remove(key, out int count);
+        if (count + change != 0)
         {
-            return;
-        }
-
-        if (!_counts.TryGetValue(service, out var counts))
-        {
-            _counts[service] = counts = new(StringComparer.Ordinal);
-        }
-
-        counts[machineId] = counts.GetValueOrDefault(machineId) + change;
-        if (counts[machineId] == 0)
-        {
-            counts.Remove(machineId);
+            counts[key] = count + change;
         }
     }
 }

@@ -155,6 +155,31 @@ public sealed class EngineLoopTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task After_many_assignments_the_next_ones_wait_for_a_short_pause()
+    {
+        const int Machines = 40;
+        for (int number = 10; number < 10 + Machines; number++)
+        {
+            await RegisterAsync($"m{number}");
+        }
+
+        Start();
+        await Eventually.IsTrueAsync(() => Registry.Snapshot.Assignments.Count > Machines, "the machines get no assignments");
+        await UntilPausingAsync();
+        await CreateAsync("a.service", "MachineID=m10");
+        await CreateAsync("b.service", "MachineID=m10");
+        await Eventually.IsTrueAsync(() => TargetOf("b.service") is not null, "the units are not placed");
+        await UntilPausingAsync();
+
+        Assert.DoesNotContain("a.service", Assignment("m10"), StringComparison.Ordinal);
+        _machine.Time.Advance(_interval / 4);
+        await Eventually.IsTrueAsync(() => Assignment("m10")!.Contains("b.service", StringComparison.Ordinal), "the orders stay held");
+
+        Task UntilPausingAsync() =>
+            Eventually.IsTrueAsync(() => _machine.Time.Awaited.Any(wait => wait < _interval / 4), "the engine does not pause");
+    }
+
+    [Fact]
     public async Task A_refused_removal_is_not_counted()
     {
         Start();
@@ -180,7 +205,7 @@ public sealed class EngineLoopTests : IAsyncLifetime
         }
 
         var snapshot = Registry.Snapshot;
-        var orders = AssignmentPlan.Of(snapshot, new(snapshot.Machines, snapshot.Jobs)).Written;
+        var orders = FullPass.Assign(snapshot, new(snapshot.Machines, snapshot.Jobs)).Written;
         Assert.Equal(["m1", "m2", "m4", "m5", "m6", "m7"], orders.Where(machine => machine.Value.IsStandby).Select(machine => machine.Key));
     }
 
@@ -726,7 +751,8 @@ public sealed class EngineLoopTests : IAsyncLifetime
     {
         var lease = new EngineLease(_machine.Keys, _machine.Layout, FakeMachine.Id, EngineLoop.ProtocolVersion, settings.LeaseTtl);
         var care = new RegistryCare(_machine.Keys, _machine.Layout, _machine.Time, _machine.Log);
-        return new(Registry, lease, _machine.Watch, _machine.Known, care, settings, _metrics, _machine.Time, _machine.Log);
+        var witnessed = settings with { Witness = new FullPass() };
+        return new(Registry, lease, _machine.Watch, _machine.Known, care, witnessed, _metrics, _machine.Time, _machine.Log);
     }
 
     private void Start() => _machine.Run(NewEngine(new() { Interval = _interval }).RunAsync);
@@ -766,7 +792,7 @@ public sealed class EngineLoopTests : IAsyncLifetime
         view.Replace(RegistryTree.Flatten(_machine.Keys.GetAsync(_machine.Layout.Root, new(IsRecursive: true), CancellationToken.None).Result.Node, _machine.Layout.Root));
         var snapshot = view.Snapshot();
         var cluster = ClusterState.Of(snapshot, []);
-        var orders = AssignmentPlan.Of(snapshot, cluster);
+        var orders = FullPass.Assign(snapshot, cluster);
         string[] left =
         [
             .. Schedule.Decide(cluster).Where(decision => decision is not Decision.Wait).Select(decision => decision.ToString()),

@@ -247,3 +247,10 @@ public sealed class LateMachinesTests
             .ToImmutableSortedDictionary(job => job.Name, job => job, StringComparer.Ordinal),
     };
 }
+
+file static class WholeSnapshots
+{
+    public static ImmutableSortedDictionary<string, string> Judge(
+        this LateMachines late, RegistrySnapshot snapshot, int reading, IReadOnlySet<string> due, TimeSpan now) =>
+        late.Judge(new(snapshot), reading, () => due, now);
+}

@@ -70,6 +70,22 @@ public sealed class EtcdRegistryTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_launched_job_whose_file_is_stored_takes_two_writes()
+    {
+        await _registry.CreateJobAsync("a.service", _unit, TargetState.Launched, CancellationToken.None);
+        List<string> written = [];
+        _keys.Writing = (key, _) =>
+        {
+            written.Add(Path.GetFileName(key));
+            return Task.CompletedTask;
+        };
+
+        await _registry.CreateJobAsync("b.service", _unit, TargetState.Launched, CancellationToken.None);
+
+        Assert.Equal(["object", "target-state"], written);
+    }
+
+    [Fact]
     public async Task A_unit_file_that_an_engine_removes_during_the_write_is_written_again()
     {
         await _registry.CreateJobAsync("a.service", _unit, TargetState.Inactive, CancellationToken.None);

@@ -119,6 +119,7 @@ internal sealed class SimulatedMachine
                 Check = Host.Check,
                 SecretKeys = Key is null ? null : new(Key),
                 Fetch = Downloads.ProvideAsync,
+                Witness = new FullPass(),
             });
         _watching = _fleetd.WatchAsync(_stopWatches.Token);
         _parts = _fleetd.Run(_stopLoops.Token);

@@ -1,0 +1,40 @@
+namespace Coreutil.Fleet.Engine;
+
+/// <summary>
+/// Lets the engine pause after it has written many assignments. In a large submit, a machine then gets several units in one assignment, and
+/// its agent loads and publishes them together. The pause grows with the number of writes, so a small change never waits for it.
+/// </summary>
+/// <param name="longestPause">The longest time for which a decision stays untold.</param>
+internal sealed class AssignmentPace(TimeSpan longestPause, TimeProvider time)
+{
+    private const int FewWrites = 16;
+    private static readonly TimeSpan _pauseForEach = TimeSpan.FromMilliseconds(5);
+
+    private long _writtenAt;
+    private TimeSpan _pause;
+
+    /// <summary>True if a pass has left its assignments to a later one.</summary>
+    public bool IsHolding { get; private set; }
+
+    private TimeSpan Rest => _pause - time.GetElapsedTime(_writtenAt);
+
+    /// <summary>Returns the engine's wait for its next pass, which ends with the pause if assignments are held.</summary>
+    public TimeSpan Shorten(TimeSpan wait)
+    {
+        // A timer cuts off the fraction of a millisecond.
+        var needed = TimeSpan.FromMilliseconds(Math.Max(_pauseForEach.TotalMilliseconds, Rest.TotalMilliseconds + 1));
+        return IsHolding && needed < wait ? needed : wait;
+    }
+
+    public bool TryBegin()
+    {
+        IsHolding = Rest > TimeSpan.Zero;
+        return !IsHolding;
+    }
+
+    public void OnWritten(int assignments)
+    {
+        var earned = assignments > FewWrites ? assignments * _pauseForEach : TimeSpan.Zero;
+        (_writtenAt, _pause) = (time.GetTimestamp(), earned < longestPause ? earned : longestPause);
+    }
+}

@@ -1,0 +1,24 @@
+using Coreutil.Fleet.Scheduling;
+
+namespace Coreutil.Fleet.Engine;
+
+/// <summary>The settings of an engine. The defaults are those of upstream fleet.</summary>
+public sealed record EngineSettings
+{
+    public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(2);
+
+    public TimeSpan RescheduleGrace { get; init; }
+
+    /// <summary>The time after which a machine's object expires without a heartbeat.</summary>
+    public TimeSpan AgentTtl { get; init; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>False: the engine never takes the lease and only reads who holds it.</summary>
+    public bool CanLead { get; init; } = true;
+
+    /// <summary>Varies the times of periodic work across the machines, and creates the names of registries.</summary>
+    public Random Random { get; init; } = Random.Shared;
+
+    public TimeSpan LeaseTtl => Interval * EngineLoop.LeaseIntervals;
+
+    internal IPassWitness? Witness { get; init; }
+}
