@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
+using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Api;
 using Coreutil.Units.Files;
 
@@ -7,6 +8,9 @@ namespace Coreutil.Applets.Fleetctl.Commands;
 
 internal static class DestroyCommand
 {
+    /// <summary>etcd syncs concurrent deletes together, and an agent gets them in one assignment.</summary>
+    private const int AtOnce = 16;
+
     public static Command Create(FleetctlSession session)
     {
         var units = new Argument<string[]>("UNIT...") { Arity = ArgumentArity.ZeroOrMore };
@@ -36,16 +40,25 @@ internal static class DestroyCommand
         }
 
         var unknown = new List<string>();
-        foreach (string name in units.Select(UnitName.Mangle))
+        foreach (string[] names in units.Select(UnitName.Mangle).Chunk(AtOnce))
         {
-            if (await api.DeleteUnitAsync(name, cancel))
+            Task<bool>[] deletes = [.. names.Select(name => api.DeleteUnitAsync(name, cancel))];
+            var all = Task.WhenAll(deletes);
+            await all.EndAsync();
+            foreach (var (name, delete) in names.Zip(deletes).Where(unit => unit.Second.IsCompletedSuccessfully))
             {
-                await context.Out.WriteLineAsync($"Destroyed {name}".AsMemory(), cancel);
+                if (await delete)
+                {
+                    await context.Out.WriteLineAsync($"Destroyed {name}".AsMemory(), cancel);
+                }
+                else
+                {
+                    unknown.Add(name);
+                }
             }
-            else
-            {
-                unknown.Add(name);
-            }
+
+            // A failure ends the command only now, so that it has named each unit that is gone.
+            await all;
         }
 
         await UnitTargets.TellUnknownAsync(context, unknown, cancel);
