@@ -50,14 +50,14 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
                 "--unit-path", string.Join(':', options.UnitPath),
             ],
             log);
-        for (int attempt = 0; attempt < 100; attempt++)
+        for (int attempt = 0; attempt < 1000; attempt++)
         {
             if (await client.AnswersAsync(cancel))
             {
                 return;
             }
 
-            await Task.Delay(TimeSpan.FromMilliseconds(100), time, cancel);
+            await Task.Delay(TimeSpan.FromMilliseconds(10), time, cancel);
         }
 
         throw new UnitdException($"unitd does not answer on {options.SocketPath}; its log is {log}: {File.ReadLines(log).LastOrDefault()}");

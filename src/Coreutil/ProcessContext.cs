@@ -1,32 +1,24 @@
 using System.Collections;
 using System.Collections.Immutable;
-using System.Runtime.InteropServices;
-using System.Text;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Terminals;
-using Microsoft.Win32.SafeHandles;
 
 namespace Coreutil;
 
-/// <summary>
-/// The process around an applet: its streams, its environment, and the signals that end it. The first SIGINT or SIGTERM cancels the token. A second one ends
-/// the process at once, with the usual exit code for the signal.
-/// </summary>
+/// <summary>The process around an applet: its streams, its environment, and the <see cref="StopSignals"/>.</summary>
 internal static class ProcessContext
 {
     public static async Task<int> RunAsync(Func<AppletContext, CancellationToken, Task<int>> run)
     {
-        using var stopping = new CancellationTokenSource();
-        using var interrupt = Watch(PosixSignal.SIGINT, ExitCode.Interrupted, stopping);
-        using var terminate = Watch(PosixSignal.SIGTERM, 143, stopping);
+        using var stopping = new StopSignals();
         var context = WithProgress(Create());
         EnsureHome();
         try
         {
             return await run(context, stopping.Token);
         }
-        catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+        catch (OperationCanceledException) when (stopping.Token.IsCancellationRequested)
         {
             return ExitCode.Success;
         }
@@ -51,14 +43,13 @@ internal static class ProcessContext
 
     private static AppletContext Create()
     {
-        var utf8 = new UTF8Encoding(encoderShouldEmitUTF8Identifier: false);
         var context = new AppletContext
         {
-            Out = TextWriter.Synchronized(new StreamWriter(Console.IsOutputRedirected ? Console.OpenStandardOutput() : OpenTerminal(1, FileAccess.Write), utf8) { AutoFlush = true, NewLine = "\n" }),
-            Error = TextWriter.Synchronized(new StreamWriter(Console.IsErrorRedirected ? Console.OpenStandardError() : OpenTerminal(2, FileAccess.Write), utf8) { AutoFlush = true, NewLine = "\n" }),
-            In = new StreamReader(Input(), utf8, detectEncodingFromByteOrderMarks: false),
-            IsInputTerminal = !Console.IsInputRedirected,
-            OpenBytes = () => (Input(), Console.OpenStandardOutput()),
+            Out = StandardStreams.OpenOutput(),
+            Error = StandardStreams.OpenError(),
+            In = new StreamReader(StandardStreams.OpenInput(), StandardStreams.Utf8, detectEncodingFromByteOrderMarks: false),
+            IsInputTerminal = StandardStreams.IsInputTerminal,
+            OpenBytes = () => (StandardStreams.OpenInput(), StandardStreams.OpenOutputBytes()),
             InvokedAs = Environment.GetCommandLineArgs()[0],
             ExecutablePath = Environment.ProcessPath ?? "/proc/self/exe",
             Environment = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
@@ -88,21 +79,4 @@ internal static class ProcessContext
             Environment.SetEnvironmentVariable("HOME", "/");
         }
     }
-
-    private static Stream Input() => Console.IsInputRedirected ? Console.OpenStandardInput() : OpenTerminal(0, FileAccess.Read);
-
-    /// <summary>Opens a terminal directly. The streams of Console would first write a control sequence for the keypad.</summary>
-    private static FileStream OpenTerminal(int descriptor, FileAccess access) => new(new SafeFileHandle(descriptor, ownsHandle: false), access, bufferSize: 0);
-
-    private static PosixSignalRegistration Watch(PosixSignal signal, int exitCode, CancellationTokenSource stopping) =>
-        PosixSignalRegistration.Create(signal, received =>
-        {
-            if (stopping.IsCancellationRequested)
-            {
-                Environment.Exit(exitCode);
-            }
-
-            received.Cancel = true;
-            stopping.Cancel();
-        });
 }

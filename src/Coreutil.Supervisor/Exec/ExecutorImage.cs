@@ -1,12 +1,13 @@
 using System.Reflection;
+using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Microsoft.Win32.SafeHandles;
 
 namespace Coreutil.Supervisor.Exec;
 
 /// <summary>
-/// A small native program that contains only the <see cref="Executor"/>. The published binary carries it as a resource. It starts several times faster than
-/// the whole binary, because the runtime prepares all types of a program at its start.
+/// A small native program that contains only the <see cref="Executor"/> and unitd's guard. The published binary carries it as a resource.
+/// It starts several times faster than the whole binary and needs less memory, because all types of a program are prepared at its start.
 /// </summary>
 public static class ExecutorImage
 {
@@ -23,6 +24,10 @@ public static class ExecutorImage
 
     /// <summary>Closes the descriptor from which this process was executed.</summary>
     public static void CloseInherited() => LibC.Close(Descriptor);
+
+    /// <summary>True if the link, such as /proc/PID/exe, leads to an image. The link of a process of another user cannot be read.</summary>
+    internal static bool IsAt(string link) =>
+        FileStatus.Of(link) is not null && new FileInfo(link).LinkTarget == $"/memfd:{Executor.Name} (deleted)";
 
     /// <summary>
     /// Copies the image into a file in memory, and returns its descriptor. The file is sealed, because root executes it. Returns null in a managed build, and

@@ -5,6 +5,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
+using Coreutil.Supervisor.Exec;
 using Coreutil.Supervisor.Machine;
 using Coreutil.Supervisor.Processes;
 
@@ -164,8 +165,8 @@ public sealed class GuardLink
     /// </summary>
     public static void EndForSuccessor()
     {
-        var guard = FileStatus.Of($"/proc/{ProcessIdentity.ParentOf(Environment.ProcessId)}/exe");
-        if (guard?.Inode != FileStatus.Of("/proc/self/exe")?.Inode)
+        string guard = $"/proc/{ProcessIdentity.ParentOf(Environment.ProcessId)}/exe";
+        if (!ExecutorImage.IsAt(guard) && FileStatus.Of(guard)?.Inode != FileStatus.Of("/proc/self/exe")?.Inode)
         {
             LibC.Kill(Environment.ProcessId, Signals.Kill);
         }

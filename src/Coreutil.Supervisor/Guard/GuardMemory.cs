@@ -52,7 +52,7 @@ internal sealed record GuardMemory
     /// </summary>
     /// <param name="program">The path of the program.</param>
     /// <param name="cancel">Canceled if the end was requested. The new program would not know that.</param>
-    public unsafe string Execute(string program, CancellationToken cancel)
+    public string Execute(string program, CancellationToken cancel)
     {
         int file = LibC.MemoryFile("unitd-guard", 0);
         if (file < 0)
@@ -68,14 +68,9 @@ internal sealed record GuardMemory
             return "it is asked to end";
         }
 
-        byte* path = NativeStrings.Copy(program);
-        using var arguments = new NativeStrings(Environment.GetCommandLineArgs());
-        using var variables = new NativeStrings([.. NativeStrings.OwnEnvironment(), string.Create(CultureInfo.InvariantCulture, $"{Variable}={file}")]);
         SetFlags(0);
-        _ = LibC.Execute(path, arguments.Vector, variables.Vector);
-        string failure = $"cannot execute {program}: {Marshal.GetLastPInvokeErrorMessage()}";
+        string failure = OwnProcess.Execute(program, string.Create(CultureInfo.InvariantCulture, $"{Variable}={file}"));
         SetFlags(LibC.CloseOnExecFlag);
-        NativeMemory.Free(path);
         return failure;
     }
 

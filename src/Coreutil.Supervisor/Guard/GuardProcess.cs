@@ -12,7 +12,9 @@ namespace Coreutil.Supervisor.Guard;
 /// inherits the units' processes, so it knows how they end while no unitd runs. It keeps copies of unitd's sockets, so clients wait and are not refused. It
 /// does nothing else, because nothing restarts the guard.
 /// </summary>
-public sealed unsafe class GuardProcess(string executable, TextWriter error, TimeProvider time)
+/// <param name="executable">The path of the program on disk.</param>
+/// <param name="self">A path of the program that has started this guard. It works also after the file was replaced.</param>
+public sealed unsafe class GuardProcess(string executable, string self, TextWriter error, TimeProvider time)
 {
     /// <summary>The variable with the descriptor of unitd's connection to the guard. It also tells unitd that it has a guard.</summary>
     public const string Variable = "UNITD_GUARD";
@@ -20,13 +22,10 @@ public sealed unsafe class GuardProcess(string executable, TextWriter error, Tim
     /// <summary>The variable with the reason why the program on disk does not run.</summary>
     public const string RefusalVariable = "UNITD_REFUSAL";
 
-    /// <summary>The program of this process. The path works also after the file was replaced.</summary>
-    private const string Self = "/proc/self/exe";
-
     /// <summary>The runtime lets a heap grow by tens of megabytes before it collects. A supervisor with a thousand units needs only three.</summary>
     private const string HeapVariable = "DOTNET_GCGen0MaxBudget";
 
-    private const int LinkDescriptor = 3;
+    internal const int LinkDescriptor = 3;
 
     /// <summary>If a unitd ends earlier than this, the next one may fail too. The guard then pauses before it starts the next one.</summary>
     private static readonly TimeSpan _shortLife = TimeSpan.FromSeconds(5);
@@ -145,7 +144,7 @@ public sealed unsafe class GuardProcess(string executable, TextWriter error, Tim
         lock (_gate)
         {
             string program = string.Create(CultureInfo.InvariantCulture, $"/proc/{_unitd}/exe");
-            if (_unitd == 0 || cancel.IsCancellationRequested || FileOf(program) == FileOf(Self))
+            if (_unitd == 0 || cancel.IsCancellationRequested || FileOf(program) == FileOf(self))
             {
                 return;
             }
@@ -170,9 +169,9 @@ public sealed unsafe class GuardProcess(string executable, TextWriter error, Tim
     {
         while (true)
         {
-            bool isReplaced = failure is not null && _started != Self && FileOf(Self) != _executable;
+            bool isReplaced = failure is not null && _started != self && FileOf(self) != _executable;
             string? refusal = isReplaced ? $"{_executable} {failure}" : null;
-            _started = isReplaced ? Self : _executable;
+            _started = isReplaced ? self : _executable;
             if (isReplaced)
             {
                 error.WriteLine($"unitd: {refusal}; the program before it goes on");
@@ -258,7 +257,7 @@ public sealed unsafe class GuardProcess(string executable, TextWriter error, Tim
     }
 
     /// <summary>Blocks or unblocks <see cref="Endings"/> in this thread. A program that the thread executes inherits that.</summary>
-    private static void SetBlocked(bool isBlocked)
+    internal static void SetBlocked(bool isBlocked)
     {
         ulong* set = stackalloc ulong[16];
         foreach (int signal in Endings)

@@ -37,6 +37,9 @@ public sealed class ExecutorTests
             """]);
 
         Assert.Contains($"execve(\"{program}\", [\"coreutil\", \"unit-executor\"]", outcome.Error, StringComparison.Ordinal);
+        bool hasSmallGuard = Regex.IsMatch(outcome.Error, """execve\("/proc/self/fd/\d+", \["[^"]*", "unitd",""");
+        Assert.Equal(program != "/proc/self/exe", hasSmallGuard);
+
         // Descriptor 3 is the directory that ls reads.
         Assert.Equal((0, "0\n1\n2\n3\n"), (outcome.ExitCode, outcome.Output));
     }

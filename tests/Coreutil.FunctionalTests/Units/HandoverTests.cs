@@ -111,7 +111,12 @@ public sealed class HandoverTests : IDisposable
         await Published.RunAsync("/bin/sh", ["-c", $"kill -TERM {guard}; while [ -d /proc/{guard} ]; do sleep 0.05; done"]);
         Assert.Contains("Stopped long.service", await File.ReadAllTextAsync(_directory["state/journal/long.service"], TestContext.Current.CancellationToken), StringComparison.Ordinal);
 
-        async Task<string?[]> ProgramsAsync() => [new FileInfo($"/proc/{guard}/exe").LinkTarget, new FileInfo($"/proc/{await ChildAsync(guard)}/exe").LinkTarget];
+        // The guard runs from memory, and keeps its whole program open.
+        async Task<string?[]> ProgramsAsync() =>
+        [
+            (await Published.RunAsync("/bin/sh", ["-c", $"readlink /proc/{guard}/fd/* | grep -F '{program}'"])).Output.TrimEnd(),
+            new FileInfo($"/proc/{await ChildAsync(guard)}/exe").LinkTarget,
+        ];
     }
 
     [Fact]

@@ -4,7 +4,7 @@ namespace Coreutil.Tests.Architecture;
 public sealed class SourceRulesTests
 {
     [Theory]
-    [InlineData("Console.", "src/Coreutil/ProcessContext.cs")]
+    [InlineData("Console.", "src/Coreutil.Core/CommandLine/StandardStreams.cs")]
     [InlineData("DateTime.Now", "")]
     [InlineData("DateTime.UtcNow", "")]
     [InlineData("DateTime.Today", "")]
@@ -13,7 +13,7 @@ public sealed class SourceRulesTests
     [InlineData("TimeProvider.System.GetUtcNow", "")]
     [InlineData("TimeProvider.System.GetLocalNow", "")]
     [InlineData("Thread.Sleep(", "")]
-    [InlineData("Environment.Exit(", "src/Coreutil/ProcessContext.cs")]
+    [InlineData("Environment.Exit(", "src/Coreutil.Core/CommandLine/StopSignals.cs")]
     [InlineData("using static System.", "")] // It would hide the calls above from this search.
     [InlineData("#region", "")]
     public void A_restricted_call_occurs_only_in_its_allowed_file(string word, string allowedFile)

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Net;
-using System.Runtime.InteropServices;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Net;
 using Coreutil.Output;
@@ -60,7 +59,7 @@ internal static class UnitdApplet
             string? guard = context.Variable(GuardProcess.Variable);
             if (guard is null)
             {
-                return Task.FromResult(RunGuard(context, cancel));
+                return Task.FromResult(GuardStart.Run(context.ExecutablePath, context.Error, context.Time, cancel));
             }
 
             return UnitdCommand.RunAsync(
@@ -81,28 +80,6 @@ internal static class UnitdApplet
                 cancel);
         });
         return root;
-    }
-
-    /// <summary>
-    /// Runs the guard. As the first process of a container, it must also end by signals other than SIGTERM. SIGINT and SIGTERM end every applet.
-    /// </summary>
-    private static int RunGuard(AppletContext context, CancellationToken cancel)
-    {
-        // Each start of a unit reads random numbers from this device.
-        if (!File.Exists("/dev/urandom"))
-        {
-            throw new UnitdException("/dev/urandom is missing: mount a devtmpfs on /dev first");
-        }
-
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        PosixSignalRegistration[] registrations = [.. GuardProcess.Endings[2..].ToArray().Select(signal => PosixSignalRegistration.Create((PosixSignal)signal, received =>
-        {
-            received.Cancel = true;
-            ending.Cancel();
-        }))];
-        int code = new GuardProcess(context.ExecutablePath, context.Error, context.Time).Run(ending.Token);
-        Array.ForEach(registrations, registration => registration.Dispose());
-        return code;
     }
 }
 
