@@ -361,13 +361,14 @@ upgrade() {
 bench() {
   need_sdk
   if [[ "$*" != *"--target page"* ]]; then
-    need wrk=wrk nghttp2-client=h2load hyperfine=hyperfine procps=pgrep
+    need wrk=wrk nghttp2-client=h2load hyperfine=hyperfine procps=pgrep iproute2=ip
     want_etcd_35
+    from_conda nomad nomad || true
     need_nginx
     [ -n "${ORIGINALS:-}" ] || want etcd-server=etcd || true
     publish_if_stale
   fi
-  # Only the groups "fleet" and "fleet-idle" need the simulation, which takes long to compile.
+  # Only the groups "fleet", "fleet-idle" and "fleet-engine" need the simulation, which takes long to compile.
   if [[ "$*" != *--target* || "$* " = *fleet[-\ ,]* ]]; then
     dotnet build tests/Coreutil.FleetSimulation -c $configuration -nodeReuse:false -v quiet
   fi

@@ -8,6 +8,7 @@ using Coreutil.Benchmarks.Tools;
 OrderedDictionary<string, Action<Bench>> groups = new()
 {
     ["limits"] = Limits.Measure,
+    ["node"] = Node.Measure,
     ["etcd"] = Requests.MeasureOneMember,
     ["cluster"] = Requests.MeasureClusters,
     ["watchers"] = Watchers.Measure,
@@ -17,6 +18,8 @@ OrderedDictionary<string, Action<Bench>> groups = new()
     ["confd"] = Confd.Measure,
     ["fleet"] = Fleet.MeasureStart,
     ["fleet-idle"] = Fleet.MeasureIdle,
+    ["fleet-engine"] = Fleet.MeasureEngine,
+    ["gateway"] = Gateway.Measure,
     ["fleetctl"] = Fleetctl.Measure,
     ["deploy"] = Deploy.Measure,
     ["units"] = Units.Measure,

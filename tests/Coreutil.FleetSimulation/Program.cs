@@ -3,11 +3,11 @@ using System.Globalization;
 using Coreutil.FleetSimulation;
 using Coreutil.Tests.Shared;
 
-// usage: Coreutil.FleetSimulation COREUTIL MACHINES UNITS [IDLE-SECONDS [page]]
+// usage: Coreutil.FleetSimulation COREUTIL MACHINES UNITS [IDLE-SECONDS [page] | realistic | engine]
 // The binary may also be the path of another etcd.
 if (args is not [var binary, var machines, var units, ..])
 {
-    Console.Error.WriteLine("usage: Coreutil.FleetSimulation COREUTIL-BINARY MACHINES UNITS [IDLE-SECONDS [page]]");
+    Console.Error.WriteLine("usage: Coreutil.FleetSimulation COREUTIL-BINARY MACHINES UNITS [IDLE-SECONDS [page] | realistic | engine]");
     return 2;
 }
 
@@ -39,8 +39,14 @@ try
     }
 
     using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(15));
-    await using var simulation = new Simulation(Number(machines), Number(units), new(client), Console.Out);
-    await simulation.RunAsync(TimeSpan.FromSeconds(args.Length > 3 ? Number(args[3]) : 30), hasPage: args is [_, _, _, _, "page"], limit.Token);
+    await using var store = new Store(new(client));
+    await using var simulation = new Simulation(store, Number(machines), Number(units), Report);
+    await (args[3..] switch
+    {
+        ["realistic"] => simulation.RunRealisticAsync(limit.Token),
+        ["engine"] => new EngineCost(store, Number(machines), Number(units), Report).RunAsync(limit.Token),
+        var idle => simulation.RunAsync(TimeSpan.FromSeconds(Number(idle.FirstOrDefault("30"))), idle is [_, "page"], limit.Token),
+    });
     return 0;
 }
 finally
@@ -49,5 +55,7 @@ finally
     await etcd.WaitForExitAsync();
     Directory.Delete(data, recursive: true);
 }
+
+static void Report(string what, double value) => Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{what}: {value:0.##}"));
 
 static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);

@@ -8,27 +8,48 @@ namespace Coreutil.Benchmarks.Groups;
 internal static class Fleet
 {
     private const string Simulation = "tests/Coreutil.FleetSimulation/bin/Release/net10.0/Coreutil.FleetSimulation.dll";
-    private const string DebiansEtcd = "/usr/bin/etcd";
+    public const string DebiansEtcd = "/usr/bin/etcd";
     private const int UnitsPerMachine = 10;
 
     public static void MeasureStart(Bench bench)
     {
+        var active = new Figure($"{UnitsPerMachine} units each are active", "until all are active", "s");
         foreach (int machines in bench.Scale.Machines)
         {
-            Record(
-                bench,
-                machines,
-                new($"{UnitsPerMachine} units each are active", "until all are active", "s"),
-                new("requests per unit", "for it, per unit", ""));
+            Record(bench, Stores(bench), machines, [$"{bench.Scale.IdleSeconds}"], active, new("requests per unit", "per unit", ""));
         }
+
+        Record(
+            bench,
+            Stores(bench),
+            bench.Scale.Machines[^1],
+            ["realistic"],
+            new("realistic units are active", "until all are active", "s"),
+            new("deploy to one instance on each", "on each machine", "s"));
     }
 
     public static void MeasureIdle(Bench bench) => Record(
         bench,
+        Stores(bench),
         bench.Scale.Machines[^1],
+        [$"{bench.Scale.IdleSeconds}", "page"],
         new("requests while idle", "requests a second while idle", "/s"),
         new("requests with an open page", "requests a second with a page", "/s"),
         new("first message to the page", "kB of the first message to the page", "kB"));
+
+    public static void MeasureEngine(Bench bench)
+    {
+        foreach (int machines in bench.Scale.Machines[^2..])
+        {
+            Record(
+                bench,
+                [new("coreutil", Role.Ours, Bench.Binary)],
+                machines,
+                ["engine"],
+                new("CPU to lose one", "to lose one machine", "ms"),
+                new("CPU to place one unit", "to place one unit", "ms"));
+        }
+    }
 
     private static Contender[] Stores(Bench bench)
     {
@@ -42,10 +63,10 @@ internal static class Fleet
     }
 
     /// <summary>Runs the simulation on each store until it has printed the figures.</summary>
-    private static void Record(Bench bench, int machines, params Figure[] figures)
+    private static void Record(Bench bench, Contender[] stores, int machines, string[] task, params Figure[] figures)
     {
-        string[] arguments = [$"{machines}", $"{UnitsPerMachine * machines}", $"{bench.Scale.IdleSeconds}", "page"];
-        foreach (var store in bench.Turns(Stores(bench), mostRounds: 1))
+        string[] arguments = [$"{machines}", $"{UnitsPerMachine * machines}", .. task];
+        foreach (var store in bench.Turns(stores, mostRounds: 1))
         {
             using var simulation = new Child(bench, ["dotnet", Simulation, .. store.Command, .. arguments]);
             foreach (var (row, label, unit) in figures)

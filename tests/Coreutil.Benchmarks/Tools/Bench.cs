@@ -63,17 +63,18 @@ internal sealed class Bench(Scale scale, CancellationToken cancel) : IDisposable
     }
 
     /// <summary>Waits for a condition. The wait fails at once if the responsible process has ended.</summary>
-    public void Until(string expected, Child responsible, Func<bool> isReached, TimeSpan? limit = null)
+    public void Until(string expected, Child responsible, Func<bool> isReached, TimeSpan? limit = null, int pauseMilliseconds = 10)
     {
         var watch = Stopwatch.StartNew();
         while (!isReached())
         {
-            if (responsible.HasExited || watch.Elapsed > (limit ?? Patience))
+            // The process may have reached the condition with its last step.
+            if ((responsible.HasExited && !isReached()) || watch.Elapsed > (limit ?? Patience))
             {
                 throw new InvalidOperationException($"waited {watch.Elapsed.TotalSeconds:0} s in vain for {expected}: {responsible}");
             }
 
-            Pause(10);
+            Pause(pauseMilliseconds);
         }
     }
 

@@ -73,4 +73,26 @@ internal sealed class Usage(string directory)
     public double CpuSeconds => File.ReadAllText($"{directory}/stat").Split(") ")[^1].Split(' ')[11..13].Sum(double.Parse) / TicksPerSecond;
 
     public double ResidentBytes => double.Parse(File.ReadAllText($"{directory}/statm").Split(' ')[1]) * Environment.SystemPageSize;
+
+    /// <summary>The proportional set size, in which a page that several processes share counts once in all.</summary>
+    public double ProportionalBytes => double.Parse(File.ReadAllText($"{directory}/smaps_rollup").Split("\nPss:")[1].Split("kB")[0]) * 1024;
+
+    /// <summary>Unlike <see cref="CpuSeconds"/> it is exact, but it leaves out the threads that have ended.</summary>
+    public Dictionary<string, double> CpuSecondsByThread => Directory.GetDirectories($"{directory}/task")
+        .ToDictionary(thread => thread, thread => double.Parse(ReadOr($"{thread}/schedstat", "0").Split(' ')[0]) / 1e9);
+
+    /// <summary>Empty if the process has ended.</summary>
+    public string Name => ReadOr($"{directory}/stat", "").Split('(', ')') is [_, var name, var rest] && rest[1] != 'Z' ? name : "";
+
+    private static string ReadOr(string file, string ifEnded)
+    {
+        try
+        {
+            return File.ReadAllText(file);
+        }
+        catch (IOException)
+        {
+            return ifEnded;
+        }
+    }
 }

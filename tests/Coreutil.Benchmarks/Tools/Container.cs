@@ -69,14 +69,7 @@ internal sealed class Container : IDisposable
         _init?.Dispose();
         SpinWait.SpinUntil(() => _init is null || _nspawn.HasExited, Bench.Patience);
         _nspawn.Dispose();
-        Array.ForEach(Array.FindAll(_cgroups, Directory.Exists), RemoveCgroup);
-    }
-
-    private static void RemoveCgroup(string path)
-    {
-        Array.ForEach(Directory.GetDirectories(path), RemoveCgroup);
-        SpinWait.SpinUntil(() => File.ReadAllText($"{path}/cgroup.procs").Length == 0, Bench.Patience);
-        Directory.Delete(path);
+        Array.ForEach(Array.FindAll(_cgroups, Directory.Exists), Cgroups.Remove);
     }
 
     private string[] Inside(string[] command) => ["nsenter", "-t", $"{_init!.Id}", "-m", "-p", "-u", "-i", "-n", "--", .. command];

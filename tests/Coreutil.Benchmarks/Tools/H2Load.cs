@@ -1,20 +1,40 @@
+using System.Buffers;
+using System.Text.Json;
 using System.Text.RegularExpressions;
+using Coreutil.Etcd.Rpc;
 using Coreutil.Tests.Shared;
 using Google.Protobuf;
 
 namespace Coreutil.Benchmarks.Tools;
 
-/// <summary>Makes load of gRPC with one thread of h2load. It does not see the status of a call, so callers check the effect.</summary>
+/// <summary>
+/// Makes load for the v3 API with one thread of h2load. It does not see the status of a call, so callers check the effect.
+/// </summary>
 internal static partial class H2Load
 {
-    /// <summary>Returns the load, and the bytes in the bodies of all answers.</summary>
-    public static (Load Load, long Bytes) Run(Bench bench, string url, IMessage request, int connections, int seconds)
+    /// <summary>Calls a method of gRPC. Returns the load, and the bytes in the bodies of all answers.</summary>
+    public static (Load Load, long Bytes) Run(Bench bench, string url, IMessage request, int connections, int seconds) => Run(
+        bench, V3Client.Frame(request).Span, connections, seconds, "--header=content-type: application/grpc", "--header=te: trailers", url);
+
+    /// <summary>Sends the same to the JSON gateway, over HTTP/1.</summary>
+    public static Load RunJson(Bench bench, string url, IMessage request, int connections, int seconds)
+    {
+        var body = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(body))
+        {
+            ProtoJsonWriter.Write(json, request);
+        }
+
+        return Run(bench, body.WrittenSpan, connections, seconds, "--h1", url).Load;
+    }
+
+    private static (Load Load, long Bytes) Run(
+        Bench bench, ReadOnlySpan<byte> request, int connections, int seconds, params string[] target)
     {
         var (body, log) = (bench.NewPath("request"), bench.NewPath("calls"));
-        File.WriteAllBytes(body, V3Client.Frame(request).Span);
+        File.WriteAllBytes(body, request);
         string output = bench.Run(
-            "h2load", $"--clients={connections}", $"--duration={seconds}", $"--data={body}", $"--log-file={log}",
-            "--header=content-type: application/grpc", "--header=te: trailers", url);
+            ["h2load", $"--clients={connections}", $"--duration={seconds}", $"--data={body}", $"--log-file={log}", .. target]);
         var summary = Summary().Match(output);
         Bench.Require(summary.Success, $"h2load had errors:\n{output}");
         double[] times = [.. File.ReadLines(log).Select(line => double.Parse(line.Split('\t')[2]) / 1000).Order()];

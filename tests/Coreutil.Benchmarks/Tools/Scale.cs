@@ -24,6 +24,8 @@ internal sealed record Scale
         Machines = [2, 4],
         Units = [2, 10],
         DeployedUnits = [2, 20],
+        NodeServices = 3,
+        NodeIdleSeconds = 1,
     };
 
     public string SampleDirectory { get; init; } = "out/bench";
@@ -61,4 +63,8 @@ internal sealed record Scale
     public int[] Units { get; init; } = [10, 100, 1_000];
 
     public int[] DeployedUnits { get; init; } = [200, 2_000];
+
+    public int NodeServices { get; init; } = 100;
+
+    public int NodeIdleSeconds { get; init; } = 10;
 }

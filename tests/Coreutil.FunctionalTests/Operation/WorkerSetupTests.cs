@@ -9,6 +9,12 @@ public sealed class WorkerSetupTests(ITestOutputHelper output)
 {
     private const string CurlAsMachine = "curl -sSk --cert /var/lib/coreutil/cluster/member.pem";
 
+    private const string DaemonMemory = """
+        for id in $(pgrep -x coreutil); do
+            echo $(cut -d '' -f 2 /proc/$id/cmdline) $(grep -E '^Pss(_Anon)?:' /proc/$id/smaps_rollup)
+        done
+        """;
+
     [Fact]
     public async Task Two_workers_join_three_members_and_machines_are_removed_dead_or_alive()
     {
@@ -27,6 +33,7 @@ public sealed class WorkerSetupTests(ITestOutputHelper output)
             Assert.Equal("0\n", await first.UntilAsync("grep . /root/ended"));
         });
 
+        output.WriteLine($"the daemons of an idle worker, in kB of PSS:\n{await leaving.ShellAsync(DaemonMemory)}");
         await CheckServicesAsync(first, worker);
         await CheckClosedPortsAsync(first, worker);
 
