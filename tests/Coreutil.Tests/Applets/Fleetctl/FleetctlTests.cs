@@ -407,7 +407,7 @@ public sealed class FleetctlTests : IDisposable
     {
         _api.Add("a.service", "launched", Service);
 
-        Assert.Equal(0, await DestroyCommand.RunAsync(_api, _context, ["a", "b"], TestContext.Current.CancellationToken));
+        Assert.Equal(0, await DestroyCommand.RunAsync(_api, _context, ["a", "b"], atOnce: 2, TestContext.Current.CancellationToken));
         Assert.Equal("Destroyed a.service\n", _output.ToString());
         Assert.Equal("Units not found in registry: b.service\n", _error.ToString());
     }

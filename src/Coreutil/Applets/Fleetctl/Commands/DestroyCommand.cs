@@ -25,13 +25,15 @@ internal static class DestroyCommand
         var force = new ForceOption(command);
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed,
-            async api => await RunAsync(api, session.Context, await force.ExpandAsync(api, parsed, units, cancel), cancel),
+            async api => await RunAsync(api, session.Context, await force.ExpandAsync(api, parsed, units, cancel), AtOnce, cancel),
             message => $"Error destroying units: {message}",
             cancel));
         return command;
     }
 
-    internal static async Task<int> RunAsync(IFleetApi api, AppletContext context, IReadOnlyList<string> units, CancellationToken cancel)
+    /// <param name="atOnce">1 keeps the order of the units, also if the command is interrupted.</param>
+    internal static async Task<int> RunAsync(
+        IFleetApi api, AppletContext context, IReadOnlyList<string> units, int atOnce, CancellationToken cancel)
     {
         if (units.Count == 0)
         {
@@ -40,7 +42,7 @@ internal static class DestroyCommand
         }
 
         var unknown = new List<string>();
-        foreach (string[] names in units.Select(UnitName.Mangle).Chunk(AtOnce))
+        foreach (string[] names in units.Select(UnitName.Mangle).Chunk(atOnce))
         {
             Task<bool>[] deletes = [.. names.Select(name => api.DeleteUnitAsync(name, cancel))];
             var all = Task.WhenAll(deletes);

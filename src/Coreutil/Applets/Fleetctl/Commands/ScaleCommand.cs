@@ -79,7 +79,9 @@ internal static class ScaleCommand
         }
 
         // The surplus goes first. It may occupy the machines that wanted instances wait for.
-        int code = plan.Surplus.IsEmpty ? ExitCode.Success : await DestroyCommand.RunAsync(api, context, plan.Surplus, cancel);
+        int code = plan.Surplus.IsEmpty
+            ? ExitCode.Success
+            : await DestroyCommand.RunAsync(api, context, plan.Surplus, atOnce: 1, cancel);
         string[] paths = [.. plan.Wanted.Select(name => Path.Combine(directory, name))];
         var start = new TargetCommand.Request("start", "launched", paths, IsReplacing: false, request.Policy) { OffersReplace = false };
         return code != ExitCode.Success || count == 0 ? code : await TargetCommand.RunAsync(api, context, start, cancel);
