@@ -13,12 +13,17 @@ public sealed class Gateway(EtcdHttpClient http)
     private const string MemberList = "/v3/cluster/member/list";
     private const string Login = "/v3/auth/authenticate";
 
+    /// <summary>A login costs etcd much time, so a single slow answer must not cause one.</summary>
+    private const int MostUnanswered = 3;
+
     private static readonly TimeSpan _longestOpening = TimeSpan.FromSeconds(10);
     private readonly Turns _logins = new();
 
     /// <summary>Empty before the first login. etcd then asks for one if authentication is on.</summary>
     private string _token = "";
 
+    // The requests in a row that no endpoint has answered.
+    private int _unanswered;
     private GrpcShortcut? _grpc;
 
     internal RestoreDetector Restores { get; init; } = new();
@@ -94,7 +99,9 @@ public sealed class Gateway(EtcdHttpClient http)
     internal async Task<JsonDocument> SendAsync(string path, Action<Utf8JsonWriter> fields, CancellationToken cancel, TimeSpan patience = default)
     {
         string json = GatewayJson.Write(fields);
-        string token = _token;
+
+        // etcd 3.4 refuses a login that has an invalid token.
+        string token = path == Login ? "" : _token;
         var reply = await PostAsync(path, json, token, patience, cancel);
         if (http.HasUser && path != Login && GatewayFailure.TextOf(reply) is { } failure && GatewayFailure.IsAboutToken(failure))
         {
@@ -134,8 +141,26 @@ public sealed class Gateway(EtcdHttpClient http)
         }
     }
 
-    private Task<EtcdReply> PostAsync(string path, string json, string token, TimeSpan patience, CancellationToken cancel) =>
-        http.SendAsync(new(HttpMethod.Post, path) { Json = json, Authorization = token, Patience = patience, IsRefusalFinal = true }, cancel);
+    private async Task<EtcdReply> PostAsync(string path, string json, string token, TimeSpan patience, CancellationToken cancel)
+    {
+        try
+        {
+            var request = new EtcdRequest(HttpMethod.Post, path) { Json = json, Authorization = token, Patience = patience };
+            var reply = await http.SendAsync(request with { IsRefusalFinal = true }, cancel);
+            Volatile.Write(ref _unanswered, 0);
+            return reply;
+        }
+        catch (EtcdUnavailableException)
+        {
+            // A token names an index of the log. An etcd that was restored to an earlier one does not refuse it, but waits for that index.
+            if (Interlocked.Increment(ref _unanswered) >= MostUnanswered)
+            {
+                Interlocked.CompareExchange(ref _token, "", token);
+            }
+
+            throw;
+        }
+    }
 
     private async Task<GatewayWatch> TryOpenWatchAsync(KeyRange range, ulong firstRevision, string token, CancellationToken cancel)
     {
@@ -163,9 +188,9 @@ public sealed class Gateway(EtcdHttpClient http)
     private async Task<string> LogInAsync(string refused, CancellationToken cancel)
     {
         using var turn = await _logins.TakeAsync(cancel);
-        if (_token != refused)
+        if (_token is { Length: > 0 } newer && newer != refused)
         {
-            return _token;
+            return newer;
         }
 
         using var answer = await SendAsync(

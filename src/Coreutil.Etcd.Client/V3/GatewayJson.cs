@@ -77,7 +77,9 @@ internal static class GatewayJson
         }
 
         bool isCanceled = result.TryGetProperty("canceled"u8, out var canceled) && canceled.GetBoolean();
-        return new(Number(result.GetProperty("header"u8), "revision"), ClusterId(result), [.. Elements(result, "events").Select(ReadEvent)])
+        ImmutableArray<KeyEvent> events = [.. Elements(result, "events").Select(ReadEvent)];
+        bool hasHeader = result.TryGetProperty("header"u8, out var header);
+        return new(hasHeader ? Number(header, "revision") : 0, hasHeader ? ClusterId(result) : "", events)
         {
             CancelReason = isCanceled ? Text(result, "cancel_reason") : null,
             Compacted = Number(result, "compact_revision"),

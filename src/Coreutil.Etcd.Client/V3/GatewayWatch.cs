@@ -53,6 +53,11 @@ internal sealed class GatewayWatch : IAsyncDisposable
         try
         {
             var created = await watch.ReadMessageAsync(cancel);
+            if (created is { Revision: 0, CancelReason: null })
+            {
+                throw new EtcdProtocolException("the server does not answer like the v3 API of etcd");
+            }
+
             (watch.Begun, watch.ClusterId, watch.Refusal) = (created.Revision, created.ClusterId, created.CancelReason);
             return watch;
         }

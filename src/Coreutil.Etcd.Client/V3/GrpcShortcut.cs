@@ -99,7 +99,7 @@ internal sealed class GrpcShortcut(EtcdHttpClient http, TimeProvider time)
         {
             http.Choice.Leave(endpoint.Number);
         }
-        catch (Exception failure) when (failure is HttpRequestException or IOException or EtcdUnavailableException)
+        catch (Exception failure) when (failure is HttpRequestException or IOException or EtcdUnavailableException or EtcdProtocolException)
         {
             // The gateway shows whether the endpoint is down.
         }

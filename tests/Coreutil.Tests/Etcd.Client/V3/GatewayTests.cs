@@ -3,6 +3,7 @@ using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Client.V3;
 using Coreutil.Tests.Shared;
+using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Tests.Etcd.Client.V3;
 
@@ -73,6 +74,65 @@ public abstract class GatewayTests(EtcdVersion version) : IAsyncLifetime
         await RefusesAsync(() => new GatewayKeys(new(wrong), TimeProvider.System).GetAsync("/app/k", new(), Cancel));
         Assert.Null(await auth.UserRolesAsync("none", Cancel));
         await auth.DisableAsync(Cancel);
+    }
+
+    [Fact]
+    public async Task A_client_logs_in_again_when_etcd_has_dropped_its_token()
+    {
+        var auth = new GatewayAuth(new(_root));
+        await auth.SetUserAsync("root", "pw", Cancel);
+        await auth.EnableAsync(Cancel);
+        var keys = new GatewayKeys(Gateway.WithGrpc(_root, TimeProvider.System), TimeProvider.System);
+        await keys.SetAsync("/k", "1", new(), Cancel);
+
+        await auth.SetUserAsync("root", "pw", Cancel);
+
+        Assert.Equal("1", (await keys.GetAsync("/k", new(), Cancel)).Node.Value);
+    }
+
+    // A restored etcd waits for the index at the end of a token.
+    [Fact]
+    public async Task A_client_gives_up_a_token_that_gets_no_answer()
+    {
+        string? unanswered = null;
+        string? lastToken = null;
+        using var forwarder = new HttpClient { BaseAddress = _etcd.Url };
+        await using var proxy = await LoopbackServer.StartAsync(ForwardAsync);
+        using var http = new EtcdHttpClient(new() { Endpoints = [proxy.Url], Username = "root", Password = "pw", EndpointTimeout = default });
+        var auth = new GatewayAuth(new(_root));
+        await auth.SetUserAsync("root", "pw", Cancel);
+        await auth.EnableAsync(Cancel);
+        var keys = new GatewayKeys(new(http), TimeProvider.System);
+        await keys.SetAsync("/k", "1", new(), Cancel);
+
+        unanswered = lastToken;
+        for (int request = 0; request < 3; request++)
+        {
+            await Assert.ThrowsAsync<EtcdUnavailableException>(() => keys.GetAsync("/k", new(), Cancel));
+        }
+
+        Assert.Equal("1", (await keys.GetAsync("/k", new(), Cancel)).Node.Value);
+
+        async Task ForwardAsync(HttpContext context)
+        {
+            lastToken = context.Request.Headers.Authorization;
+            if (lastToken is not null && lastToken == unanswered)
+            {
+                context.Response.StatusCode = StatusCodes.Status504GatewayTimeout;
+                return;
+            }
+
+            using var request = new HttpRequestMessage(HttpMethod.Post, context.Request.Path.Value);
+            request.Content = new StreamContent(context.Request.Body);
+            if (lastToken is not null)
+            {
+                request.Headers.TryAddWithoutValidation("Authorization", lastToken);
+            }
+
+            using var reply = await forwarder.SendAsync(request, Cancel);
+            context.Response.StatusCode = (int)reply.StatusCode;
+            await reply.Content.CopyToAsync(context.Response.Body, Cancel);
+        }
     }
 
     [Fact]
