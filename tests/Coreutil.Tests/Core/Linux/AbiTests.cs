@@ -55,6 +55,7 @@ public sealed class AbiTests
         [nameof(LibC.OpenTruncate)] = "O_TRUNC",
         [nameof(LibC.OpenCloseOnExec)] = "O_CLOEXEC",
         [nameof(LibC.OpenNonBlocking)] = "O_NONBLOCK",
+        [nameof(LibC.DuplicateFrom)] = "F_DUPFD",
         [nameof(LibC.DuplicateCloseOnExec)] = "F_DUPFD_CLOEXEC",
         [nameof(LibC.SetDescriptorFlags)] = "F_SETFD",
         [nameof(LibC.CloseOnExecFlag)] = "FD_CLOEXEC",
