@@ -21,6 +21,9 @@ internal sealed partial class CorruptionCheck(LocalMember member, TimeSpan inter
     /// <summary>How long this member waits until another member has applied the mark too. Slower members are not compared.</summary>
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);
 
+    /// <summary>The leader marks the log as soon as a member is back, which can be before that member has connected to this one.</summary>
+    private static readonly TimeSpan _reconnection = TimeSpan.FromSeconds(5);
+
     /// <summary>Holds only the newest mark, so that old views of the store do not stay in memory.</summary>
     private readonly Channel<(ulong Index, StoreView View)> _marks =
         Channel.CreateBounded<(ulong, StoreView)>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest, SingleReader = true });
@@ -101,7 +104,7 @@ internal sealed partial class CorruptionCheck(LocalMember member, TimeSpan inter
                 return answer;
             }
 
-            if (peer.ActiveSince is null || member.Loop.Time.GetElapsedTime(started) > _patience)
+            if (member.Loop.Time.GetElapsedTime(started) > (peer.ActiveSince is null ? _reconnection : _patience))
             {
                 return null;
             }
