@@ -145,8 +145,8 @@ public sealed class Gateway(EtcdHttpClient http)
     {
         try
         {
-            var request = new EtcdRequest(HttpMethod.Post, path) { Json = json, Authorization = token, Patience = patience };
-            var reply = await http.SendAsync(request with { IsRefusalFinal = true }, cancel);
+            var reply = await http.SendAsync(
+                new(HttpMethod.Post, path) { Json = json, Authorization = token, Patience = patience, IsRefusalFinal = true }, cancel);
             Volatile.Write(ref _unanswered, 0);
             return reply;
         }

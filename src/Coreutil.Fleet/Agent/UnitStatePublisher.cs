@@ -81,7 +81,8 @@ public sealed class UnitStatePublisher(
             await Waiting.EachAsync(gone, Writers, name => RemoveAsync(name, layout, cancel));
             _withdrawn.Clear();
             _lastFailure = null;
-            _calmUnits = layout == RegistryLayout.Native && current.Values.All(unit => unit.IsPlain) ? current : null;
+            bool needsPolling = layout != RegistryLayout.Native || current.Values.Any(unit => !unit.IsPlain);
+            _calmUnits = needsPolling ? null : current;
         }
         catch (Exception failure) when (ExpectedFailure.Is(failure))
         {

@@ -2,7 +2,7 @@ namespace Coreutil.Fleet.Engine;
 
 /// <summary>
 /// Lets the engine pause after it has written many assignments. In a large submit, a machine then gets several units in one assignment, and
-/// its agent loads and publishes them together. The pause grows with the number of writes, so a small change never waits for it.
+/// its agent loads and publishes them together. The pause grows with the number of writes, and a few writes cause none.
 /// </summary>
 /// <param name="longestPause">The longest time for which a decision stays untold.</param>
 internal sealed class AssignmentPace(TimeSpan longestPause, TimeProvider time)

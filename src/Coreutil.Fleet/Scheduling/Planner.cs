@@ -86,7 +86,7 @@ internal sealed class Planner(RegistrySnapshot first, IPassWitness? witness = nu
         _changedUnits.UnionWith(decided);
         var plan = AssignmentPlan.Of(Registry, after, BoardOf(after), _untold);
 
-        // The board is now ahead of the snapshot, and the writes of the plan may fail.
+        // These decisions put the board ahead of the snapshot, and the writes of the plan may fail.
         _changedUnits.UnionWith(decided);
         _untold.Clear();
         _untold.UnionWith(plan.Written.Select(pair => pair.Key).Concat(plan.Removed));

@@ -98,7 +98,8 @@ public abstract class GatewayTests(EtcdVersion version) : IAsyncLifetime
         string? lastToken = null;
         using var forwarder = new HttpClient { BaseAddress = _etcd.Url };
         await using var proxy = await LoopbackServer.StartAsync(ForwardAsync);
-        using var http = new EtcdHttpClient(new() { Endpoints = [proxy.Url], Username = "root", Password = "pw", EndpointTimeout = default });
+        var options = new EtcdClientOptions { Endpoints = [proxy.Url], Username = "root", Password = "pw", EndpointTimeout = default };
+        using var http = new EtcdHttpClient(options);
         var auth = new GatewayAuth(new(_root));
         await auth.SetUserAsync("root", "pw", Cancel);
         await auth.EnableAsync(Cancel);
