@@ -93,6 +93,8 @@ internal sealed class OldMemberClient(string trustedFile, string[] keyFiles)
             }
         }
 
-        return isOfOurAuthority ? OldAnswer.Refused : OldAnswer.None;
+        // A member that has ended meanwhile has broken the connection too, but has refused nothing.
+        bool hasRefused = isOfOurAuthority && await HostProbe.AskAsync(url, cancel) == PortState.Open;
+        return hasRefused ? OldAnswer.Refused : OldAnswer.None;
     }
 }
