@@ -47,9 +47,13 @@ internal sealed class Browser(Daemon process) : IAsyncDisposable
     public async Task UntilAsync(string selector, string text)
     {
         var waited = Stopwatch.StartNew();
-        while (await EvaluateAsync($"document.querySelector('{selector}')?.innerText.replace(/\\s+/g, ' ')") is var shown && !shown.Contains(text, StringComparison.Ordinal))
+        while (await ReadAsync(selector) is var shown && !shown.Contains(text, StringComparison.Ordinal))
         {
-            Assert.True(waited.Elapsed < _patience, $"{selector} shows \"{shown}\" without \"{text}\"");
+            if (waited.Elapsed >= _patience)
+            {
+                Assert.Fail($"{selector} shows \"{shown}\" without \"{text}\". The page shows: {await ReadAsync("body")}");
+            }
+
             await Task.Delay(100);
         }
     }
@@ -124,6 +128,9 @@ internal sealed class Browser(Daemon process) : IAsyncDisposable
         _socket.Dispose();
         return process.DisposeAsync();
     }
+
+    private Task<string> ReadAsync(string selector) =>
+        EvaluateAsync($"document.querySelector('{selector}')?.innerText.replace(/\\s+/g, ' ')");
 
     private async Task ConnectAsync(string url)
     {

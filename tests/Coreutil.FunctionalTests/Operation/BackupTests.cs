@@ -34,8 +34,6 @@ public sealed class BackupTests(ITestOutputHelper output)
         await RefuseAsync(survivor, "coreutil setup restore", "still has its quorum");
         await Task.WhenAll(lost.Select(host => host.CrashAsync()));
 
-        // On a busy machine, the members of a crashed host can answer for a moment longer.
-        await survivor.UntilAsync("! curl -fs -m 1 'http://127.0.0.1:2379/v2/keys/?quorum=true'");
         string report = await TimeAsync(survivor, "coreutil setup restore");
 
         Assert.Contains("Forgot the member 10.0.0.2, and revoked its key.\nForgot the member 10.0.0.3,", report, StringComparison.Ordinal);

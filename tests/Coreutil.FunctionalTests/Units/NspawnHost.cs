@@ -113,14 +113,21 @@ internal sealed class NspawnHost : IAsyncDisposable
     /// <summary>The path of a file of the host, for access from this machine.</summary>
     public string Inside(string path) => $"/proc/{_leader}/root{path}";
 
-    /// <summary>Simulates a power failure. A host that is already off gets no signal, because another process may have its ID.</summary>
-    public Task CrashAsync() => _process.HasExited ? Task.CompletedTask : Published.RunAsync("kill", ["-KILL", _leader]);
+    /// <summary>Simulates a power failure, and waits until the host is off. Its daemons can answer for a moment after the signal.</summary>
+    public async Task CrashAsync()
+    {
+        // A host that is already off gets no signal, because another process may have its ID.
+        if (!_process.HasExited)
+        {
+            await Published.RunAsync("kill", ["-KILL", _leader]);
+            await _process.WaitForExitAsync();
+        }
+    }
 
     /// <summary>Simulates a power failure, and boots the host again.</summary>
     public async Task RestartAsync()
     {
         await CrashAsync();
-        await _process.WaitForExitAsync();
         _process.Dispose();
         await BootAsync();
     }
@@ -150,7 +157,6 @@ internal sealed class NspawnHost : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await CrashAsync();
-        await _process.WaitForExitAsync();
         _process.Dispose();
         foreach (string hierarchy in (string[])["/sys/fs/cgroup/unified", "/sys/fs/cgroup/systemd", "/sys/fs/cgroup"])
         {
