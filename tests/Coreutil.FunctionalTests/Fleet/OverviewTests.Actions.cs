@@ -17,6 +17,18 @@ public sealed partial class OverviewTests
           .map(box => box.id || box.tagName).join()
         """;
 
+    // A browser fails a request in this way when its network changes.
+    private const string LoseNextReadOfRestart =
+        """
+        var hasLostRead = false;
+        var realFetch = fetch;
+        fetch = (url, options) => {
+          if (hasLostRead || !url.includes('x-restarts')) return realFetch(url, options);
+          hasLostRead = true;
+          return Promise.reject(new TypeError('Failed to fetch'));
+        };
+        """;
+
     // The parts share one cluster, because most of their time is spent waiting until units have stayed healthy.
     [Fact]
     public async Task The_page_asks_before_anything_stops_and_follows_deployments_drains_and_restarts_also_on_a_phone()
@@ -130,7 +142,9 @@ public sealed partial class OverviewTests
         await browser.UntilAsync("#question[open]", $"exporter.service on {NameOf(cluster[0])}, {NameOf(cluster[1])}");
         await browser.ClickAsync("#question", "Restart");
         await browser.UntilAsync("#progress", $"Restart on {NameOf(cluster[1])} (2 of 2)");
+        await browser.EvaluateAsync(LoseNextReadOfRestart);
         await browser.UntilAsync("#progress", "Restarted on 2 machines.");
+        Assert.Equal("true", await browser.EvaluateAsync("hasLostRead"));
         var after = await cluster.MainPidsAsync("exporter.service");
         Assert.Equal(before.Keys, after.Keys);
         Assert.Empty(before.Values.Intersect(after.Values));
