@@ -24,11 +24,9 @@ public sealed class EngineLoop(
 
     // The limit of decisions per pass. With it, the first agents do not have to wait for the last of very many decisions.
     private const int LargestPass = 1000;
-
-    // A full pass has 2,000 writes. They must end within the lease, also on a slow store.
-    private const int Writers = 64;
     private static readonly TimeSpan _patrol = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan _tidyPeriod = TimeSpan.FromSeconds(10);
+    private readonly EngineWrites _writes = new(registry, metrics, log);
     private readonly WaitingUnits _waiting = new(log);
     private readonly AssignmentPace _pace = new(settings.Interval, time);
     private readonly OlderEngines _olderEngines = new(registry, time);
@@ -40,7 +38,6 @@ public sealed class EngineLoop(
     private Planner? _planner;
     private RegistrySnapshot? _decidedFor;
     private ImmutableHashSet<string> _refused = [];
-    private ulong _needed;
     private long _renewed;
     private long _tidied = time.GetTimestamp();
 
@@ -247,10 +244,10 @@ public sealed class EngineLoop(
             log.LeadershipChanged(isLeader ? "Engine leadership acquired" : "Engine leadership lost");
         }
 
-        if (isNew || lease.Index < _needed)
+        if (isNew || lease.Index < _writes.LastIndex)
         {
             // The indexes of all earlier engine writes are lower than this one. If the store lost its data, its indexes start again.
-            _needed = lease.Index;
+            _writes.LastIndex = lease.Index;
         }
 
         if (isNew || lease.Index < _awaitedRenewal)
@@ -262,7 +259,7 @@ public sealed class EngineLoop(
     private async Task PassAsync(CancellationToken cancel)
     {
         // Wait until the snapshot contains all earlier engine writes. With a stale snapshot, units would be scheduled twice or removed from the right machine.
-        if (!await registry.WaitForIndexAsync(_needed, settings.Interval, cancel))
+        if (!await registry.WaitForIndexAsync(_writes.LastIndex, settings.Interval, cancel))
         {
             return;
         }
@@ -308,7 +305,7 @@ public sealed class EngineLoop(
         // Operations begin from a placement that needs no further decision.
         if (snapshot.Layout.HasOperations() && (_operations.IsBusy || (!isSame && (_decidedFor is not null || !_refused.IsEmpty))))
         {
-            Need(await _operations.RunAsync(state, planner.Registry, (_leaderships, _lapses, reading), cancel));
+            _writes.Note(await _operations.RunAsync(state, planner.Registry, (_leaderships, _lapses, reading), cancel));
         }
 
         if (time.GetElapsedTime(_tidied) >= _tidyPeriod)
@@ -340,15 +337,7 @@ public sealed class EngineLoop(
             _waiting.Tell(all);
         }
 
-        var refused = ImmutableHashSet<string>.Empty;
-        foreach (var phase in (Decision[][])[[.. decisions.Where(decision => decision is Decision.Unschedule)], [.. decisions.Where(decision => decision is Decision.Schedule)]])
-        {
-            await Waiting.EachAsync(phase, Writers, async decision =>
-            {
-                ulong index = await CarryOutAsync(decision, cancel);
-                _ = index == 0 ? ImmutableInterlocked.Update(ref refused, all => all.Add(decision.UnitName)) : Need(index);
-            });
-        }
+        var refused = await _writes.CarryOutAsync(decisions, cancel);
 
         // For a refused decision, the store is newer than the snapshot. Write no assignments until the snapshot has caught up. A decision that is refused twice
         // in a row has an invalid key, and must not block the others.
@@ -357,46 +346,12 @@ public sealed class EngineLoop(
         if (!isBehind && _pace.TryBegin())
         {
             var orders = planner.Assign(state, [.. decisions.Where(decision => !refused.Contains(decision.UnitName))]);
-            await AssignAsync(orders, snapshot.Layout, cancel);
+            await _writes.AssignAsync(orders, cancel);
+            await TellAsync(snapshot.Layout, cancel);
             _pace.OnWritten(orders.Written.Length);
         }
 
         _decidedFor = decisions.Length == 0 ? snapshot : null;
-    }
-
-    /// <summary>Returns the index of the write, or 0 if the store refused it.</summary>
-    private async Task<ulong> CarryOutAsync(Decision decision, CancellationToken cancel)
-    {
-        switch (decision)
-        {
-            case Decision.Schedule placed:
-                ulong index = await registry.ScheduleAsync(placed.UnitName, placed.MachineId, cancel);
-                if (index > 0)
-                {
-                    metrics.OnDecision(decision);
-                    log.Scheduled(placed.UnitName, placed.MachineId, placed.Reason);
-                }
-
-                return index;
-            case Decision.Unschedule removed:
-                ulong removal = await registry.UnscheduleAsync(removed.UnitName, removed.MachineId, cancel);
-                if (removal > 0)
-                {
-                    metrics.OnDecision(decision);
-                    log.Unscheduled(removed.UnitName, removed.MachineId, removed.Reason);
-                }
-
-                return removal;
-            default:
-                throw new InvalidOperationException("unknown decision");
-        }
-    }
-
-    private async Task AssignAsync(AssignmentPlan orders, RegistryLayout layout, CancellationToken cancel)
-    {
-        await Waiting.EachAsync(orders.Written, Writers, async pair => Need(await registry.WriteAssignmentAsync(pair.Key, pair.Value, cancel)));
-        await Waiting.EachAsync(orders.Removed, Writers, id => registry.RemoveAssignmentAsync(id, cancel));
-        await TellAsync(layout, cancel);
     }
 
     /// <summary>Publishes the layout in the lease, where all agents read whether assignments are used. Returns false if another engine has the lease.</summary>
@@ -409,16 +364,5 @@ public sealed class EngineLoop(
 
         _layout = layout;
         return await HoldAsync(cancel);
-    }
-
-    // Makes the next pass wait until the snapshot contains this write.
-    private bool Need(ulong index)
-    {
-        for (ulong known = Volatile.Read(ref _needed); known < index; known = Volatile.Read(ref _needed))
-        {
-            Interlocked.CompareExchange(ref _needed, index, known);
-        }
-
-        return true;
     }
 }
