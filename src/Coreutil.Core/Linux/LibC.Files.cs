@@ -19,7 +19,6 @@ public static unsafe partial class LibC
     public const int OpenCloseOnExec = 0x80000;
     public const int OpenNonBlocking = 0x800;
     public const int DuplicateFrom = 0;
-
     public const int DuplicateCloseOnExec = 1030;
     public const int SetDescriptorFlags = 2;
     public const int CloseOnExecFlag = 1;

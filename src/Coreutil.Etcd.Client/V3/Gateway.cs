@@ -94,6 +94,30 @@ public sealed class Gateway(EtcdHttpClient http)
         return result;
     }
 
+    /// <summary>Returns the ID of a new lease.</summary>
+    internal async Task<long> GrantAsync(long seconds, CancellationToken cancel)
+    {
+        if (_grpc is not null && await _grpc.TryGrantAsync(seconds, _token, cancel) is { } id)
+        {
+            return id;
+        }
+
+        using var granted = await SendAsync("/v3/lease/grant", writer => GatewayJson.WriteNumber(writer, "TTL", seconds), cancel);
+        return Understand(granted.RootElement, answer => (long)GatewayJson.Number(answer, "ID"));
+    }
+
+    /// <summary>Returns false if the lease has ended.</summary>
+    internal async Task<bool> RenewAsync(long lease, CancellationToken cancel)
+    {
+        if (_grpc is not null && await _grpc.TryRenewAsync(lease, _token, cancel) is { } seconds)
+        {
+            return seconds > 0;
+        }
+
+        using var renewed = await SendAsync("/v3/lease/keepalive", writer => GatewayJson.WriteNumber(writer, "ID", lease), cancel);
+        return Understand(renewed.RootElement, answer => GatewayJson.Number(answer.GetProperty("result"u8), "TTL") > 0);
+    }
+
     /// <exception cref="EtcdApiException">etcd refused the request.</exception>
     /// <exception cref="EtcdProtocolException">The answer is not from the gateway.</exception>
     internal async Task<JsonDocument> SendAsync(string path, Action<Utf8JsonWriter> fields, CancellationToken cancel, TimeSpan patience = default)

@@ -34,6 +34,10 @@ internal static class GatewayJson
         }
     }
 
+    /// <summary>The gateway writes numbers of 64 bits as strings.</summary>
+    public static void WriteNumber(Utf8JsonWriter writer, string name, long number) =>
+        writer.WriteString(name, number.ToString(CultureInfo.InvariantCulture));
+
     public static TransactionResult ReadTransaction(JsonElement answer) => new(
         answer.TryGetProperty("succeeded"u8, out var held) && held.GetBoolean(),
         Number(answer.GetProperty("header"u8), "revision"),

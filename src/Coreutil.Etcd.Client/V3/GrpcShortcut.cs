@@ -5,7 +5,7 @@ using Google.Protobuf;
 namespace Coreutil.Etcd.Client.V3;
 
 /// <summary>
-/// Sends transactions and watches over gRPC while that works, because etcd spends most of the time of a request to its gateway on JSON.
+/// Sends transactions, leases and watches over gRPC while that works, because JSON takes most of the time of a request to the gateway.
 /// <para>
 /// Whatever does not succeed here is repeated through the gateway, which therefore remains the only place that logs in, explains a refusal
 /// and tries other endpoints. After a failure of the connection the shortcut rests. The endpoint may be a proxy without HTTP/2, and the
@@ -28,24 +28,26 @@ internal sealed class GrpcShortcut(EtcdHttpClient http, TimeProvider time)
     public void OnGatewayAnswered() => Interlocked.CompareExchange(ref _restsUntil, long.MinValue, long.MaxValue);
 
     /// <summary>Returns null if the gateway must answer.</summary>
-    public Task<TransactionResult?> TryTransactAsync(Transaction transaction, string token, TimeSpan patience, CancellationToken cancel)
+    public async Task<TransactionResult?> TryTransactAsync(
+        Transaction transaction, string token, TimeSpan patience, CancellationToken cancel)
     {
-        return TryAsync(http.LimitOf(patience), CallAsync, cancel);
+        var answer = await TryCallAsync("KV/Txn", GrpcMessages.RequestOf(transaction), TxnResponse.Parser, token, patience, cancel);
+        return answer is { Header: not null } ? GrpcMessages.ResultOf(answer) : null;
+    }
 
-        async Task<TransactionResult?> CallAsync(ChosenEndpoint endpoint, CancellationToken limit)
-        {
-            var request = new EtcdRequest(HttpMethod.Post, "/etcdserverpb.KV/Txn") { Authorization = token };
-            using var reply = await http.SendHttp2Async(endpoint, request, BodyOf(GrpcMessages.RequestOf(transaction)), limit);
-            var body = new ReadOnlySequence<byte>(await reply.Content.ReadAsByteArrayAsync(limit));
-            if (!reply.TrailingHeaders.TryGetValues(Status, out var status) && !reply.Headers.TryGetValues(Status, out status))
-            {
-                throw new IOException("the answer is not from gRPC");
-            }
+    /// <summary>Returns the ID of a new lease, or null if the gateway must answer.</summary>
+    public async Task<long?> TryGrantAsync(long seconds, string token, CancellationToken cancel)
+    {
+        var request = new LeaseGrantRequest { TTL = seconds };
+        return (await TryCallAsync("Lease/LeaseGrant", request, LeaseGrantResponse.Parser, token, TimeSpan.Zero, cancel))?.ID;
+    }
 
-            return status.First() == "0" && GrpcMessages.TryTake(ref body, TxnResponse.Parser) is { Header: not null } answer
-                ? GrpcMessages.ResultOf(answer)
-                : null;
-        }
+    /// <summary>Returns the new TTL of a lease, 0 if it has ended, or null if the gateway must answer.</summary>
+    public async Task<long?> TryRenewAsync(long lease, string token, CancellationToken cancel)
+    {
+        // This method takes a stream of requests. etcd answers the only one, and then ends its side too.
+        var request = new LeaseKeepAliveRequest { ID = lease };
+        return (await TryCallAsync("Lease/LeaseKeepAlive", request, LeaseKeepAliveResponse.Parser, token, TimeSpan.Zero, cancel))?.TTL;
     }
 
     /// <summary>Returns null if the gateway must answer. Otherwise the server has created the watch.</summary>
@@ -78,6 +80,26 @@ internal sealed class GrpcShortcut(EtcdHttpClient http, TimeProvider time)
         var frame = new ArrayBufferWriter<byte>(GrpcFrame.HeaderSize + size);
         GrpcFrame.Write(frame, message, size);
         return new(frame.WrittenMemory) { Headers = { ContentType = new(GrpcFrame.ContentType) } };
+    }
+
+    private Task<T?> TryCallAsync<T>(
+        string method, IMessage message, MessageParser<T> parser, string token, TimeSpan patience, CancellationToken cancel)
+        where T : class, IMessage<T>
+    {
+        return TryAsync(http.LimitOf(patience), CallAsync, cancel);
+
+        async Task<T?> CallAsync(ChosenEndpoint endpoint, CancellationToken limit)
+        {
+            var request = new EtcdRequest(HttpMethod.Post, $"/etcdserverpb.{method}") { Authorization = token };
+            using var reply = await http.SendHttp2Async(endpoint, request, BodyOf(message), limit);
+            var body = new ReadOnlySequence<byte>(await reply.Content.ReadAsByteArrayAsync(limit));
+            if (!reply.TrailingHeaders.TryGetValues(Status, out var status) && !reply.Headers.TryGetValues(Status, out status))
+            {
+                throw new IOException("the answer is not from gRPC");
+            }
+
+            return status.First() == "0" ? GrpcMessages.TryTake(ref body, parser) : null;
+        }
     }
 
     private async Task<T?> TryAsync<T>(TimeSpan atMost, Func<ChosenEndpoint, CancellationToken, Task<T?>> call, CancellationToken cancel)

@@ -1,6 +1,4 @@
 using System.Collections.Concurrent;
-using System.Globalization;
-using System.Text.Json;
 using Coreutil.Core.Tasks;
 
 namespace Coreutil.Etcd.Client.V3;
@@ -31,15 +29,14 @@ internal sealed class Leases(Gateway gateway, TimeProvider time)
                 return known.Id;
             }
 
-            if (await TryRenewAsync(known.Id, cancel))
+            if (await gateway.RenewAsync(known.Id, cancel))
             {
                 _leases[name] = (known.Id, now);
                 return known.Id;
             }
         }
 
-        using var granted = await gateway.SendAsync("/v3/lease/grant", writer => writer.WriteString("TTL"u8, name.Seconds.ToString(CultureInfo.InvariantCulture)), cancel);
-        long id = Gateway.Understand(granted.RootElement, answer => (long)GatewayJson.Number(answer, "ID"));
+        long id = await gateway.GrantAsync(name.Seconds, cancel);
         if (_leases.Count >= MostRemembered)
         {
             // The forgotten leases end by themselves, and the next write of their keys takes a new one.
@@ -59,17 +56,9 @@ internal sealed class Leases(Gateway gateway, TimeProvider time)
     /// <summary>Returns the remaining seconds of a lease. 0 if it has ended.</summary>
     public async Task<long> RemainingAsync(long lease, CancellationToken cancel)
     {
-        using var found = await gateway.SendAsync("/v3/lease/timetolive", writer => WriteId(writer, lease), cancel);
+        using var found = await gateway.SendAsync("/v3/lease/timetolive", writer => GatewayJson.WriteNumber(writer, "ID", lease), cancel);
         return Gateway.Understand(found.RootElement, answer => (long)GatewayJson.Number(answer, "TTL"));
     }
 
     private static (string Key, long Seconds) NameOf(string key, TimeSpan ttl) => (ttl >= _shared ? "" : key, Math.Max(1, (long)ttl.TotalSeconds));
-
-    private static void WriteId(Utf8JsonWriter writer, long lease) => writer.WriteString("ID"u8, lease.ToString(CultureInfo.InvariantCulture));
-
-    private async Task<bool> TryRenewAsync(long lease, CancellationToken cancel)
-    {
-        using var renewed = await gateway.SendAsync("/v3/lease/keepalive", writer => WriteId(writer, lease), cancel);
-        return Gateway.Understand(renewed.RootElement, answer => GatewayJson.Number(answer.GetProperty("result"u8), "TTL") > 0);
-    }
 }

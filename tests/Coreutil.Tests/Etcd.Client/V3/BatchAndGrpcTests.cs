@@ -26,7 +26,7 @@ public abstract class BatchAndGrpcTests(EtcdVersion version) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Writes_of_the_same_moment_shareRequests_and_each_gets_its_own_answer()
+    public async Task Writes_of_the_same_moment_share_requests_and_each_gets_its_own_answer()
     {
         var keys = await ConnectAsync(new(version));
         await ForEachAsync(200, number => keys.SetAsync($"/d/{number}/k", $"old{number}", new(), Cancel));
@@ -84,6 +84,23 @@ public abstract class BatchAndGrpcTests(EtcdVersion version) : IAsyncLifetime
         await ForEachAsync(50, number => keys.SetAsync($"/k/{number}", "v", new(), Cancel));
 
         Assert.Equal(50, (await keys.GetAsync("/k", new(IsQuorum: true), Cancel)).Node.Nodes.Length);
+    }
+
+    [Fact]
+    public async Task A_key_with_a_ttl_renews_its_lease_over_grpc_and_gets_a_new_one_after_its_end()
+    {
+        var keys = await ConnectAsync(new(version));
+        var ttl = TimeSpan.FromSeconds(2);
+        await keys.SetAsync("/first", "v", new(), Cancel);
+        await keys.SetAsync("/kept", "v", new(TimeSpan.FromMinutes(10)), Cancel);
+        var written = await keys.SetAsync("/ending", "v", new(ttl), Cancel);
+        await keys.WatchAsync("/ending", isRecursive: false, written.Node.ModifiedIndex + 1, Cancel).FirstAsync(Cancel);
+        Requests.Clear();
+
+        await keys.SetAsync("/kept", null, new(TimeSpan.FromMinutes(10), IsRefresh: true), Cancel);
+        await keys.SetAsync("/ending", "v", new(ttl), Cancel);
+
+        Assert.Equal(["LeaseKeepAlive", "Txn", "LeaseKeepAlive", "LeaseGrant", "Txn"], Requests.Select(path => path.Split('/')[^1]));
     }
 
     private static Task<KeyResponse[]> ForEachAsync(int count, Func<int, Task<KeyResponse>> request) =>
