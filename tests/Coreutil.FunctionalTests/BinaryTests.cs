@@ -22,6 +22,17 @@ public sealed class BinaryTests : IDisposable
     }
 
     [Fact]
+    public async Task An_HTTP_server_does_not_swallow_SIGQUIT()
+    {
+        const int Quit = 3;
+        var (etcd, _) = await Daemon.StartEtcdAsync(_directory["data"]);
+        await using var running = etcd;
+        await Published.ShellAsync($"prlimit --core=0 --pid {etcd.ProcessId}");
+
+        Assert.Equal(128 + Quit, await etcd.EndAsync("QUIT"));
+    }
+
+    [Fact]
     public async Task It_needs_no_dynamic_loader_and_no_library()
     {
         // An ELF file that needs the dynamic loader names it in a program header of type PT_INTERP (3).

@@ -2,9 +2,10 @@ using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using Coreutil.Etcd.Client;
-using Microsoft.AspNetCore.Builder;
+using Coreutil.Http;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.Logging;
 
@@ -22,7 +23,7 @@ internal sealed partial class JoinPort(ClusterMember member, ClusterDirectory cl
 
     // A removed member still has the authority's key, so only this machine's own certificate proves who answers.
     private readonly X509Certificate2 _certificate = ClusterCertificates.Read(File.ReadAllText(cluster.Tls.CertificateFile));
-    private WebApplication? _port;
+    private HttpServer? _port;
 
     /// <summary>Creates an invitation for one machine, and opens the port.</summary>
     public async Task<JoinToken> InviteAsync(Offer offer, CancellationToken cancel)
@@ -63,35 +64,30 @@ internal sealed partial class JoinPort(ClusterMember member, ClusterDirectory cl
         _certificate.Dispose();
     }
 
-    private async Task<WebApplication> OpenAsync(CancellationToken cancel)
+    private async Task<HttpServer> OpenAsync(CancellationToken cancel)
     {
-        var builder = WebApplication.CreateEmptyBuilder(new());
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
-        {
-            kestrel.AddServerHeader = false;
-            kestrel.Limits.MaxConcurrentConnections = MostConnections;
-            kestrel.Limits.MaxRequestBodySize = LongestRequest;
-            kestrel.Listen(member.Listener, member.JoinPort, listen =>
-            {
-                listen.Use(new CallerLimit(MostConnectionsOfCaller).Around);
-                listen.UseHttps(new TlsHandshakeCallbackOptions
-                {
-                    OnConnection = _ => ValueTask.FromResult(new SslServerAuthenticationOptions { ServerCertificate = _certificate }),
-                });
-            });
-        });
-        var port = builder.Build();
-        port.Run(AdmitAsync);
         try
         {
-            await port.StartAsync(cancel);
-            return port;
+            return await HttpServer.StartAsync(Configure, AdmitAsync, cancel);
         }
         catch (IOException busy)
         {
-            await port.DisposeAsync();
             throw new JoinException($"cannot listen on port {member.JoinPort} for machines that join: {busy.GetBaseException().Message}; end the other invitation or program there, or give a node another --port", busy);
         }
+    }
+
+    private void Configure(KestrelServerOptions kestrel)
+    {
+        kestrel.Limits.MaxConcurrentConnections = MostConnections;
+        kestrel.Limits.MaxRequestBodySize = LongestRequest;
+        kestrel.Listen(member.Listener, member.JoinPort, listen =>
+        {
+            listen.Use(new CallerLimit(MostConnectionsOfCaller).Around);
+            listen.UseHttps(new TlsHandshakeCallbackOptions
+            {
+                OnConnection = _ => ValueTask.FromResult(new SslServerAuthenticationOptions { ServerCertificate = _certificate }),
+            });
+        });
     }
 
     private async Task AdmitAsync(HttpContext http)

@@ -5,38 +5,42 @@ using Coreutil.Confd.Logging;
 using Coreutil.Confd.Resources;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.Metrics;
-using Microsoft.AspNetCore.Builder;
+using Coreutil.Http;
 using Microsoft.AspNetCore.Connections;
-using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
 
 namespace Coreutil.Confd.Status;
 
 /// <summary>Serves GET /metrics and /status. Each connection handles one request, which is enough for monitoring.</summary>
-internal sealed class MetricsServer : IAsyncDisposable
+internal static class MetricsServer
 {
     private const int MaxClients = 16;
     private const int MaxRequestBytes = 16 << 10;
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(5);
 
-    private readonly WebApplication _server;
-
-    private MetricsServer(WebApplication server) => _server = server;
-
     /// <exception cref="ConfdException">The address is malformed or cannot be used.</exception>
-    public static async Task<MetricsServer> StartAsync(
+    public static async Task<HttpServer> StartAsync(
         string address, StatusBoard status, ILogger log, TimeProvider time, CancellationToken cancel)
     {
         var endpoint = Parse(address);
-        var builder = WebApplication.CreateEmptyBuilder(new());
-        builder.Services.AddSingleton<IHostLifetime>(new LifetimeWithoutSignals());
-        builder.WebHost.UseKestrelCore().UseSockets(sockets => sockets.CreateBoundListenSocket = Bind).ConfigureKestrel(kestrel =>
+        var sockets = Options.Create(new SocketTransportOptions { CreateBoundListenSocket = Bind });
+        var transport = new SocketTransportFactory(sockets, NullLoggerFactory.Instance);
+        try
         {
-            kestrel.AddServerHeader = false;
+            return await HttpServer.StartAsync(Configure, http => AnswerAsync(http, status), cancel, transport);
+        }
+        catch (Exception failure) when (failure is IOException or SocketException)
+        {
+            throw new ConfdException($"metrics-address {address}: {failure.GetBaseException().Message}", failure);
+        }
+
+        void Configure(KestrelServerOptions kestrel)
+        {
             kestrel.Limits.MaxConcurrentConnections = MaxClients;
             kestrel.Limits.MaxRequestLineSize = MaxRequestBytes;
             kestrel.Limits.MaxRequestHeadersTotalSize = MaxRequestBytes;
@@ -45,26 +49,7 @@ internal sealed class MetricsServer : IAsyncDisposable
                 listen.Protocols = HttpProtocols.Http1;
                 listen.Use(next => connection => ServeWithinTimeoutAsync(connection, next, log, time));
             });
-        });
-        var server = builder.Build();
-        server.Run(http => AnswerAsync(http, status));
-        try
-        {
-            await server.StartAsync(cancel);
-            return new MetricsServer(server);
         }
-        catch (Exception failure) when (failure is IOException or SocketException)
-        {
-            await server.DisposeAsync();
-            throw new ConfdException($"metrics-address {address}: {failure.GetBaseException().Message}", failure);
-        }
-    }
-
-    /// <summary>Stops at once, even if clients are connected.</summary>
-    public async ValueTask DisposeAsync()
-    {
-        await _server.StopAsync(new CancellationToken(canceled: true));
-        await _server.DisposeAsync();
     }
 
     private static IPEndPoint Parse(string address)
@@ -120,13 +105,5 @@ internal sealed class MetricsServer : IAsyncDisposable
         http.Response.ContentLength = body.Length;
         http.Response.Headers.Connection = "close";
         await http.Response.Body.WriteAsync(body, http.RequestAborted);
-    }
-
-    /// <summary>The default lifetime catches SIGQUIT, so that signal would not end confd.</summary>
-    private sealed class LifetimeWithoutSignals : IHostLifetime
-    {
-        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
 }

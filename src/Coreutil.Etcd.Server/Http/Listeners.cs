@@ -7,15 +7,12 @@ using Coreutil.Core.Tls;
 using Coreutil.Etcd.Server.Auth;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Etcd.Server.Sockets;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Connections;
+using Coreutil.Http;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Etcd.Server.Http;
@@ -32,8 +29,10 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
     /// <summary>Kestrel's default for the slowest reader of an answer.</summary>
     private static readonly MinDataRate _slowestReader = new(bytesPerSecond: 240, gracePeriod: TimeSpan.FromSeconds(5));
 
+    private static readonly TimeSpan _longestStop = TimeSpan.FromSeconds(30);
+
     private readonly PoolConnections _pool = new();
-    private readonly List<WebApplication> _running = [];
+    private readonly List<HttpServer> _running = [];
     private readonly RefusedHandshakes _refused = new((client, reason, untold) => LogRefused(logger, client, reason, untold), time);
 
     /// <summary>Creates a bound socket.</summary>
@@ -81,7 +80,8 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
 
     public async ValueTask DisposeAsync()
     {
-        await StopAsync(CancellationToken.None);
+        using var patience = new CancellationTokenSource(_longestStop);
+        await StopAsync(patience.Token);
         _pool.Dispose();
     }
 
@@ -104,28 +104,24 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
         Action<KestrelServerOptions> bind, PortTransport transport, string where, string purpose, RequestDelegate handler,
         CancellationToken cancel)
     {
-        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(options =>
-        {
-            SetLimits(options);
-            bind(options);
-        });
-        builder.Services.Replace(ServiceDescriptor.Singleton<IConnectionListenerFactory>(transport));
-        var listener = builder.Build();
-        listener.Run(LongWork.InTurn(context => handler(WithSlowestReader(context))));
+        var answer = LongWork.InTurn(context => handler(WithSlowestReader(context)));
         try
         {
-            await listener.StartAsync(cancel);
+            _running.Add(await HttpServer.StartAsync(Configure, answer, cancel, transport));
         }
         catch (Exception failure) when (failure is IOException or SocketException)
         {
-            await listener.DisposeAsync();
             string cause = (failure.GetBaseException() as SocketException)?.Message ?? failure.Message;
             throw new EtcdStartException($"cannot listen on {where} for {purpose}: {cause}", failure);
         }
 
-        _running.Add(listener);
         LogListening(logger, purpose, where);
+
+        void Configure(KestrelServerOptions options)
+        {
+            SetLimits(options);
+            bind(options);
+        }
     }
 
     /// <summary>A handshake is long work, so TLS stays in the thread pool.</summary>
@@ -158,7 +154,6 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
 
     private static void SetLimits(KestrelServerOptions options)
     {
-        options.AddServerHeader = false;
         // Serve requests whose target and Host header name different hosts. Treat header values as plain bytes.
         options.AllowHostHeaderOverride = true;
         options.RequestHeaderEncodingSelector = name => name switch

@@ -3,8 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Coreutil.Fleet.Settings;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
+using Coreutil.Http;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 
@@ -18,34 +17,22 @@ internal sealed class MetricsListener : IAsyncDisposable
 {
     private const int MostConnections = 64;
     private static readonly TimeSpan _longestSilence = TimeSpan.FromSeconds(5);
-    private readonly WebApplication _server;
+    private readonly HttpServer _server;
 
-    private MetricsListener(WebApplication server, IPEndPoint endpoint) => (_server, Endpoint) = (server, endpoint);
+    private MetricsListener(HttpServer server, IPEndPoint endpoint) => (_server, Endpoint) = (server, endpoint);
 
     public IPEndPoint Endpoint { get; }
 
     /// <exception cref="FleetStartException">The port is busy, or this machine lacks the address.</exception>
     public static async Task<MetricsListener> StartAsync(IPEndPoint endpoint, MetricsReader read, CancellationToken cancel)
     {
-        var builder = WebApplication.CreateEmptyBuilder(new());
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
-        {
-            kestrel.AddServerHeader = false;
-            kestrel.Limits.MaxConcurrentConnections = MostConnections;
-            kestrel.Limits.KeepAliveTimeout = _longestSilence;
-            kestrel.Limits.RequestHeadersTimeout = _longestSilence;
-            kestrel.Listen(endpoint, listen => listen.Protocols = HttpProtocols.Http1);
-        });
-        var server = builder.Build();
-        server.Run(http => AnswerAsync(http, read));
         try
         {
-            await server.StartAsync(cancel);
+            var server = await HttpServer.StartAsync(kestrel => Configure(kestrel, endpoint), http => AnswerAsync(http, read), cancel);
             return new(server, endpoint);
         }
         catch (Exception failure) when (failure is IOException or SocketException)
         {
-            await server.DisposeAsync();
             string reason = failure.GetBaseException().Message;
             throw new FleetStartException(
                 $"cannot listen on {endpoint}: {reason}; choose another address with --metrics or metrics_listen", failure);
@@ -53,10 +40,14 @@ internal sealed class MetricsListener : IAsyncDisposable
     }
 
     /// <summary>Stops at once, even if clients are connected.</summary>
-    public async ValueTask DisposeAsync()
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
+
+    private static void Configure(KestrelServerOptions kestrel, IPEndPoint endpoint)
     {
-        await _server.StopAsync(new CancellationToken(canceled: true));
-        await _server.DisposeAsync();
+        kestrel.Limits.MaxConcurrentConnections = MostConnections;
+        kestrel.Limits.KeepAliveTimeout = _longestSilence;
+        kestrel.Limits.RequestHeadersTimeout = _longestSilence;
+        kestrel.Listen(endpoint, listen => listen.Protocols = HttpProtocols.Http1);
     }
 
     private static async Task AnswerAsync(HttpContext http, MetricsReader read)

@@ -8,20 +8,22 @@ public sealed class DependencyTests
 {
     [Theory]
     [InlineData("Coreutil.Core", "")]
+    [InlineData("Coreutil.Http", "")]
     [InlineData("Coreutil.Raft", "")]
     [InlineData("Coreutil.Etcd.Api", "")]
     [InlineData("Coreutil.Etcd.Rpc", "")]
     [InlineData("Coreutil.Yaml", "")]
     [InlineData("Coreutil.Etcd.Client", "Coreutil.Core Coreutil.Etcd.Api Coreutil.Etcd.Rpc")]
-    [InlineData("Coreutil.Etcd.Server", "Coreutil.Core Coreutil.Etcd.Api Coreutil.Etcd.Rpc Coreutil.Raft")]
+    [InlineData("Coreutil.Etcd.Server", "Coreutil.Core Coreutil.Etcd.Api Coreutil.Etcd.Rpc Coreutil.Http Coreutil.Raft")]
     [InlineData("Coreutil.Units", "Coreutil.Core")]
     [InlineData("Coreutil.Supervisor", "Coreutil.Core Coreutil.Units")]
     [InlineData("Coreutil.UnitExecutor", "Coreutil.Supervisor")]
-    [InlineData("Coreutil.Fleet", "Coreutil.Core Coreutil.Etcd.Api Coreutil.Etcd.Client Coreutil.Units")]
-    [InlineData("Coreutil.Confd", "Coreutil.Core Coreutil.Etcd.Api Coreutil.Etcd.Client Coreutil.Yaml")]
+    [InlineData("Coreutil.Fleet", "Coreutil.Core Coreutil.Etcd.Api Coreutil.Etcd.Client Coreutil.Http Coreutil.Units")]
+    [InlineData("Coreutil.Confd", "Coreutil.Core Coreutil.Etcd.Api Coreutil.Etcd.Client Coreutil.Http Coreutil.Yaml")]
     [InlineData("Coreutil.CloudInit", "Coreutil.Core Coreutil.Units Coreutil.Yaml")]
     [InlineData(
-        "Coreutil.Cluster", "Coreutil.CloudInit Coreutil.Core Coreutil.Etcd.Api Coreutil.Etcd.Client Coreutil.Etcd.Server Coreutil.Fleet")]
+        "Coreutil.Cluster",
+        "Coreutil.CloudInit Coreutil.Core Coreutil.Etcd.Api Coreutil.Etcd.Client Coreutil.Etcd.Server Coreutil.Fleet Coreutil.Http")]
     public void An_assembly_references_only_what_the_architecture_allows(string assembly, string allowed)
     {
         var project = XDocument.Load(Path.Combine(Repository.Root, "src", assembly, $"{assembly}.csproj"));

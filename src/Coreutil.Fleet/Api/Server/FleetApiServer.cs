@@ -5,7 +5,7 @@ using Coreutil.Core.Net;
 using Coreutil.Core.Tls;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Settings;
-using Microsoft.AspNetCore.Builder;
+using Coreutil.Http;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting;
@@ -23,9 +23,9 @@ internal sealed class FleetApiServer : IAsyncDisposable
     private const string OfWorker = "a worker may not change the cluster: run the command on a member";
 
     private static readonly object _readOnly = new();
-    private readonly WebApplication _server;
+    private readonly HttpServer _server;
 
-    private FleetApiServer(WebApplication server) => _server = server;
+    private FleetApiServer(HttpServer server) => _server = server;
 
     /// <exception cref="FleetStartException">A socket is busy or cannot be created, or the TLS files cannot be used.</exception>
     public static async Task<FleetApiServer> StartAsync(
@@ -40,10 +40,28 @@ internal sealed class FleetApiServer : IAsyncDisposable
             await SocketFile.ClearAsync(address, cancel);
         }
 
-        var builder = WebApplication.CreateEmptyBuilder(new());
-        builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
+        try
         {
-            kestrel.AddServerHeader = false;
+            var server = await HttpServer.StartAsync(Configure, answer, cancel);
+            try
+            {
+                SetRights(config, addresses);
+                return new(server);
+            }
+            catch
+            {
+                await server.DisposeAsync();
+                throw;
+            }
+        }
+        catch (Exception failure) when (failure is IOException or SocketException or UnauthorizedAccessException)
+        {
+            string where = string.Join(", ", addresses.Select(address => address.OriginalString));
+            throw new FleetStartException($"cannot listen on {where}: {failure.Reason()}; choose another address with listen", failure);
+        }
+
+        void Configure(KestrelServerOptions kestrel)
+        {
             kestrel.RequestHeaderEncodingSelector = name => name == "Host" ? HostHeaderEncoding.Instance : null;
 
             // With a limit, Kestrel would break the connection, and the client would not see the error response.
@@ -61,35 +79,6 @@ internal sealed class FleetApiServer : IAsyncDisposable
                 var ownTls = address.Scheme == "https" ? tls : null;
                 Listen(kestrel, address, listen => Prepare(listen, ownTls, refused, options.IsReadOnly, roster));
             }
-        });
-        var server = builder.Build();
-        server.Run(answer);
-        try
-        {
-            await server.StartAsync(cancel);
-            foreach (var address in addresses.Where(address => address.Scheme == "unix"))
-            {
-                ListenOptionsText.TryRead(address, out var options);
-                SocketFile.SetRights(address.AbsolutePath, options.Group ?? config.SocketGroup, ModeOf(options, config));
-            }
-
-            foreach (string path in config.SocketGroup is null ? [] : PassedSocket.Of(config).Select(one => one.Path).OfType<string>())
-            {
-                SocketFile.SetRights(path, config.SocketGroup, File.GetUnixFileMode(path) | SocketFile.ForGroup);
-            }
-
-            return new(server);
-        }
-        catch (Exception failure) when (failure is IOException or SocketException or UnauthorizedAccessException)
-        {
-            await server.DisposeAsync();
-            string where = string.Join(", ", addresses.Select(address => address.OriginalString));
-            throw new FleetStartException($"cannot listen on {where}: {failure.Reason()}; choose another address with listen", failure);
-        }
-        catch (FleetStartException)
-        {
-            await server.DisposeAsync();
-            throw;
         }
     }
 
@@ -106,10 +95,20 @@ internal sealed class FleetApiServer : IAsyncDisposable
         http.Features.Get<IConnectionItemsFeature>()?.Items.TryGetValue(_readOnly, out object? reason) == true ? (string?)reason : null;
 
     /// <summary>Stops at once, even if clients still follow journals.</summary>
-    public async ValueTask DisposeAsync()
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
+
+    private static void SetRights(FleetConfig config, Uri[] addresses)
     {
-        await _server.StopAsync(new CancellationToken(canceled: true));
-        await _server.DisposeAsync();
+        foreach (var address in addresses.Where(address => address.Scheme == "unix"))
+        {
+            ListenOptionsText.TryRead(address, out var options);
+            SocketFile.SetRights(address.AbsolutePath, options.Group ?? config.SocketGroup, ModeOf(options, config));
+        }
+
+        foreach (string path in config.SocketGroup is null ? [] : PassedSocket.Of(config).Select(one => one.Path).OfType<string>())
+        {
+            SocketFile.SetRights(path, config.SocketGroup, File.GetUnixFileMode(path) | SocketFile.ForGroup);
+        }
     }
 
     private static UnixFileMode? ModeOf(ListenOptionsText options, FleetConfig config)

@@ -2,8 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Text.Json;
 using Coreutil.Core.CommandLine;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
+using Coreutil.Http;
 using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Applets.PaasMonitor;
@@ -20,18 +19,11 @@ internal static class PaasMonitorCommand
 
     internal static async Task<int> RunAsync(AppletContext context, Request request, CancellationToken cancel)
     {
-        var builder = WebApplication.CreateEmptyBuilder(new());
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
-        {
-            kestrel.AddServerHeader = false;
-            kestrel.Listen(IPAddress.Any, request.Port);
-        });
-        await using var server = builder.Build();
         var pages = new Pages(context, request);
-        server.Run(pages.AnswerAsync);
+        HttpServer server;
         try
         {
-            await server.StartAsync(cancel);
+            server = await HttpServer.StartAsync(kestrel => kestrel.Listen(IPAddress.Any, request.Port), pages.AnswerAsync, cancel);
         }
         catch (IOException busy)
         {
@@ -39,6 +31,7 @@ internal static class PaasMonitorCommand
             return ExitCode.Failure;
         }
 
+        await using var running = server;
         await context.Out.WriteLineAsync($"paas-monitor: {request.Name} serves on port {request.Port}");
         try
         {

@@ -4,6 +4,7 @@ using System.Text;
 using Coreutil.Confd.Resources;
 using Coreutil.Confd.Settings;
 using Coreutil.Confd.Status;
+using Coreutil.Http;
 using Coreutil.Tests.Core.Net;
 
 namespace Coreutil.Tests.Confd.Status;
@@ -115,10 +116,10 @@ public sealed class MetricsServerTests : IDisposable
         $"metrics-address {address} is not of the form address:port",
         (await Assert.ThrowsAsync<ConfdException>(() => StartAsync(address))).Message);
 
-    private Task<MetricsServer> StartAsync(string address) =>
+    private Task<HttpServer> StartAsync(string address) =>
         MetricsServer.StartAsync(address, _status, _workshop, _time, CancellationToken.None);
 
-    private Task<(MetricsServer Server, int Port)> ListenAsync() => FreePort.StartAsync<MetricsServer>(async port =>
+    private Task<(HttpServer Server, int Port)> ListenAsync() => FreePort.StartAsync<HttpServer>(async port =>
     {
         try
         {
