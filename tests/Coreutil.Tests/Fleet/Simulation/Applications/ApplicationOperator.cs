@@ -17,6 +17,7 @@ internal sealed class ApplicationOperator(SimulatedCluster cluster)
     private readonly List<SimulatedFleetctl> _commands = [];
     private readonly bool _needsJob = cluster.Random.Chance(50);
     private int _versions;
+    private bool _hasUnloadedWeb;
 
     public static string[] Timers { get; } = ["nightly.timer", "report.timer"];
 
@@ -65,6 +66,15 @@ internal sealed class ApplicationOperator(SimulatedCluster cluster)
         await Type($"start --no-block migrate web {string.Join(' ', Timers)}");
     }
 
+    /// <summary>A deployment cannot test the file of an unloaded unit, so a bad download can stay until a user replaces it.</summary>
+    public Task<int> MendUntestedDownloadAsync()
+    {
+        var registry = cluster.Registry;
+        string file = registry.UnitFiles[registry.Jobs["web.service"].Unit.Hash];
+        bool fails = file.Contains("/wrong-", StringComparison.Ordinal) || file.Contains("/large-", StringComparison.Ordinal);
+        return _hasUnloadedWeb && fails ? Type($"deploy {Timeout} {Web("")}") : Task.FromResult(0);
+    }
+
     public Task<int> SetSecretAsync(string value) => Type($"secret set {Timeout} pw {Write("value", value)}");
 
     private static string Timer(string setting, string demand) => $"[Timer]\nOnCalendar=*:*:0/{Period}\n{setting}\n[X-Fleet]\n{demand}\n";
@@ -79,6 +89,7 @@ internal sealed class ApplicationOperator(SimulatedCluster cluster)
 
     private async Task<int> TakeAwayAsync(string line, string back)
     {
+        _hasUnloadedWeb |= line == "unload --no-block web";
         _ = Type(line);
         await cluster.PauseAsync(cluster.Seconds(0, 18));
         return await Type(back);

@@ -81,11 +81,20 @@ internal sealed class ApplicationsWorld : ClusterWorld
         var calm = Cluster.Now;
         bool isAtRest = await ReachAsync("beside", () => FirstOf(ApplicationOperator.Timers.Select(timer => FindDead(timer, calm))))
             && await ReachAsync("ends", FindUnfinished);
-        if (isAtRest && await _operator.SetSecretAsync("last") != 0)
+        if (!isAtRest)
+        {
+            return;
+        }
+
+        if (await _operator.MendUntestedDownloadAsync() != 0)
+        {
+            Cluster.Fail("ends", "a good file of web.service is refused");
+        }
+        else if (await _operator.SetSecretAsync("last") != 0)
         {
             Cluster.Fail("ends", "a good value of the secret is refused");
         }
-        else if (isAtRest)
+        else
         {
             await ReachAsync("plain", () => FirstOf(Cluster.Machines.Select(FindWrongFiles)));
         }
