@@ -63,7 +63,7 @@ internal sealed class EndCheck(SimulatedCluster cluster, Instances instances, Ou
 
         if ((instance.Machine?.Id ?? instance.Job.TargetMachine) is not { } machineId)
         {
-            return cluster.Now - instance.HomelessUntil <= _pause ? null : $"{instance} gets no machine, although one fits";
+            return instance.HomelessUntil >= cluster.Now - _pause ? null : $"{instance} gets no machine, although one fits";
         }
 
         var host = cluster.Machines.First(machine => machine.Id == machineId).Host;
