@@ -105,9 +105,10 @@ internal sealed class Instances(SimulatedCluster cluster)
             return _registry.Machines.ContainsKey(machineId);
         }
 
-        // A sidekick waits for its peer, and has a place if that one has.
+        // A sidekick waits for its peer, and has a place if that one has. A killed scale can leave the peer inactive.
         return job.Requirements.Peers.IsEmpty
             ? PlacementReports.Of(_registry, job).Machines.Any(machine => machine.Obstacle is null)
-            : job.Requirements.Peers.All(peer => HasPlace(_registry.Jobs[peer]));
+            : job.Requirements.Peers.Select(name => _registry.Jobs[name])
+                .All(peer => peer.TargetState != TargetState.Inactive && HasPlace(peer));
     }
 }
