@@ -12,7 +12,7 @@ public sealed record ExecCredential(string Path, string Source, uint? User = nul
     /// <summary>systemd's limit.</summary>
     private const int MostBytes = 1 << 20;
 
-    private const int OnlyOwnerReads = 0x100;
+    private const int OnlyOwnerWrites = 0x80;
 
     /// <summary>Copies the secret. Returns the reason if that fails, otherwise null.</summary>
     public string? TryPassOn()
@@ -33,8 +33,9 @@ public sealed record ExecCredential(string Path, string Source, uint? User = nul
 
             HeldPath.Delete(Path);
             using var target = new FileStream(
-                new SafeFileHandle(HeldPath.OpenFile(Path, LibC.OpenWriteCreate, OnlyOwnerReads), ownsHandle: true), FileAccess.Write);
+                new SafeFileHandle(HeldPath.OpenFile(Path, LibC.OpenWriteCreate, OnlyOwnerWrites), ownsHandle: true), FileAccess.Write);
             target.Write(content, 0, length);
+            File.SetUnixFileMode(target.SafeFileHandle, UnixFileMode.UserRead);
             if (User is not null)
             {
                 using var held = HeldPath.Open(Path);
