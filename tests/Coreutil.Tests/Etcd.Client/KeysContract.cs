@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Client.Detection;
@@ -130,21 +131,26 @@ public abstract class KeysContract : IAsyncLifetime
     [Fact]
     public async Task A_key_with_a_TTL_expires_unless_it_is_written_again()
     {
-        var written = await _keys.SetAsync("/ttl/short", "1", new(Ttl: TimeSpan.FromSeconds(2)), Cancel);
         await _keys.SetAsync("/ttl/long", "1", new(Ttl: TimeSpan.FromHours(2)), Cancel);
         await _keys.SetAsync("/ttl/kept", "1", new(Ttl: TimeSpan.FromSeconds(2)), Cancel);
         await _keys.SetAsync("/ttl/kept", "2", new(), Cancel);
 
-        Assert.Equal(2, written.Node.TtlSeconds);
+        // This key comes last, so its expiry is the next event however long the writes take.
+        var writing = Stopwatch.StartNew();
+        var written = await _keys.SetAsync("/ttl/short", "1", new(Ttl: TimeSpan.FromSeconds(2)), Cancel);
+
+        Assert.InRange(written.Node.TtlSeconds, 2 - (long)writing.Elapsed.TotalSeconds, 2);
         Assert.InRange((await _keys.GetAsync("/ttl/long", new(NeedsTtl: true), Cancel)).Node.TtlSeconds, 7100, 7200);
-        await foreach (var events in _keys.WatchAsync("/ttl", isRecursive: true, written.Node.ModifiedIndex + 4, Cancel))
+        await foreach (var events in _keys.WatchAsync("/ttl", isRecursive: true, written.Node.ModifiedIndex + 1, Cancel))
         {
             Assert.Equal("/ttl/short", Assert.Single(events.Events).Node.Key);
             Assert.True(events.Events[0].IsRemoval);
             break;
         }
 
-        Assert.Equal(["/ttl/kept", "/ttl/long"], (await _keys.GetAsync("/ttl", new(IsSorted: true), Cancel)).Node.Nodes.Select(node => node.Key));
+        // etcd 3 sends an event before its transaction ends, so only a read with a quorum is sure to show the change.
+        var left = await _keys.GetAsync("/ttl", new(IsSorted: true, IsQuorum: true), Cancel);
+        Assert.Equal(["/ttl/kept", "/ttl/long"], left.Node.Nodes.Select(node => node.Key));
     }
 
     [Fact]
