@@ -6,6 +6,8 @@ root=$PWD
 out=$root/out
 configuration=Release
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_SKIP_FIRST_TIME_EXPERIENCE=1 MSBUILDTERMINALLOGGER=off
+# The compilers and tests end too soon to gain from the profiles that the runtime would collect.
+export DOTNET_TieredPGO=0
 # The C compiler compiles only the .NET runtime's TLS sources. They cause this warning.
 export CFLAGS="${CFLAGS:-} -Wno-unused-value"
 # The runtime's build script gives cmake an option that cmake does not use, and cmake would warn.
@@ -17,8 +19,11 @@ fail() { say "$*"; exit 1; }
 . scripts/debian.sh
 . scripts/conda.sh
 . scripts/native.sh
+. scripts/peers.sh
 . scripts/other-builds.sh
+. scripts/releases.sh
 . scripts/test-runs.sh
+. scripts/test-suites.sh
 . scripts/virtual-machines.sh
 
 usage() {
@@ -26,8 +31,11 @@ usage() {
 usage: ./build.sh VERB
   build             compile everything, without the native binary
   check             check the format, lint the scripts, build, and run the unit tests
-  test              run everything that CI runs: check, publish, functional tests; print what took the time
-  test PATTERN      run the unit and functional tests whose NAMESPACE.CLASS.METHOD matches a regular expression, in any case
+  test              check, and test each program on loopback; needs only the .NET SDK, and names what it has to skip
+  test-system       test the native binary with systemd, Docker, browsers, the guides and an upgrade (needs root)
+  test PATTERN      run the tests of both commands whose NAMESPACE.CLASS.METHOD matches a regular expression, in any case
+  test-system PATTERN
+                    the same, but always with the native binary
   publish           make out/coreutil (one static binary) and its links in out/bin
   publish --arch A  make out/A/coreutil for the architecture arm64 or x86-64
   install DESTDIR   install the binary, links, units, man pages and completions below DESTDIR
@@ -42,9 +50,9 @@ Long tests:
   faults [--rounds N] [--seed S]
       kill, freeze, cut off and slow down real etcd members under load, and check the clients' histories (needs root)
   simulate [--seeds N] [--from S]
-      run etcd clusters on simulated networks and disks, one for each seed (default: 10000 seeds from 1)
+      run etcd clusters on simulated networks and disks, one for each seed (default: 10000 new seeds)
   simulate --target fleet [--seeds N] [--from S]
-      run simulated fleets, and check that no unit runs twice or is lost, and no operation harms a service (default: 500 seeds from 1)
+      run simulated fleets, and check that no unit runs twice or is lost, and no operation harms a service (default: 500 new seeds)
   simulate --target mistakes
       plant mistakes in simulated fleets, also those that few seeds reveal, and check that the simulation detects each one
   fuzz [--target etcd] [--operations N] [--seed S]
@@ -57,8 +65,8 @@ Long tests:
       kill etcd under load many times, and check that no acknowledged write is lost; let 10000 watchers return at once
   kubernetes
       run kube-apiserver and kubectl on three members, and kill them in turn (needs root and micromamba)
-  upgrade COMMIT
-      build COMMIT, and upgrade a running cluster of three machines, a node and a unitd from it to this tree (needs root)
+  upgrade VERSION|COMMIT
+      build that release, and upgrade a running cluster of three machines, a node and a unitd from it to this tree (needs root)
   arm64
       build for arm64, and test that binary under QEMU
   vm [--arch A]
@@ -96,6 +104,7 @@ missing() {
 apt() { DEBIAN_FRONTEND=noninteractive apt-get -q -y -o DPkg::Lock::Timeout=300 --no-install-recommends "$@"; }
 
 # want PACKAGE=PROBE …: installs the missing packages. It returns 1 if one of them cannot be installed.
+# It is only for compilers and tools. A package with a service belongs in scripts/peers.sh.
 want() {
   local packages package log result=0
   packages=$(missing "$@" | tr '\n' ' ')
@@ -120,126 +129,11 @@ want() {
 # need PACKAGE=PROBE …: like want, but the script ends if a package cannot be installed.
 need() { want "$@" || exit 1; }
 
-need_nginx() { need nginx-light=nginx curl=curl; }
-
-# The upstream programs that functional tests use. If one cannot be installed, its tests are skipped and name the reason.
-want_peers() {
-  want systemd=/lib/systemd/systemd dbus=dbus-daemon systemd-container=systemd-nspawn debootstrap=debootstrap nginx-light=nginx curl=curl chromium=chromium \
-    etcd-server=etcd docker.io=dockerd redis-server=redis-server iproute2=ip strace=strace dnsmasq-base=dnsmasq busybox-static=busybox \
-    openssh-client=ssh openssh-server=sshd openssl=openssl jq=jq zsh=zsh fish=fish tmux=tmux vagrant=vagrant ignition=ignition-validate \
-    haproxy=haproxy socat=socat python3-etcd3=/usr/lib/python3/dist-packages/etcd3 || true
-  from_conda proxies traefik coredns || true
-  want_patroni
-  want_other_headers
-  want_etcd_35
-  unpack_packages prometheus bookworm "$(dpkg --print-architecture)" prometheus || true
-}
-
-want_etcd_35() { unpack_packages etcd-3.5 trixie amd64 etcd-server etcd-client || true; }
-
-# The first installation of PostgreSQL also creates a database and starts it. This temporary setting prevents that.
-want_patroni() {
-  local packages=("postgresql=/usr/lib/postgresql/*/bin/postgres" patroni=patroni "python3-etcd=/usr/lib/python3/dist-packages/etcd")
-  local setting=/etc/postgresql-common/createcluster.d/coreutil.conf
-  if [ -n "$(missing "${packages[@]}")" ] && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
-    mkdir -p "${setting%/*}"
-    echo "create_main_cluster = false" >"$setting"
-  fi
-  want "${packages[@]}" || true
-  rm -f "$setting"
-}
-
-# Creates the root directory of test hosts, a Debian 12 with systemd. It takes 700 MB. Without it the tests that need it are skipped.
-make_host_root() {
-  make_root bookworm-systemd bookworm \
-    systemd,systemd-sysv,dbus,iproute2,procps,openssh-server,sudo,curl,docker.io,docker-registry,nginx-light || true
-  make_layer bookworm-shop bookworm-systemd bookworm nodejs node-pg postgresql || true
-  # A few tests need the newer systemd of Debian 13.
-  make_root trixie-systemd trixie systemd,systemd-sysv,dbus,iproute2 || true
-  # Only a test host gets Podman, because its package would enable services on this machine.
-  unpack_packages podman-4 bookworm "$(dpkg --print-architecture)" podman podman-docker conmon golang-github-containers-common \
-    containernetworking-plugins libgpgme11 libassuan0 libsubid4 libglib2.0-0 || true
-}
-
 # ---- verbs ----------------------------------------------------------------------------------------------------------
 
 build() {
   need_sdk
   dotnet build coreutil.sln -c $configuration -nodeReuse:false -v quiet
-}
-
-check_format() {
-  dotnet format whitespace --folder --verify-no-changes --exclude out || fail "the format differs from .editorconfig; repair it with: dotnet format whitespace --folder"
-}
-
-lint() {
-  need shellcheck=shellcheck npm=npm
-  scripts/lint.sh
-}
-
-check() {
-  need_sdk
-  check_format
-  lint
-  build
-  run_tests Coreutil.Tests
-  summary
-}
-
-run_all_tests() {
-  need_sdk
-  need_toolchain
-  phases=$(mktemp)
-  trap 'rm -f "$phases"' EXIT
-  # Install packages while the compiler works: one needs the network, the other one the processor.
-  { phase "packages (background)" want_peers; phase "lint (background)" lint; } & local peers=$!
-  phase format check_format
-  phase build build
-  link_managed tests/Coreutil.Tests/bin/$configuration/net10.0/"$host_runtime"
-  wait $peers
-  phase "root of test hosts (background)" make_host_root & local host_root=$!
-  # The native compiler takes only the processor time that the unit tests leave. They use their own copy of the assemblies.
-  { renice -n 19 -p $BASHPID >/dev/null; phase "publish (background)" publish; } & local publisher=$!
-  phase "unit tests" run_tests Coreutil.Tests
-  wait $publisher
-  wait $host_root
-  phase "functional tests" run_functional_tests
-  print_durations
-  summary
-}
-
-run_matching_tests() {
-  [ $# = 1 ] || fail "test takes one pattern; join several with |"
-  local unit functional
-  build
-  unit=$(matching_tests Coreutil.Tests "$1")
-  functional=$(matching_tests Coreutil.FunctionalTests "$1")
-  [ -n "$unit$functional" ] || fail "no test matches '$1'"
-  if [ -n "$unit" ]; then
-    run_named_tests Coreutil.Tests "$unit"
-  fi
-  if [ -n "$functional" ]; then
-    link_managed tests/Coreutil.Tests/bin/$configuration/net10.0/"$host_runtime"
-    want_peers
-    make_host_root
-    publish_if_stale
-    run_named_tests Coreutil.FunctionalTests "$functional"
-  fi
-  summary
-}
-
-# Keeps the lists of this commit's flags, routes and fields, and data that it has written (tests/releases/README.md).
-record() {
-  local release
-  release=tests/releases/$(git rev-parse --short=7 HEAD)
-  [ ! -e "$release/declarations.txt" ] || fail "$release is already recorded"
-  rm -rf "$out/interface"
-  run_matching_tests '\.Releases\.(Declaration|Answer)Tests\.'
-  need jq=jq iproute2=ip
-  scripts/record-data.sh "$out/coreutil" "$out/interface/data.tar.gz"
-  mkdir -p "$release"
-  cp "$out"/interface/{declarations.txt,answers.txt,data.tar.gz} "$release"
-  say "wrote $release"
 }
 
 install_tree() {
@@ -252,7 +146,7 @@ install_tree() {
 # Runs the example with the published binary if it is up to date. Otherwise it uses the managed build, which takes half a minute.
 run_story() {
   need_sdk
-  need_nginx & local nginx=$!
+  provide_example_peers & local peers=$!
   local programs=$out/bin
   if is_stale; then
     # Only developers need the analyzers, which take a third of the time.
@@ -260,7 +154,9 @@ run_story() {
     programs=$root/src/Coreutil/bin/$configuration/net10.0/$host_runtime
     link_managed "$programs"
   fi
-  wait $nginx
+  wait $peers || fail "the example needs nginx, curl and pgrep in PATH"
+  # A unit searches only the directories of the system and of the program.
+  [ -x /usr/bin/curl ] || ln -sf "$(command -v curl)" "$programs"
   COREUTIL_PROGRAMS=$programs exec examples/paas-monitor/story.sh "$@"
 }
 
@@ -303,8 +199,7 @@ fuzz() {
   options target=etcd operations=200000 seconds=60 seed=$RANDOM -- "$@"
   case $target in
     etcd)
-      want etcd-server=etcd || true
-      want_etcd_35
+      provide_etcd
       say "$operations requests for each test, seed $seed"
       COREUTIL_DIFFERENTIAL_OPERATIONS=$operations COREUTIL_FUZZ_SEED=$seed run_long '*EtcdDifferentialTests' '*.V3DifferentialTests' ;;
     template)
@@ -337,35 +232,14 @@ kubernetes() {
   COREUTIL_KUBERNETES=1 run_long '*.KubernetesTests'
 }
 
-# The earlier release is built by its own build.sh, once, below the cache directory.
-upgrade() {
-  [ $# = 1 ] || fail "upgrade takes one commit; the releases are the directories in tests/releases"
-  [ "$(id -u)" = 0 ] || fail "upgrade needs root, because it boots hosts with systemd"
-  local commit earlier
-  commit=$(git rev-parse --verify --quiet "$1^{commit}") || fail "this clone has no commit '$1'; if it is shallow: git fetch --unshallow"
-  earlier=$cache/releases/$commit
-  if [ ! -d "$earlier/installed" ]; then
-    say "building $1 in $earlier"
-    rm -rf "$earlier"
-    mkdir -p "$earlier/source"
-    git archive "$commit" | tar -x -C "$earlier/source"
-    "$earlier/source/build.sh" install "$earlier/installing"
-    mv "$earlier/installing" "$earlier/installed"
-    rm -rf "$earlier/source"
-  fi
-  need systemd-container=systemd-nspawn debootstrap=debootstrap iproute2=ip dpkg=dpkg-deb jq=jq
-  make_host_root
-  COREUTIL_UPGRADE_FROM=$earlier/installed run_long '*.Upgrades.*'
-}
-
 bench() {
   need_sdk
   if [[ "$*" != *"--target page"* ]]; then
     need wrk=wrk nghttp2-client=h2load hyperfine=hyperfine procps=pgrep iproute2=ip
-    want_etcd_35
+    provide_etcd
     from_conda nomad nomad || true
-    need_nginx
-    [ -n "${ORIGINALS:-}" ] || want etcd-server=etcd || true
+    provide_example_peers
+    provide_mounted_peers
     publish_if_stale
   fi
   # Only the groups "fleet", "fleet-idle" and "fleet-engine" need the simulation, which takes long to compile.
@@ -373,7 +247,7 @@ bench() {
     dotnet build tests/Coreutil.FleetSimulation -c $configuration -nodeReuse:false -v quiet
   fi
   dotnet build tests/Coreutil.Benchmarks -c $configuration -nodeReuse:false -v quiet
-  exec dotnet tests/Coreutil.Benchmarks/bin/$configuration/net10.0/Coreutil.Benchmarks.dll "$@"
+  with_peers env -u DOTNET_TieredPGO dotnet tests/Coreutil.Benchmarks/bin/$configuration/net10.0/Coreutil.Benchmarks.dll "$@"
 }
 
 # Runs N rounds with clusters of three members, and about half as many with clusters of five.
@@ -381,13 +255,13 @@ faults() {
   local rounds seed
   options rounds=20 seed=1 -- "$@"
   [ "$(id -u)" = 0 ] || fail "faults needs root, because it creates network namespaces"
-  need iproute2=ip
+  need iproute2=ip strace=strace
   COREUTIL_FAULT_ROUNDS=$rounds COREUTIL_FAULT_SEED=$seed run_long '*FaultTests'
 }
 
 simulate() {
   local target seeds from prefix tests
-  options target=raft seeds= from=1 -- "$@"
+  options target=raft seeds= from=$((SRANDOM % 900000000 + 1)) -- "$@"
   case $target in
     raft)
       prefix=COREUTIL_SIMULATE seeds=${seeds:-10000}
@@ -397,13 +271,14 @@ simulate() {
       tests=(-method '*.FleetSimulationTests.No_seed_*' -method '*.OperationsSimulationTests.No_seed_*'
         -method '*.ApplicationsSimulationTests.No_seed_*') ;;
     mistakes)
-      prefix=COREUTIL_FLEETS seeds=1
+      prefix=COREUTIL_FLEETS seeds=1 from=1
       export COREUTIL_FLEETS_RARE=1
       tests=(-method '*_detects_a_planted_mistake' -method '*_detects_a_rare_mistake' -method '*.FleetSimulationTests.A_planted_*'
         -method '*.FleetSimulationTests.A_rare_*') ;;
     *) fail "simulate has no target '$target'; targets: raft fleet mistakes" ;;
   esac
   [[ "$seeds $from" =~ ^[1-9][0-9]{0,8}\ [0-9]{1,9}$ ]] || fail "--seeds and --from need numbers, and at least one seed"
+  [ "$target" = mistakes ] || say "to repeat this run: ./build.sh simulate --target $target --seeds $seeds --from $from"
   need_sdk
   dotnet build tests/Coreutil.Tests -c $configuration -nodeReuse:false -v quiet
   export "${prefix}_SEEDS=$seeds" "${prefix}_FROM=$from" "${prefix}_CORES=$(nproc)"
@@ -421,7 +296,8 @@ verb=${1:-}
 case $verb in
   build) build ;;
   check) check ;;
-  test) if [ $# = 0 ]; then run_all_tests; else run_matching_tests "$@"; fi ;;
+  test) if [ $# = 0 ]; then run_quick_suite; else run_matching_tests quick "$@"; fi ;;
+  test-system) if [ $# = 0 ]; then run_system_suite; else run_matching_tests system "$@"; fi ;;
   publish) publish "$@" ;;
   install) install_tree "$@" ;;
   package) package "$@" ;;

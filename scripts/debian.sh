@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Provides other releases and architectures of Debian in the cache directory: root directories, and packages that are only unpacked.
-# build.sh reads this file, and provides say and missing. A function that returns 1 has named the reason.
+# build.sh reads this file, and provides say and with_peers. A function that returns 1 has named the reason.
 
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/coreutil
 
@@ -19,11 +19,47 @@ keep() {
   echo "$2" >"$1.packages"
 }
 
-# Prints the address from which this machine takes Debian's packages.
-debian_mirror() {
-  # shellcheck disable=SC2016 # apt-get replaces the name.
-  apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p
+# cached_apt STATE COMMAND ARGUMENT …: runs apt-get or apt-cache with its lists in STATE. This needs no root, and changes nothing else.
+cached_apt() {
+  local state=$1
+  local options=(
+    -c "$state/apt.conf" -o "Dir::State::Lists=$state/lists" -o "Dir::Cache=$state/cache" -o "Debug::NoLocking=true"
+    -o "APT::Sandbox::User=$(id -un)" -o "Acquire::Languages=none" -o "Acquire::GzipIndexes=false" -o "Dir::Cache::pkgcache=pkgcache.bin"
+    -o "Dir::State::extended_states=$state/extended_states"
+  )
+  mkdir -p "$state"/{lists/partial,cache}
+  # The hooks of this machine would start services, such as PackageKit.
+  printf '#clear APT::Update::%s;\n' Pre-Invoke Post-Invoke Post-Invoke-Success >"$state/apt.conf"
+  flock "$state" "$2" -q "${options[@]}" "${@:3}"
 }
+
+# host_apt ARGUMENT …: runs apt-get on the sources of this machine.
+host_apt() { cached_apt "$cache/apt/host" apt-get "$@"; }
+
+# other_apt SUITE ARCHITECTURE COMMAND ARGUMENT …: runs apt-get or apt-cache on a release of Debian.
+other_apt() {
+  local state=$cache/apt/$1-$2 mirror
+  local options=(
+    -o "Dir::Etc::SourceList=$state/sources.list" -o "Dir::Etc::SourceParts=$state/none" -o "Dir::State::Status=/dev/null"
+    -o "APT::Architecture=$2" -o "APT::Architectures=$2"
+  )
+  mirror=$(debian_mirror) || return 1
+  mkdir -p "$state/none"
+  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror $1 main" >"$state/sources.list"
+  cached_apt "$state" "$3" "${options[@]}" "${@:4}"
+}
+
+# Prints the address from which this machine takes Debian's packages. apt knows the label of a source only after an update.
+debian_mirror() {
+  listed_mirror && return 0
+  host_apt update >&2
+  listed_mirror && return 0
+  echo "apt-get reaches no mirror of Debian" >&2
+  return 1
+}
+
+# shellcheck disable=SC2016 # apt-get replaces the name.
+listed_mirror() { host_apt indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p | grep .; }
 
 # make_root NAME SUITE PACKAGE,…: installs a minimal Debian with these packages in $cache/NAME. This takes about two minutes.
 make_root() {
@@ -31,15 +67,15 @@ make_root() {
   if is_cached "$directory" "$packages"; then
     return 0
   fi
-  if [ "$(id -u)" != 0 ] || [ -n "$(missing debootstrap=debootstrap)" ]; then
-    say "cannot make $directory: this needs root and debootstrap"
+  if [ "$(id -u)" != 0 ]; then
+    say "cannot make $directory: this needs root"
     return 1
   fi
   say "making $directory"
   log=$(mktemp)
   rm -rf "$directory.new"
   mkdir -p "$cache"
-  if ! debootstrap --variant=minbase --include="$packages" "$suite" "$directory.new" "$(debian_mirror)" >"$log" 2>&1; then
+  if ! with_peers debootstrap --variant=minbase --include="$packages" "$suite" "$directory.new" "$(debian_mirror)" >"$log" 2>&1; then
     say "cannot make $directory: debootstrap failed: $(tail -n 1 "$log")"
     rm "$log"
     return 1
@@ -98,24 +134,38 @@ DEBIAN_FRONTEND=noninteractive LC_ALL=C chroot "$work/root" sh -c 'dpkg --force-
 SCRIPT
 )
 
-# other_apt SUITE ARCHITECTURE COMMAND ARGUMENT …: runs apt-get or apt-cache with lists of its own, so this machine's lists stay.
-other_apt() {
-  local state=$cache/apt/$1-$2
-  local options=(
-    -o "Dir::Etc::SourceList=$state/sources.list" -o "Dir::Etc::SourceParts=$state/none" -o "Dir::State::Lists=$state/lists"
-    -o "Dir::State::Status=/dev/null" -o "Dir::Cache=$state/cache" -o "APT::Architecture=$2" -o "APT::Architectures=$2"
-    -o "APT::Sandbox::User=$(id -un)" -o "Acquire::Languages=none"
-  )
-  mkdir -p "$state"/{none,lists/partial,cache}
-  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $(debian_mirror) $1 main" >"$state/sources.list"
-  "$3" -q "${options[@]}" "${@:4}"
+# unpack_packages NAME SUITE ARCHITECTURE PACKAGE …: unpacks these packages, without the ones that they depend on, in $cache/NAME.
+unpack_packages() { unpack "$1" "${*:2}" download_packages "${@:2}"; }
+
+# download_packages DIRECTORY SUITE ARCHITECTURE PACKAGE …
+download_packages() {
+  other_apt "$2" "$3" apt-get update && (cd "$1" && other_apt "$2" "$3" apt-get download "${@:4}")
 }
 
-# unpack_packages NAME SUITE ARCHITECTURE PACKAGE …: unpacks these packages, without the ones that they depend on, in $cache/NAME.
-unpack_packages() {
-  local directory=$cache/$1 suite=$2 architecture=$3 downloads file
-  shift 3
-  local recipe="$suite $architecture $*"
+# unpack_for_host NAME PACKAGE …: unpacks in $cache/NAME all that an installation of these packages would add to this machine.
+unpack_for_host() {
+  # The result fits only the packages that are installed at the moment.
+  unpack "$1" "${*:2} $(sha256sum /var/lib/dpkg/status 2>/dev/null)" download_for_host "${@:2}"
+}
+
+# download_for_host DIRECTORY PACKAGE …
+download_for_host() {
+  local patterns
+  # Unlike a name, a pattern does not fail the whole download if the distribution lacks one package.
+  mapfile -t patterns < <(printf '?exact-name(%s)\n' "${@:2}")
+  mkdir "$1/partial"
+  # A source that fails matters only if it has one of the packages.
+  host_apt update || true
+  host_apt install -y --download-only --no-install-recommends -o "Dir::Cache::Archives=$1" "${patterns[@]}" || return 1
+  if ! compgen -G "$1/*.deb" >/dev/null; then
+    echo "the sources of apt-get cannot be reached, or have none of: ${*:2}"
+    return 1
+  fi
+}
+
+# unpack NAME RECIPE DOWNLOAD ARGUMENT …: unpacks in $cache/NAME what `DOWNLOAD DIRECTORY ARGUMENT …` brings. No script of a package runs.
+unpack() {
+  local directory=$cache/$1 recipe=$2 downloads
   if is_cached "$directory" "$recipe"; then
     return 0
   fi
@@ -125,22 +175,22 @@ unpack_packages() {
   fi
   say "making $directory"
   downloads=$(mktemp -d)
-  if ! download_packages "$downloads" "$suite" "$architecture" "$@" >"$downloads/log" 2>&1; then
+  if ! { "$3" "$downloads" "${@:4}" && extract_packages "$downloads" "$directory.new"; } >"$downloads/log" 2>&1; then
     say "cannot make $directory: $(tail -n 1 "$downloads/log")"
     rm -r "$downloads"
     return 1
   fi
-  rm -rf "$directory.new"
-  mkdir -p "$directory.new"
-  for file in "$downloads"/*.deb; do
-    dpkg-deb --extract "$file" "$directory.new" || return 1
-    dpkg-deb --show --showformat="$version_format" "$file" >>"$directory.new/versions"
-  done
   rm -r "$downloads"
   keep "$directory" "$recipe"
 }
 
-# download_packages DIRECTORY SUITE ARCHITECTURE PACKAGE …
-download_packages() {
-  other_apt "$2" "$3" apt-get update && (cd "$1" && other_apt "$2" "$3" apt-get download "${@:4}")
+# extract_packages FROM TO
+extract_packages() {
+  local file
+  rm -rf "$2"
+  mkdir -p "$2"
+  for file in "$1"/*.deb; do
+    dpkg-deb --extract "$file" "$2" || return 1
+    dpkg-deb --show --showformat="$version_format" "$file" >>"$2/versions"
+  done
 }

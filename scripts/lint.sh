@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs shellcheck and ESLint on all shell and JavaScript files, except those in unlinted.txt. build.sh installs shellcheck and npm.
+# lint.sh [shellcheck] [eslint]: runs these linters, or both, on all shell and JavaScript files, except those in unlinted.txt.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 unlinted=scripts/unlinted.txt
@@ -89,9 +89,16 @@ for file in "${!scripts[@]}"; do
   esac
 done
 
-install_eslint
+[ $# -gt 0 ] || set -- shellcheck eslint
 is_clean=true
-shellcheck --external-sources "${shell_files[@]}" || is_clean=false
-"$eslint_home/node_modules/.bin/eslint" --config "$eslint_home/eslint.config.mjs" --max-warnings 0 "${javascript_files[@]}" ||
-  is_clean=false
+for linter in "$@"; do
+  case $linter in
+    shellcheck) shellcheck --external-sources "${shell_files[@]}" || is_clean=false ;;
+    eslint)
+      install_eslint
+      "$eslint_home/node_modules/.bin/eslint" --config "$eslint_home/eslint.config.mjs" --max-warnings 0 "${javascript_files[@]}" ||
+        is_clean=false ;;
+    *) fail "there is no linter '$linter'; linters: shellcheck eslint" ;;
+  esac
+done
 $is_clean || fail "the linters found the faults above"

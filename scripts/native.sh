@@ -13,6 +13,7 @@ name_architecture() {
 
 name_architecture "$(uname -m)" || fail "coreutil can be built on x86-64 and arm64, and this machine is $(uname -m)"
 host_runtime=$runtime
+host_architecture=$debian_architecture
 
 # choose_target [--arch NAME]: sets the names of the architecture, the path of its binary, and $sysroot if it is not this machine's.
 choose_target() {
@@ -41,7 +42,7 @@ need_toolchain() {
   printf '%s\n' "glibc 2.36" "$glibc" | sort -CV ||
     fail "the native binary needs glibc 2.36 or later for its build, and this machine has $glibc: use Debian 12 or 13"
   need clang=clang lld=ld.lld cmake=cmake make=make pkgconf=pkg-config libssl-dev=/usr/lib/*/libssl.a zlib1g-dev=/usr/include/zlib.h \
-    curl=curl
+    curl=/usr/bin/curl
   if [[ $(pkg-config --static --libs libssl) = *-lzstd* ]]; then
     need libzstd-dev=/usr/include/zstd.h
   fi
@@ -49,16 +50,8 @@ need_toolchain() {
 
 # Puts qemu-user into PATH. It is only unpacked, because its installation would register it in this machine's kernel (binfmt_misc).
 need_emulator() {
-  unpack_packages qemu-user bookworm "$(dpkg --print-architecture)" qemu-user-static || exit 1
+  unpack_packages qemu-user bookworm "$host_architecture" qemu-user-static || exit 1
   PATH=$cache/qemu-user/usr/bin:$PATH
-}
-
-# The C headers of the other architecture, for AbiTests.
-want_other_headers() {
-  case $host_runtime in
-    linux-x64) want libc6-dev-arm64-cross=/usr/aarch64-linux-gnu/include/fcntl.h || true ;;
-    linux-arm64) want libc6-dev-amd64-cross=/usr/x86_64-linux-gnu/include/fcntl.h || true ;;
-  esac
 }
 
 # Prints the options with which cmake compiles the TLS sources of the .NET runtime against the sysroot.
@@ -108,7 +101,7 @@ publish() {
 # is_stale [--arch NAME]
 is_stale() {
   choose_target "$@"
-  local sources=(src packaging/systemd Directory.Build.props Directory.Packages.props global.json)
+  local sources=(VERSION src packaging/systemd Directory.* global.json)
   [ ! -x "$binary" ] || [ -n "$(find "${sources[@]}" -newer "$binary" -type f -not -path '*/obj/*' -not -path '*/bin/*' -print -quit)" ]
 }
 

@@ -45,7 +45,7 @@ in_root() {
   local directory=$1 sdk
   shift
   sdk=$(dirname "$(realpath "$(command -v dotnet)")")
-  systemd-nspawn --quiet --pipe --register=no --keep-unit --as-pid2 --directory="$directory" --chdir=/build \
+  with_peers systemd-nspawn --quiet --pipe --register=no --keep-unit --as-pid2 --directory="$directory" --chdir=/build \
     --resolv-conf=copy-host --bind-ro=/etc/hosts --bind-ro="$sdk:/opt/dotnet" --bind="${NUGET_PACKAGES:-$HOME/.nuget/packages}:/nuget" \
     --setenv=PATH=/opt/dotnet:/usr/sbin:/usr/bin --setenv=NUGET_PACKAGES=/nuget --setenv=NuGetAudit=false \
     --setenv=DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1 "$@" </dev/null
@@ -57,7 +57,8 @@ debian13() {
   [ "$(id -u)" = 0 ] || fail "debian13 needs root, because it builds in a container"
   local system=${cache:?}/trixie-build
   need_sdk
-  need systemd-container=systemd-nspawn debootstrap=debootstrap git=git jq=jq
+  need git=git jq=jq
+  provide_mounted_peers
   make_root trixie-build trixie ca-certificates || exit 1
   dotnet restore src/Coreutil/Coreutil.csproj -v quiet
   rm -rf "$system/build" "$out/debian13"

@@ -58,6 +58,7 @@ public sealed class BinaryTests : IDisposable
     [InlineData("fleetd", "-version", "fleetd version 1.0.0")]
     [InlineData("confd", "-version", "confd 0.16.0")]
     [InlineData("etcd", "--version", "etcd Version: 2.3.8")]
+    [LoopbackTest]
     public async Task A_historic_program_reports_the_release_with_which_it_is_compatible(string applet, string flag, string version)
     {
         var outcome = await Published.RunAsync(Published.Link(applet), [flag]);
@@ -75,6 +76,7 @@ public sealed class BinaryTests : IDisposable
     [InlineData("unitctl", 1)]
     [InlineData("node", 2)]
     [InlineData("paas-monitor", 2)]
+    [LoopbackTest]
     public async Task An_unknown_flag_is_refused(string applet, int exitCode)
     {
         var outcome = await Published.RunAsync(Published.Binary, [applet, "--no-such-flag"]);
@@ -102,6 +104,7 @@ public sealed class BinaryTests : IDisposable
     }
 
     [Fact]
+    [LoopbackTest]
     public async Task Paas_monitor_serves_requests_and_exits_with_code_two_on_SIGTERM()
     {
         string port = FreePorts.Next().ToString(CultureInfo.InvariantCulture);

@@ -42,6 +42,7 @@ public sealed class ConfdTests : IDisposable
 
     // Issue 6, part 6: confd leaves no orphaned process behind. Part 7: it provides READY=1, the status file and the metrics.
     [Fact]
+    [LoopbackTest]
     public async Task A_running_confd_reports_its_state_and_leaves_no_process_behind()
     {
         string port = FreePorts.Next().ToString(CultureInfo.InvariantCulture);
@@ -66,6 +67,7 @@ public sealed class ConfdTests : IDisposable
     }
 
     [Fact]
+    [LoopbackTest]
     public async Task Ready_is_reported_after_all_resources_have_run_and_SIGHUP_reloads_everything()
     {
         using var notices = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { ReceiveTimeout = 30_000 };
@@ -76,7 +78,7 @@ public sealed class ConfdTests : IDisposable
         Assert.Equal("READY=1", Encoding.UTF8.GetString(notice, 0, notices.Receive(notice)));
 
         File.WriteAllText(_directory["t"], "edited by hand");
-        await Published.RunAsync("/bin/kill", ["-s", "HUP", confd.ProcessId.ToString(CultureInfo.InvariantCulture)]);
+        await Published.SignalAsync("HUP", confd.ProcessId.ToString(CultureInfo.InvariantCulture));
 
         await UntilAsync(confd, "t", "1");
     }
@@ -113,6 +115,7 @@ public sealed class ConfdTests : IDisposable
     }
 
     [Fact]
+    [LoopbackTest]
     public async Task A_diff_sets_the_exit_code_and_validate_reports_all_faults()
     {
         Write("t", "new\n", "ownr = \"x\"");
@@ -267,6 +270,7 @@ public sealed class ConfdTests : IDisposable
     }
 
     [Fact]
+    [LoopbackTest]
     public async Task Etcd_v3_is_rendered_byte_for_byte_and_watched()
     {
         var (etcd, url) = await StartDebiansEtcdAsync("http");

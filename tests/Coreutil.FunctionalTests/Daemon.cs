@@ -98,7 +98,7 @@ internal sealed class Daemon : IAsyncDisposable
         }
     }
 
-    public Task SignalAsync(string signal) => Published.RunAsync("/bin/kill", ["-s", signal, ProcessId.ToString(CultureInfo.InvariantCulture)]);
+    public Task SignalAsync(string signal) => Published.SignalAsync(signal, ProcessId.ToString(CultureInfo.InvariantCulture));
 
     /// <summary>Sends a signal and returns the exit code. It is 128 plus the signal if a signal ended the process.</summary>
     public async Task<int> EndAsync(string signal)

@@ -108,6 +108,7 @@ public sealed class EtcdctlTests : IDisposable
     }
 
     [Fact]
+    [LoopbackTest]
     public async Task Exec_watch_ends_on_SIGTERM_with_its_child_process()
     {
         var (daemon, url) = await Daemon.StartEtcdAsync(_directory["m"]);
@@ -157,6 +158,7 @@ public sealed class EtcdctlTests : IDisposable
     }
 
     [Fact]
+    [LoopbackTest]
     public async Task A_backup_of_a_running_member_becomes_a_new_cluster()
     {
         string backup = _directory["backup"];
@@ -241,7 +243,7 @@ public sealed class EtcdctlTests : IDisposable
     }
 
     private static Task<Outcome> SignalAsync(int process, string signal) =>
-        Published.RunAsync("/bin/kill", ["-s", signal, process.ToString(CultureInfo.InvariantCulture)]);
+        Published.SignalAsync(signal, process.ToString(CultureInfo.InvariantCulture));
 
     private static async Task<int> EndAsync(System.Diagnostics.Process process, string signal)
     {

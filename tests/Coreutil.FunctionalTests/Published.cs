@@ -22,7 +22,7 @@ internal static class Published
 
     public static string Links => Path.Combine(Programs, "bin");
 
-    /// <summary>The verbs arm64 and debian13 run the same tests with another build.</summary>
+    /// <summary>The verbs test, arm64 and debian13 run the same tests with another build.</summary>
     private static string Programs => Environment.GetEnvironmentVariable("COREUTIL_PUBLISHED") ?? Path.Combine(Root, "out");
 
     /// <summary>The directory with the packages. The first test that needs them makes them.</summary>
@@ -54,6 +54,10 @@ internal static class Published
 
     /// <summary>Runs a shell script, and returns its standard output. The test fails if a command of the script fails.</summary>
     public static async Task<string> ShellAsync(string script, TimeSpan? limit = null) => (await RunAsync("/bin/bash", ["-ec", script], limit)).Of(script);
+
+    /// <summary>Uses the shell's kill, because a minimal system has no other.</summary>
+    public static Task<Outcome> SignalAsync(string signal, params IEnumerable<string> processIds) =>
+        RunAsync("/bin/bash", ["-c", "kill -s \"$@\"", "bash", signal, .. processIds]);
 
     public static Process Start(
         string file, IEnumerable<string> arguments, IReadOnlyDictionary<string, string>? environment = null, string? directory = null)

@@ -9,14 +9,13 @@ public sealed partial class StoryTests
 {
     private static readonly string _story = Path.Combine(Published.Root, "examples", "paas-monitor", "story.sh");
 
-    // The first row uses the managed build. The unit tests contain a copy, which a publish does not change.
+    // The second row uses the managed build, as `./build.sh run` does in a new clone.
     [Theory]
     [InlineData("out/bin")]
-    [InlineData("tests/Coreutil.Tests/bin/Release/net10.0/linux-x64")]
+    [InlineData("out/managed/bin")]
     public async Task The_story_runs_and_leaves_nothing_behind(string programs)
     {
         programs = Path.Combine(Published.Root, programs);
-        Assert.SkipUnless(File.Exists(Path.Combine(programs, "etcdctl")), $"./build.sh test makes the programs in {programs}");
         using var ports = await NodePorts.TakeAsync();
         var outcome = await Published.RunAsync("/usr/bin/env", [$"COREUTIL_PROGRAMS={programs}", _story, "--once"], TimeSpan.FromMinutes(5));
 

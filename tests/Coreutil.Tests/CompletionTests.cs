@@ -43,6 +43,7 @@ public sealed class CompletionTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Lines))]
+    [SystemTest]
     public async Task The_shell_completes_the_last_word(string shell, string example)
     {
         Assert.SkipUnless(File.Exists("/usr/bin/zsh") && File.Exists("/usr/bin/fish"), "zsh or fish is not installed");

@@ -3,10 +3,10 @@ namespace Coreutil.Tests.Shared;
 /// <summary>The versions of upstream etcd that <c>build.sh</c> provides.</summary>
 public enum EtcdVersion
 {
-    /// <summary>The package of this machine, which is 3.4 in Debian 12.</summary>
+    /// <summary>The package of Debian 12.</summary>
     V34,
 
-    /// <summary>The package of Debian 13, in the cache directory.</summary>
+    /// <summary>The package of Debian 13.</summary>
     V35,
 }
 
@@ -32,12 +32,8 @@ internal sealed record DebianEtcd(EtcdVersion Version = EtcdVersion.V34)
     public string Program => Find(Version);
 
     /// <inheritdoc cref="Program"/>
-    public static string Find(EtcdVersion version = EtcdVersion.V34)
-    {
-        string path = version == EtcdVersion.V34 ? "/usr/bin/etcd" : CacheDirectory.Of("etcd-3.5/usr/bin/etcd");
-        Assert.SkipUnless(File.Exists(path), $"{path} is missing: './build.sh test' takes it from Debian's package etcd-server");
-        return path;
-    }
+    public static string Find(EtcdVersion version = EtcdVersion.V34, string program = "etcd") =>
+        PeerFiles.Cached($"etcd-{(version == EtcdVersion.V34 ? "3.4" : "3.5")}/usr/bin/{program}");
 
     public static string FreeUrl(string scheme = "http") => $"{scheme}://127.0.0.1:{FreePorts.Next()}";
 

@@ -8,8 +8,9 @@ namespace Coreutil.Benchmarks.Groups;
 internal static class Fleet
 {
     private const string Simulation = "tests/Coreutil.FleetSimulation/bin/Release/net10.0/Coreutil.FleetSimulation.dll";
-    public const string DebiansEtcd = "/usr/bin/etcd";
     private const int UnitsPerMachine = 10;
+
+    public static string DebiansEtcd => Contender.DebiansProgram("etcd");
 
     public static void MeasureStart(Bench bench)
     {

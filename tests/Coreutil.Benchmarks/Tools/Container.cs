@@ -29,7 +29,7 @@ internal sealed class Container : IDisposable
         string lower = $"{cache}/coreutil/bookworm-systemd";
         if (!Environment.IsPrivilegedProcess || !Directory.Exists(lower) || !bench.Succeeds("systemd-nspawn", "--version"))
         {
-            throw new SkippedException($"it needs root, systemd-nspawn and {lower}. Run ./build.sh test as root first");
+            throw new SkippedException($"it needs root, systemd-nspawn and {lower}. Run ./build.sh test-system as root first");
         }
 
         string directory = bench.NewPath("container");

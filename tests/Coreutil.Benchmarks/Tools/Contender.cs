@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Coreutil.Benchmarks.Report;
+using Coreutil.Tests.Shared;
 
 namespace Coreutil.Benchmarks.Tools;
 
@@ -12,15 +13,18 @@ internal sealed record Contender(string Name, Role Role, params string[] Command
 
     public static Contender Ours(string applet) => new("coreutil", Role.Ours, Bench.Binary, applet);
 
+    /// <summary>Debian has only etcd and etcdctl, so the path of another program does not exist.</summary>
+    public static string DebiansProgram(string name) => CacheDirectory.Of($"etcd-3.4/usr/bin/{name}");
+
     public static Contender[] Etcds(Bench bench) => Find(bench, "etcd");
 
-    /// <summary>Returns our applet, and the program with its name from ORIGINALS. Without ORIGINALS the peer is Debian's program, if it is installed.</summary>
+    /// <summary>Returns our applet, and the program with its name from ORIGINALS. Without ORIGINALS the peer is Debian's.</summary>
     public static Contender[] Find(Bench bench, string name)
     {
         string? original = Originals is { } originals
             ? Directory.GetFiles(originals, name).Concat(Directory.GetFiles(originals, $"{name}-*")).FirstOrDefault()
             : null;
-        string program = original ?? $"/usr/bin/{name}";
+        string program = original ?? DebiansProgram(name);
         if (VersionOf(bench, program) is not { } version)
         {
             return [Ours(name)];

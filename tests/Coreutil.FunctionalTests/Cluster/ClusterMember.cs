@@ -68,7 +68,7 @@ internal sealed class ClusterMember(string name, string address, string? network
     {
         if (IsRunning)
         {
-            await Published.RunAsync("/bin/kill", ["-s", signal, _process!.Id.ToString(CultureInfo.InvariantCulture)]);
+            await Published.SignalAsync(signal, _process!.Id.ToString(CultureInfo.InvariantCulture));
         }
     }
 

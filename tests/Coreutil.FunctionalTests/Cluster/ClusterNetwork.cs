@@ -103,7 +103,7 @@ internal sealed class ClusterNetwork : IAsyncDisposable
             }
 
             // A process may have ended since it was listed.
-            await Published.RunAsync("/bin/kill", ["-s", signal, .. processes]);
+            await Published.SignalAsync(signal, processes);
         }
     }
 

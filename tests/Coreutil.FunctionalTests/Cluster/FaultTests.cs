@@ -27,13 +27,9 @@ public sealed class FaultTests(ITestOutputHelper output)
         ("every way cut", async (cluster, _) => await CutAllAsync(cluster)),
         ("a flapping leader", async (cluster, _) => await FlapAsync(cluster, await cluster.LeaderAsync())),
         ("a rolling restart", async (cluster, _) => await RollAsync(cluster)),
-        .. SlowDisk.IsPossible
-            ? ((string, Func<TestCluster, Random, Task>)[])
-            [
-                ("slow disks", async (cluster, _) => await SlowAsync(cluster.Members, TimeSpan.FromMilliseconds(700), TimeSpan.FromSeconds(3))),
-                ("the leader's disk hangs", async (cluster, _) => await SlowAsync([await cluster.LeaderAsync()], TimeSpan.FromSeconds(60), TimeSpan.FromSeconds(8))),
-            ]
-            : [],
+        ("slow disks", async (cluster, _) => await SlowAsync(cluster.Members, TimeSpan.FromMilliseconds(700), TimeSpan.FromSeconds(3))),
+        ("the leader's disk hangs", async (cluster, _) =>
+            await SlowAsync([await cluster.LeaderAsync()], TimeSpan.FromSeconds(60), TimeSpan.FromSeconds(8))),
     ];
 
     private static int Rounds => TestSetting.Of("COREUTIL_FAULT_ROUNDS", RoundsOfThree);
@@ -76,6 +72,7 @@ public sealed class FaultTests(ITestOutputHelper output)
 
     private async Task RunAsync(int size, int rounds, bool hasV3)
     {
+        SlowDisk.SkipUnlessPossible();
         int first = TestSetting.Of("COREUTIL_FAULT_SEED", 1);
         // Snapshots are frequent, so that a member that was away may need one.
         await using var cluster = await TestCluster.StartAsync(size, "--snapshot-count", "200", $"--enable-v3={hasV3}");

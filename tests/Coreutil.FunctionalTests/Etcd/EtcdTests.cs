@@ -10,6 +10,7 @@ public sealed class EtcdTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
+    [LoopbackTest]
     public async Task Acknowledged_writes_survive_kill_9()
     {
         const int Rounds = 3;
@@ -55,6 +56,7 @@ public sealed class EtcdTests : IDisposable
     }
 
     [Fact]
+    [LoopbackTest]
     public async Task An_unusable_data_directory_is_refused()
     {
         await File.WriteAllTextAsync(_directory["file"], "no directory");

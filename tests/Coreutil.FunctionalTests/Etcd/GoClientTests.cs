@@ -4,8 +4,7 @@ using Coreutil.FunctionalTests.Cluster;
 namespace Coreutil.FunctionalTests.Etcd;
 
 /// <summary>
-/// Programs with upstream etcd's client library in Go: etcdctl 3.4, which still has the commands of the v2 API, and vip-manager. The test unpacks Debian's
-/// packages without installing them, because an installation would start their services.
+/// Programs with upstream etcd's client library in Go: etcdctl 3.4, which still has the commands of the v2 API, and vip-manager.
 /// </summary>
 public sealed partial class GoClientTests : IDisposable
 {
@@ -16,7 +15,7 @@ public sealed partial class GoClientTests : IDisposable
     [Fact]
     public async Task Upstream_etcdctl_prints_the_same_for_this_etcd_and_for_a_real_one()
     {
-        string etcdctl = await UnpackAsync("etcd-client", "usr/bin/etcdctl");
+        string etcdctl = DebianEtcd.Find(program: "etcdctl");
         var (real, realUrl) = await Daemon.StartAsync(new DebianEtcd { HasV2 = true }, _directory["real"]);
         await using var first = real;
         var (own, ownUrl) = await Daemon.StartEtcdAsync(_directory["own"]);
@@ -44,7 +43,7 @@ public sealed partial class GoClientTests : IDisposable
     [Fact]
     public async Task Vip_manager_configures_the_address_according_to_Patronis_key()
     {
-        string program = await UnpackAsync("vip-manager", "usr/bin/vip-manager");
+        string program = PeerFiles.Cached("vip-manager/usr/bin/vip-manager");
         await using var cluster = await TestCluster.StartAsync(1);
         var member = cluster.Members[0];
         string machine = cluster.Network.Namespace(0);
@@ -65,22 +64,6 @@ public sealed partial class GoClientTests : IDisposable
                 TimeSpan.FromSeconds(20),
                 $"the address does not follow {primary}");
         }
-    }
-
-    internal static async Task<string> UnpackAsync(string package, string program)
-    {
-        string directory = Path.Combine(Published.Root, "out", "debian", package);
-        string file = Path.Combine(directory, program);
-        if (!File.Exists(file))
-        {
-            Assert.SkipUnless(File.Exists("/usr/bin/apt-get"), $"{package} comes from Debian, and apt-get is not here");
-            Directory.CreateDirectory(directory);
-            var unpacked = await Published.RunAsync(
-                "bash", ["-c", $"apt-get -q download {package} && dpkg-deb --extract {package}_*.deb ."], directory: directory);
-            Assert.SkipUnless(unpacked.ExitCode == 0, $"apt-get could not bring {package}: {unpacked.Error}");
-        }
-
-        return file;
     }
 
     /// <summary>Matches the IDs of members, and ports.</summary>

@@ -18,7 +18,7 @@ public sealed class ImportTests : IAsyncDisposable
     [Fact]
     public async Task A_backup_of_upstream_etcd_becomes_a_cluster_of_three_with_the_same_indexes()
     {
-        string upstream = await GoClientTests.UnpackAsync("etcd-client", "usr/bin/etcdctl");
+        string upstream = DebianEtcd.Find(program: "etcdctl");
         string before = await WriteOldStoreAsync();
         string[] backup = ["backup", "--data-dir", _directory["old"], "--backup-dir", _directory["backup"]];
         (await Published.RunAsync(upstream, backup, environment: new Dictionary<string, string> { ["ETCDCTL_API"] = "2" })).Of("backup");

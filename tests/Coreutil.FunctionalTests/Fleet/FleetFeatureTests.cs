@@ -79,6 +79,7 @@ public abstract class FleetFeatureTests(StoreKind store) : IDisposable
     }
 
     [Fact]
+    [LoopbackTest]
     public async Task Restart_starts_a_new_process_and_destroy_takes_effect_at_once()
     {
         await using var cluster = await FleetCluster.StartAsync(_directory, store, machines: 1);
@@ -234,7 +235,7 @@ public abstract class FleetFeatureTests(StoreKind store) : IDisposable
     }
 
     private static Task<Outcome> SignalAsync(FleetMachine machine, string signal) =>
-        Published.RunAsync("/bin/kill", ["-s", signal, machine.Process.ProcessId.ToString(CultureInfo.InvariantCulture)]);
+        Published.SignalAsync(signal, machine.Process.ProcessId.ToString(CultureInfo.InvariantCulture));
 }
 
 public sealed class FleetFeatureOnBuiltInEtcdTests() : FleetFeatureTests(StoreKind.BuiltIn);

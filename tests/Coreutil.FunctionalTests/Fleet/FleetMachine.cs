@@ -102,7 +102,7 @@ internal sealed class FleetMachine : IAsyncDisposable
     {
         foreach (string pid in UnitdPids(directory))
         {
-            await Published.RunAsync("/bin/kill", ["-s", "TERM", pid]);
+            await Published.SignalAsync("TERM", pid);
         }
 
         // The supervisor still writes to the directory, which the test deletes next.

@@ -39,7 +39,7 @@ public sealed class PodmanTests
     [Fact]
     public async Task Units_show_the_state_health_and_ports_of_their_containers()
     {
-        Assert.SkipUnless(Directory.Exists(Packages), $"Podman is missing: {Packages} (./build.sh test makes it)");
+        Assert.SkipUnless(Directory.Exists(Packages), $"Podman is missing: {Packages} (./build.sh test-system makes it)");
         Assert.SkipUnless(File.Exists("/bin/busybox"), "busybox is missing: install busybox-static");
         await using var network = await HostNetwork.StartAsync();
         var host = await network.BootAsync(1, binds: [.. HostNetwork.Installed, $"{Packages}:/podman", "/bin/busybox:/image/busybox"]);

@@ -11,12 +11,7 @@ internal sealed partial class Prometheus(Daemon daemon, string url) : IAsyncDisp
     public static IEnumerable<string> AlertNames => AlertName().Matches(File.ReadAllText(RulesFile)).Select(name => name.Groups[1].Value);
 
     /// <summary>Returns the path of prometheus or promtool. Skips the test if it is missing.</summary>
-    public static string Find(string program)
-    {
-        string path = CacheDirectory.Of($"prometheus/usr/bin/{program}");
-        Assert.SkipUnless(File.Exists(path), $"{path} is missing: './build.sh test' takes it from Debian's package prometheus");
-        return path;
-    }
+    public static string Find(string program) => PeerFiles.Cached($"prometheus/usr/bin/{program}");
 
     /// <summary>Scrapes the targets as one job. A rule that waits for one minute waits for two seconds here.</summary>
     public static async Task<Prometheus> StartAsync(string directory, params string[] targets)

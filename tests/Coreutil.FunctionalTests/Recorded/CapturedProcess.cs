@@ -24,7 +24,7 @@ internal sealed class CapturedProcess : IDisposable
 
     public string Error => Read(_error);
 
-    public Task SignalAsync(string signal) => Published.RunAsync("/bin/kill", ["-s", signal, _process.Id.ToString(CultureInfo.InvariantCulture)]);
+    public Task SignalAsync(string signal) => Published.SignalAsync(signal, _process.Id.ToString(CultureInfo.InvariantCulture));
 
     /// <summary>Waits until the process has ended and closed its output. The test fails after a minute.</summary>
     public async Task<int> EndAsync()

@@ -1,47 +1,59 @@
 namespace Coreutil.FunctionalTests.Scripts;
 
-/// <summary>A tree with the real build.sh and its scripts. The compiler, the package manager and both test programs are fakes.</summary>
+/// <summary>A tree with the real build.sh and its scripts. The compiler, the downloads and both test programs are fakes.</summary>
 internal sealed class FakeRepository : IDisposable
 {
     public const string Unit = "Coreutil.Tests";
     public const string Functional = "Coreutil.FunctionalTests";
 
+    // Every download fails, and nothing touches this machine or its cache.
+    private const string FakeFunctions = """
+        cache=$PWD/cache
+        want() { printf 'install %s\n' "${@%%=*}" >>calls; }
+        unpack() { echo "unpack $1" >>calls; return 1; }
+        from_conda() { return 1; }
+        make_root() { return 1; }
+
+        """;
+
     private readonly TemporaryDirectory _directory = new();
 
-    public FakeRepository()
+    public FakeRepository(bool hasRealLinters = false)
     {
         string eslint = Path.Combine(Published.Root, "scripts", "eslint");
         var eslintFiles = Directory.GetFiles(eslint).Select(file => Path.GetRelativePath(Published.Root, file));
         var scripts = Directory.GetFiles(Path.Combine(Published.Root, "scripts"), "*.sh")
             .Select(file => Path.GetRelativePath(Published.Root, file));
-        foreach (string file in (string[])["build.sh", .. scripts, .. eslintFiles])
+        foreach (string file in (string[])["build.sh", ".ci/run", .. scripts, .. eslintFiles])
         {
             Write(file, File.ReadAllText(Path.Combine(Published.Root, file)));
         }
 
-        // An ordinary user can download packages too, so the fake user below does not prevent it.
-        const string Source = ". scripts/debian.sh\n";
-        const string NoDownload = "unpack_packages() { echo \"unpack $1\" >>calls; return 1; }\n";
-        Write("build.sh", File.ReadAllText(_directory["written/build.sh"]).Replace(Source, Source + NoDownload, StringComparison.Ordinal));
+        const string LastSource = ". scripts/virtual-machines.sh\n";
+        string build = File.ReadAllText(_directory["written/build.sh"]);
+        Assert.Contains(LastSource, build, StringComparison.Ordinal);
+        Write("build.sh", build.Replace(LastSource, LastSource + FakeFunctions, StringComparison.Ordinal));
+        if (!hasRealLinters)
+        {
+            Write("scripts/lint.sh", "#!/bin/sh\n");
+        }
 
         string testProgram = File.ReadAllText(Path.Combine(Published.Root, "tests", Functional, "Scripts", "fake-tests.sh"));
         Write($"tests/{Unit}/bin/Release/{Unit}", testProgram);
         Write($"tests/{Functional}/bin/Release/{Functional}", testProgram);
         Write($"tests/{Unit}/bin/Release/net10.0/linux-x64/coreutil", "#!/bin/sh\n");
         Write("tests/repeatable-tests.txt", "");
+        Write("tests/allowed-skips.txt", "");
+        Write("VERSION", "1.2.3\n");
         Write("scripts/unlinted.txt", "build.sh\n");
         Write("out/publish/coreutil", "#!/bin/sh\n");
         Write("bin/dotnet", "#!/bin/sh\necho \"dotnet $1\" >>calls\n");
-        Write("bin/etcd", "#!/bin/sh\n");
-        Write("bin/ip", "#!/bin/sh\n");
-
-        // build.sh installs nothing for an ordinary user. Only the verb "faults" insists on root.
-        Write("bin/id", "#!/bin/sh\nif [ \"$VERB\" = faults ]; then echo 0; else echo 1000; fi\n");
-        Plan(Unit, "Any.Works Pass");
-        Plan(Functional, "Any.Works Pass");
+        Write("bin/id", "#!/bin/sh\necho 0\n");
+        Plan(Unit, "Any.Works Pass", "System.Works Pass");
+        Plan(Functional, "Loopback.Works Pass Pass");
     }
 
-    /// <summary>The calls of dotnet as "dotnet VERB", downloads as "unpack NAME", and runs of tests as "ASSEMBLY.CLASS.METHOD".</summary>
+    /// <summary>What build.sh did: "dotnet VERB", "unpack NAME", "install PACKAGE", and "ASSEMBLY.CLASS.METHOD" for a test.</summary>
     public string[] Calls => File.ReadAllLines(_directory["tree/calls"]);
 
     public void Dispose() => _directory.Dispose();
@@ -65,16 +77,20 @@ internal sealed class FakeRepository : IDisposable
         return Directory.Exists(path) ? string.Concat(Directory.GetFiles(path).Select(File.ReadAllText)) : "";
     }
 
-    public Task<Outcome> BuildAsync(params string[] arguments)
+    public Task<Outcome> BuildAsync(params string[] arguments) => RunAsync(["tree/build.sh", .. arguments]);
+
+    public Task<Outcome> RunCiAsync() => RunAsync(["tree/.ci/run"]);
+
+    private Task<Outcome> RunAsync(string[] command)
     {
         var environment = new Dictionary<string, string>
         {
             ["PATH"] = $"{_directory["tree/bin"]}:{Environment.GetEnvironmentVariable("PATH")}",
-            ["VERB"] = arguments[0],
+            ["CI"] = "",
         };
 
         // A child of another test may still hold a file that this process wrote. Linux refuses to execute such a file, but not its copy.
-        const string script = "cp -RT written tree && exec tree/build.sh \"$@\"";
-        return Published.RunAsync("/bin/sh", ["-c", script, "sh", .. arguments], TimeSpan.FromMinutes(5), environment, _directory.Path);
+        const string script = "cp -RT written tree && exec \"$@\"";
+        return Published.RunAsync("/bin/sh", ["-c", script, "sh", .. command], TimeSpan.FromMinutes(5), environment, _directory.Path);
     }
 }

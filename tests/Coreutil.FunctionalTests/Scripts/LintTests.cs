@@ -6,7 +6,7 @@ public sealed class LintTests : IDisposable
     private const string FaultyShell = "#!/bin/sh\nrm $1\n";
     private const string FaultyJavaScript = "#!/usr/bin/env node\nconsole.log(nonesuch);\n";
 
-    private readonly FakeRepository _repository = new();
+    private readonly FakeRepository _repository = new(hasRealLinters: true);
 
     public void Dispose() => _repository.Dispose();
 

@@ -11,7 +11,7 @@ public sealed class RepetitionTests : IDisposable
 
     private readonly FakeRepository _repository = new();
 
-    public RepetitionTests() => _repository.Write(ListFile, "# A comment\nbuild.sh Rare.Listed The reason.\nitself Rare.Own The reason.\n");
+    public RepetitionTests() => _repository.Write(ListFile, "# A comment\nRare.Listed The reason.\n");
 
     public void Dispose() => _repository.Dispose();
 
@@ -23,8 +23,8 @@ public sealed class RepetitionTests : IDisposable
         Assert.InRange(lines.Length, 1, MaxRepeatableTests);
         Assert.All(lines, line =>
         {
-            Assert.Matches(@"^(build\.sh|itself) +\S+( +\S+){5,}\.$", line);
-            string name = line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1];
+            Assert.Matches(@"^\S+( +\S+){5,}\.$", line);
+            string name = line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[0];
             int lastDot = name.LastIndexOf('.');
             var method = Assembly.GetExecutingAssembly().GetType($"{Functional}.{name[..lastDot]}")?.GetMethod(name[(lastDot + 1)..]);
             Assert.True(method?.IsDefined(typeof(FactAttribute)), $"{name} is no functional test");
@@ -62,7 +62,7 @@ public sealed class RepetitionTests : IDisposable
     {
         _repository.Plan(Functional, $"Rare.Listed Fail {second} Pass");
 
-        var outcome = await _repository.BuildAsync("test");
+        var outcome = await _repository.BuildAsync("test-system");
 
         Assert.Equal(exitCode, outcome.ExitCode);
         Assert.EndsWith(summary, outcome.Output, StringComparison.Ordinal);
@@ -72,12 +72,12 @@ public sealed class RepetitionTests : IDisposable
     [Fact]
     public async Task Other_functional_tests_run_only_once()
     {
-        _repository.Plan(Functional, "Rare.Listed Fail Pass", "Rare.Listed_too Fail Pass", "Rare.Own Fail Pass");
+        _repository.Plan(Functional, "Rare.Listed Fail Pass", "Rare.Listed_too Fail Pass");
 
-        var outcome = await _repository.BuildAsync("test");
+        var outcome = await _repository.BuildAsync("test-system");
 
         Assert.Equal(1, outcome.ExitCode);
-        Assert.EndsWith("2 passed, 2 failed, 0 skipped\n", outcome.Output, StringComparison.Ordinal);
+        Assert.EndsWith("2 passed, 1 failed, 0 skipped\n", outcome.Output, StringComparison.Ordinal);
     }
 
     [Theory]

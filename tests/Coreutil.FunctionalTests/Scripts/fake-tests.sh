@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
 # Plays a test program of xunit. Each line of ASSEMBLY.plan has the name of a test, and its result for each run: Pass, Fail, Skip or Crash.
-# Only -method with a full name selects tests.
+# Only -method with a full name and the traits select tests. A test has the trait Suite=WORD if its name contains the word.
 set -euo pipefail
 assembly=${0##*/}
-selected=' '
+selected=' ' trait='' excluded='^$' is_listing=false
 while [ $# -gt 0 ]; do
   case $1 in
-    -list) exec cut -d ' ' -f 1 "$assembly.plan" ;;
+    -list) is_listing=true ;;
+    -trait) trait=${2#Suite=} ;;
+    -trait-) excluded=${2#Suite=} ;;
     -result-xml) report=$2 ;;
     -method) [[ $2 = \** ]] || selected+="$2 " ;;
   esac
@@ -17,13 +19,21 @@ declare -A counts=([Pass]=0 [Fail]=0 [Skip]=0 [Crash]=0)
 while read -r -a plan; do
   test=${plan[0]}
   [[ $selected = ' ' || $selected = *" $test "* ]] || continue
+  [[ $test =~ $trait && ! $test =~ $excluded ]] || continue
+  if $is_listing; then
+    echo "$test"
+    continue
+  fi
   echo "$test" >>calls
   result=${plan[$(grep -cxF "$test" calls)]}
   counts[$result]=$((counts[$result] + 1))
   [ "$result" != Fail ] || printf '    %s [FAIL]\n      its plan says so\n' "$test"
-  printf '<test name="%s" result="%s" time="2.5" time-rtf="0" type="%s" method="%s" />' \
+  printf '<test name="%s" result="%s" time="2.5" time-rtf="0" type="%s" method="%s">' \
     "$test" "$result" "${test%.*}" "${test##*.}" >>"$report"
+  [ "$result" != Skip ] || printf '<reason>%s lacks a peer</reason>' "${test##*.}" >>"$report"
+  printf '</test>' >>"$report"
 done <"$assembly.plan"
+! $is_listing || exit 0
 
 total=$((counts[Pass] + counts[Fail] + counts[Skip] + counts[Crash]))
 echo "   $assembly  Total: $total, Errors: 0, Failed: ${counts[Fail]}, Skipped: ${counts[Skip]}, Not Run: 0, Time: 1s"

@@ -101,11 +101,11 @@ public sealed class HandoverTests : IDisposable
         Assert.Equal((main, "active"), (await PropertyAsync("long", "MainPID"), await PropertyAsync("seven", "ActiveState")));
 
         // The new guard starts the next supervisor, and reports the end of a process that was started before the upgrade.
-        await Published.RunAsync("/bin/kill", ["-s", "STOP", guard]);
+        await Published.SignalAsync("STOP", guard);
         string before = await ChildAsync(guard);
-        await Published.RunAsync("/bin/kill", ["-s", "KILL", before]);
+        await Published.SignalAsync("KILL", before);
         File.WriteAllText(_directory["go"], "");
-        await Published.RunAsync("/bin/kill", ["-s", "CONT", guard]);
+        await Published.SignalAsync("CONT", guard);
         await unitd.UntilAsync(async () => await PropertyAsync("seven", "ActiveState") == "failed", _patience, "the end of the process was not seen");
         Assert.Equal(("7", main), (await PropertyAsync("seven", "ExecMainStatus"), await PropertyAsync("long", "MainPID")));
         await Published.RunAsync("/bin/sh", ["-c", $"kill -TERM {guard}; while [ -d /proc/{guard} ]; do sleep 0.05; done"]);
@@ -132,7 +132,7 @@ public sealed class HandoverTests : IDisposable
         string before = await SupervisorAsync(unitd);
         string steady = await PropertyAsync("steady", "MainPID");
 
-        await Published.RunAsync("/bin/kill", ["-s", "KILL", before]);
+        await Published.SignalAsync("KILL", before);
         File.WriteAllText(_directory["go"], "");
 
         await unitd.UntilAsync(async () => (await UnitctlAsync("list-units")).ExitCode == 0 && await SupervisorAsync(unitd) != before, _patience, "unitd did not come back");
@@ -175,15 +175,15 @@ public sealed class HandoverTests : IDisposable
         for (int round = 0; round < 2; round++)
         {
             string before = await SupervisorAsync(unitd);
-            await Published.RunAsync("/bin/kill", ["-s", "STOP", unitd.ProcessId.ToString(CultureInfo.InvariantCulture)]);
-            await Published.RunAsync("/bin/kill", ["-s", "KILL", before]);
+            await Published.SignalAsync("STOP", unitd.ProcessId.ToString(CultureInfo.InvariantCulture));
+            await Published.SignalAsync("KILL", before);
             EndPoint[] addresses = [new UnixDomainSocketEndPoint(_directory["queue"]), new IPEndPoint(IPAddress.Loopback, port), new UnixDomainSocketEndPoint(_directory["each"])];
             Task<string>[] answers = [.. Enumerable.Range(0, 30).Select(i => ConnectAsync(addresses[i % addresses.Length], $"{round}-{i}"))];
             await Task.Delay(200, TestContext.Current.CancellationToken);
 
             // In the second round the service from the first round still accepts connections on its own two sockets.
             Assert.DoesNotContain(answers.Where((_, i) => round == 0 || i % addresses.Length == 2), answer => answer.IsCompleted);
-            await Published.RunAsync("/bin/kill", ["-s", "CONT", unitd.ProcessId.ToString(CultureInfo.InvariantCulture)]);
+            await Published.SignalAsync("CONT", unitd.ProcessId.ToString(CultureInfo.InvariantCulture));
 
             Assert.Equal(Enumerable.Range(0, 30).Select(i => $"served {round}-{i}\n"), await Task.WhenAll(answers).WaitAsync(_patience, TestContext.Current.CancellationToken));
 
@@ -228,7 +228,7 @@ public sealed class HandoverTests : IDisposable
             async () => (await UnitctlAsync("journal", "-n", "all", "talk")).Output.Contains("lines were lost here", StringComparison.Ordinal), _patience, "the loss is not logged");
         await unitd.UntilAsync(() => Task.FromResult(unitd.Log.Contains("the states of all units are written again", StringComparison.Ordinal)), _patience, "the states were not written");
         main = await PropertyAsync("new", "MainPID");
-        await Published.RunAsync("/bin/kill", ["-s", "KILL", supervisor]);
+        await Published.SignalAsync("KILL", supervisor);
         await unitd.UntilAsync(async () => (await UnitctlAsync("list-units")).ExitCode == 0 && await SupervisorAsync(unitd) != supervisor, _patience, "unitd did not come back");
         Assert.Equal(main, await PropertyAsync("new", "MainPID"));
         Assert.Equal(0, await unitd.EndAsync("TERM"));

@@ -46,14 +46,10 @@ public sealed class HostInitTests : IDisposable
     [Fact]
     public async Task OpenRC_starts_and_stops_unitd()
     {
-        Assert.SkipUnless(Environment.UserName == "root" && File.Exists("/usr/bin/apt-get"), "needs root and Debian's packages");
-        var unpacked = await Published.RunAsync("/bin/bash", ["-ec", """
-            apt-get -q download openrc librc1 libeinfo1
-            for package in *.deb; do dpkg -x "$package" .; done
-            cp -a sbin lib bin usr/
-            """], directory: _directory.Path);
-        Assert.SkipUnless(unpacked.ExitCode == 0, $"apt-get could not download the packages of OpenRC: {unpacked.Error}");
+        Assert.SkipUnless(Environment.UserName == "root", "mount needs root");
         await ShellAsync($"""
+            cp -a '{PeerFiles.Cached("openrc")}'/* .
+            cp -a sbin lib bin usr/
             sed 's,/usr/bin/coreutil,{Published.Binary},; s,"unitd","unitd --state-dir {_directory["var/lib/unitd"]}",; s,/var/log,{_directory.Path},' \
               '{Published.Root}/examples/unitd/openrc' >etc/init.d/unitd
             chmod +x etc/init.d/unitd

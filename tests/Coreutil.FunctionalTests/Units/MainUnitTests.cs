@@ -11,6 +11,7 @@ public sealed class MainUnitTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
+    [LoopbackTest]
     public async Task It_prints_the_output_of_the_unit_and_exits_with_its_exit_code()
     {
         Write("job.service", "[Service]\nExecStart=/bin/sh -c 'echo done; exit 7'\n");
@@ -28,6 +29,7 @@ public sealed class MainUnitTests : IDisposable
     }
 
     [Fact]
+    [LoopbackTest]
     public async Task Journals_of_several_units_are_merged()
     {
         Write("a.service", "[Service]\nType=oneshot\nExecStart=/bin/echo first\n");

@@ -38,7 +38,7 @@ internal sealed class NspawnHost : IAsyncDisposable
         Assert.SkipUnless(Environment.UserName == "root", "hosts with systemd need root");
         Assert.SkipUnless(File.Exists("/usr/bin/systemd-nspawn"), "systemd-nspawn is missing: install systemd-container");
         bool isComplete = root.Split(':').All(layer => Directory.Exists($"{layer}/etc"));
-        Assert.SkipUnless(isComplete, $"the root directory of hosts is missing: {root} (./build.sh test makes it)");
+        Assert.SkipUnless(isComplete, $"the root directory of hosts is missing: {root} (./build.sh test-system makes it)");
     }
 
     /// <summary>The name is short enough for a network interface.</summary>

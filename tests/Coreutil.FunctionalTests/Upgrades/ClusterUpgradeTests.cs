@@ -127,6 +127,7 @@ public sealed class ClusterUpgradeTests
 
     private static async Task UpgradeOneAtATimeAsync(NspawnHost[] hosts)
     {
+        bool hadV3 = (await hosts[0].ShellAsync("coreutil etcdctl --help")).Contains("enable-v3", StringComparison.Ordinal);
         foreach (var (at, host) in hosts.Index())
         {
             await host.UntilAsync("coreutil etcdctl --strict cluster-health");
@@ -135,7 +136,11 @@ public sealed class ClusterUpgradeTests
             await host.ShellAsync("coreutil setup");
             await UntilWritesSucceedAsync(hosts);
             await UntilAnnouncedAsync(host, at + 1);
-            if (at == 0)
+            if (at == 0 && hadV3)
+            {
+                await host.UntilAsync(EnableV3);
+            }
+            else if (at == 0)
             {
                 Assert.Contains("has no v3 API", (await host.RunAsync(EnableV3)).Error, StringComparison.Ordinal);
             }

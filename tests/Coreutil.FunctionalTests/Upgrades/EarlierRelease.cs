@@ -2,7 +2,7 @@ using Coreutil.FunctionalTests.Units;
 
 namespace Coreutil.FunctionalTests.Upgrades;
 
-/// <summary>The release from which <c>./build.sh upgrade</c> starts, and hosts with systemd on which it is installed.</summary>
+/// <summary>The release from which the upgrades start, and hosts with systemd on which it is installed.</summary>
 internal static class EarlierRelease
 {
     /// <summary>Installs today's files over those of the release. Running programs keep their old file, as with the package.</summary>
@@ -12,7 +12,7 @@ internal static class EarlierRelease
 
     public static Task<HostNetwork> StartNetworkAsync()
     {
-        Assert.SkipWhen(_files is null, "this test needs the build of an earlier release: run ./build.sh upgrade COMMIT");
+        Assert.SkipWhen(_files is null, "the earlier release is not built: test-system needs a clone that has its commit");
         return HostNetwork.StartAsync();
     }
 

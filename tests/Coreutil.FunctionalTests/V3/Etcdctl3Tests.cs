@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Coreutil.FunctionalTests.Cluster;
-using Coreutil.FunctionalTests.Etcd;
 
 namespace Coreutil.FunctionalTests.V3;
 
@@ -17,7 +16,7 @@ public sealed partial class Etcdctl3Tests : IDisposable
     [InlineData(EtcdVersion.V35)]
     public async Task It_prints_the_same_for_this_etcd_and_for_a_real_one(EtcdVersion version)
     {
-        string etcdctl = version == EtcdVersion.V34 ? await GoClientTests.UnpackAsync("etcd-client", "usr/bin/etcdctl") : Etcdctl3.Program;
+        string etcdctl = DebianEtcd.Find(version, "etcdctl");
         var (real, realUrl) = await Daemon.StartAsync(new DebianEtcd(version), _directory["real"]);
         await using var first = real;
         var (own, ownUrl) = await Daemon.StartEtcdAsync(_directory["own"], arguments: ["--enable-v3"]);
@@ -151,7 +150,7 @@ public sealed partial class Etcdctl3Tests : IDisposable
 /// <summary>The etcdctl of Debian 13.</summary>
 internal static class Etcdctl3
 {
-    public static string Program => Path.Combine(Path.GetDirectoryName(DebianEtcd.Find(EtcdVersion.V35))!, "etcdctl");
+    public static string Program => DebianEtcd.Find(EtcdVersion.V35, "etcdctl");
 
     /// <summary>Returns the output. The test fails if the command does.</summary>
     public static async Task<string> RunAsync(string url, params string[] arguments) =>

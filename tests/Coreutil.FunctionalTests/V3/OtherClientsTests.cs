@@ -67,10 +67,5 @@ public sealed class OtherClientsTests : IDisposable
     }
 
     /// <summary>Returns the path of Traefik or CoreDNS. Skips the test if it is missing.</summary>
-    internal static string Find(string program)
-    {
-        string path = CacheDirectory.Of($"proxies/bin/{program}");
-        Assert.SkipUnless(File.Exists(path), $"{path} is missing: './build.sh test' takes it from conda-forge with micromamba");
-        return path;
-    }
+    internal static string Find(string program) => PeerFiles.Cached($"proxies/bin/{program}");
 }

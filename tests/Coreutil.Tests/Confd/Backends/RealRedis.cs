@@ -28,10 +28,7 @@ internal sealed class RealRedis : IAsyncDisposable
 
     public static async Task<RealRedis> StartAsync(bool usesTls = false, params string[] flags)
     {
-        string[] directories = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':');
-        string? program = directories.Select(directory => Path.Combine(directory, "redis-server")).FirstOrDefault(File.Exists);
-        Assert.SkipWhen(program is null, "redis-server is not installed here");
-        var redis = new RealRedis(program, usesTls, flags);
+        var redis = new RealRedis(PeerFiles.Command("redis-server"), usesTls, flags);
         for (var waited = Stopwatch.StartNew(); !await redis.TryConnectAsync(); await Task.Delay(10, Cancel))
         {
             Assert.False(redis._process.HasExited || waited.Elapsed > TimeSpan.FromMinutes(1), "redis-server does not start");

@@ -9,10 +9,12 @@ using Coreutil.Core.Terminals;
 using Coreutil.Supervisor.Exec;
 using Coreutil.Supervisor.Mounts;
 using Coreutil.Supervisor.Processes;
+using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Core.Linux;
 
 /// <summary>clang compares the numbers and layouts that coreutil assumes with the C headers of each architecture.</summary>
+[SystemTest]
 public sealed class AbiTests
 {
     private static readonly string[] _headers =
@@ -188,14 +190,11 @@ public sealed class AbiTests
     /// <summary>Returns the errors of the compiler.</summary>
     private static async Task<string> CompileAsync(string processor, string debianName, IEnumerable<string> claims)
     {
-        bool isForeign = debianName != Abi.Current.GoName;
-        string foreignHeaders = $"/usr/{processor}-linux-gnu/include";
-        Assert.SkipUnless(File.Exists("/usr/bin/clang"), "clang is not installed");
-        Assert.SkipWhen(isForeign && !File.Exists($"{foreignHeaders}/fcntl.h"), $"libc6-dev-{debianName}-cross is not installed");
-
-        string[] search = isForeign ? ["-nostdlibinc", "-isystem", foreignHeaders] : [];
+        string[] search = debianName == Abi.Current.GoName
+            ? []
+            : ["-nostdlibinc", "-isystem", PeerFiles.Cached($"headers/usr/{processor}-linux-gnu/include")];
         string[] arguments = [$"--target={processor}-linux-gnu", .. search, "-D_GNU_SOURCE", "-fsyntax-only", "-xc", "-"];
-        using var clang = Process.Start(new ProcessStartInfo("/usr/bin/clang", arguments)
+        using var clang = Process.Start(new ProcessStartInfo(PeerFiles.Command("clang"), arguments)
         {
             RedirectStandardInput = true,
             RedirectStandardError = true,

@@ -19,6 +19,7 @@ public sealed class FetchArchiveTests : IDisposable
     [InlineData("git", "git init -q; git add .; git -c user.name=t -c user.email=t commit -qm t; git archive -o ../a.tgz HEAD", "a.tgz")]
     [InlineData("git", "git init -q; git add .; git archive -o ../app.zip $(git write-tree)", "app.zip")]
     [InlineData("zip", "zip -qry ../app.ZIP .", "app.ZIP")]
+    [SystemTest]
     public async Task Archives_of_real_programs_are_unpacked(string program, string command, string archive)
     {
         Assert.SkipUnless(File.Exists($"/usr/bin/{program}"), $"{program} is not installed");

@@ -5,6 +5,7 @@ using Tmds.DBus.Protocol;
 namespace Coreutil.Tests.Units.Systemd;
 
 // systemd and its bus may stop and return, for example during an upgrade.
+[SystemTest]
 public sealed class SystemdBusTests : IAsyncLifetime
 {
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(100);

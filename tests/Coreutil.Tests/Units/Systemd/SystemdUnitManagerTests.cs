@@ -7,6 +7,7 @@ using Coreutil.Units.Systemd;
 namespace Coreutil.Tests.Units.Systemd;
 
 /// <summary>Sends the calls of the agent (fleet.md §5, §8) to a real systemd, over its bus and over its private socket.</summary>
+[SystemTest]
 public sealed class SystemdUnitManagerTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

@@ -1,0 +1,98 @@
+# shellcheck shell=bash
+# Provides the peers, which are the programs of others that the tests and the example use. They are only unpacked in the cache, because
+# an installation would start their services. If one cannot be provided, its tests are skipped and name the reason.
+# build.sh reads this file after debian.sh, conda.sh and native.sh, and provides say and missing.
+
+# The peers of the system tests, as PACKAGE=PROBE. They look for their files in /usr and /etc, so with_peers mounts them there.
+system_peers=(
+  systemd=/lib/systemd/systemd dbus=dbus-daemon systemd-container=systemd-nspawn debootstrap=debootstrap iproute2=ip procps=/bin/kill
+  nginx-light=/usr/sbin/nginx redis-server=/usr/bin/redis-server haproxy=haproxy socat=socat dnsmasq-base=dnsmasq
+  docker.io=dockerd busybox-static=busybox openssh-client=ssh openssh-server=sshd vagrant=vagrant ignition=ignition-validate
+  chromium=chromium npm=/usr/bin/npm curl=/usr/bin/curl openssl=openssl strace=strace jq=jq zsh=zsh fish=fish tmux=tmux git=git zip=zip
+  'postgresql=/usr/lib/postgresql/*/bin/postgres' patroni=patroni
+  python3-etcd=/usr/lib/python3/dist-packages/etcd python3-etcd3=/usr/lib/python3/dist-packages/etcd3
+)
+
+# The programs of this machine come first.
+PATH=$PATH:/usr/sbin:${cache:?}/example/commands:$cache/redis/commands:$cache/shellcheck/commands
+
+# provide_commands NAME PACKAGE=COMMAND …: writes a script to $cache/NAME/commands for each command that this machine lacks.
+provide_commands() {
+  local name=$1 directory=$cache/$1 packages entry program
+  shift
+  mapfile -t packages < <(PATH=${PATH//":$directory/commands"/} missing "$@")
+  [ ${#packages[@]} -gt 0 ] || return 0
+  unpack_for_host "$name" "${packages[@]}" || return 1
+  mkdir -p "$directory/commands"
+  for entry in "$@"; do
+    for program in "$directory"{,/usr}/{bin,sbin}/"${entry#*=}"; do
+      [ ! -x "$program" ] || write_command "$directory" "$program"
+    done
+  done
+}
+
+# write_command DIRECTORY PROGRAM: writes a script that starts an unpacked program with its libraries.
+write_command() {
+  local script=$1/commands/${2##*/} libraries
+  [ ! -x "$script" ] || return 0
+  libraries=lib/$(uname -m)-linux-gnu
+  printf '#!/bin/bash\nLD_LIBRARY_PATH=%q exec %q "$@"\n' "$1/usr/$libraries:$1/$libraries" "$2" >"$script"
+  chmod +x "$script"
+}
+
+provide_example_peers() { provide_commands example nginx-light=nginx curl=curl procps=pgrep; }
+
+provide_shellcheck() { provide_commands shellcheck shellcheck=shellcheck || true; }
+
+provide_etcd() {
+  unpack_packages etcd-3.4 bookworm "${host_architecture:?}" etcd-server etcd-client || true
+  unpack_packages etcd-3.5 trixie "$host_architecture" etcd-server etcd-client || true
+}
+
+# The peers of the verb test. They run from the cache, also without root.
+provide_quick_peers() {
+  provide_shellcheck
+  provide_example_peers || true
+  provide_commands redis redis-server=redis-server || true
+  provide_etcd
+}
+
+provide_system_peers() {
+  provide_quick_peers
+  provide_mounted_peers
+  from_conda proxies traefik coredns || true
+  unpack_packages prometheus bookworm "$host_architecture" prometheus || true
+  unpack_packages vip-manager bookworm "$host_architecture" vip-manager || true
+  unpack_packages openrc bookworm "$host_architecture" openrc librc1 libeinfo1 || true
+  unpack_packages headers bookworm "$host_architecture" {libc6-dev,linux-libc-dev}-{amd64,arm64}-cross || true
+  unpack_packages podman-4 bookworm "$host_architecture" podman podman-docker conmon golang-github-containers-common \
+    containernetworking-plugins libgpgme11 libassuan0 libsubid4 libglib2.0-0 || true
+  provide_host_roots
+}
+
+# The root directories of the test hosts: Debian 12 with systemd, and Debian 13 for the few tests that need a newer one.
+provide_host_roots() {
+  make_root bookworm-systemd bookworm \
+    systemd,systemd-sysv,dbus,iproute2,procps,openssh-server,sudo,curl,docker.io,docker-registry,nginx-light || true
+  make_layer bookworm-shop bookworm-systemd bookworm nodejs node-pg postgresql || true
+  make_root trixie-systemd trixie systemd,systemd-sysv,dbus,iproute2 || true
+}
+
+provide_mounted_peers() {
+  local packages
+  mapfile -t packages < <(missing "${system_peers[@]}")
+  if [ "$(id -u)" = 0 ] && [ ${#packages[@]} -gt 0 ] && unpack_for_host peers "${packages[@]}"; then
+    return 0
+  fi
+  # The files of an earlier run must not hide newer ones of this machine.
+  rm -f "$cache/peers.packages"
+}
+
+# with_peers COMMAND …: runs a command in a mount namespace in which the peers seem to be installed.
+with_peers() {
+  if [ -f "$cache/peers.packages" ]; then
+    unshare --mount --propagation private scripts/mount-peers.sh "$cache/peers" "$@"
+  else
+    "$@"
+  fi
+}

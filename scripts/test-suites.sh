@@ -1,0 +1,122 @@
+# shellcheck shell=bash
+# The verbs check, test and test-system. build.sh reads this file, and provides its functions.
+#
+# The quick suite has the unit tests without [SystemTest], and the functional tests with [LoopbackTest] on the managed build.
+# The system suite has the other unit tests, and all functional tests on the native binary. So no test can fall between the two.
+
+unit_tests=Coreutil.Tests
+functional_tests=Coreutil.FunctionalTests
+only_system=(-trait Suite=System)
+without_system=(-trait- Suite=System)
+only_loopback=(-trait Suite=Loopback)
+
+check() {
+  begin_phases
+  check_and_run_unit_tests
+  summary
+}
+
+run_quick_suite() {
+  begin_phases
+  check_and_run_unit_tests
+  phase "end-to-end tests" on_managed_build run_tests "$functional_tests" "${only_loopback[@]}"
+  print_durations test-times.txt
+  summary
+}
+
+run_system_suite() {
+  [ "$(id -u)" = 0 ] || fail "test-system needs root, because it boots hosts with systemd; './build.sh test' does not"
+  begin_phases
+  phase build build
+  prepare_system_tests latest
+  phase "unit tests" run_tests "$unit_tests" "${only_system[@]}"
+  phase "functional tests" run_functional_tests
+  print_durations test-system-times.txt
+  summary
+}
+
+# run_matching_tests quick|system PATTERN: "quick" leaves out the preparation of the system tests if no match needs it.
+run_matching_tests() {
+  [ $# = 2 ] || fail "give one pattern; join several with |"
+  local unit functional quick release=''
+  begin_phases
+  build
+  unit=$(matching_tests "$unit_tests" "$2")
+  functional=$(matching_tests "$functional_tests" "$2")
+  [ -n "$unit$functional" ] || fail "no test matches '$2'"
+  quick=$(matching_tests "$unit_tests" "$2" "${without_system[@]}")$(matching_tests "$functional_tests" "$2" "${only_loopback[@]}")
+
+  if [ "$1" = quick ] && [ "$quick" = "$unit$functional" ]; then
+    provide_quick_peers
+    run_named_tests "$unit_tests" "$unit"
+    on_managed_build run_named_tests "$functional_tests" "$functional"
+  else
+    [[ $functional != *.Upgrades.* ]] || release=latest
+    prepare_system_tests "$release"
+    run_named_tests "$unit_tests" "$unit"
+    run_named_tests "$functional_tests" "$functional"
+  fi
+  summary
+}
+
+check_and_run_unit_tests() {
+  need_sdk
+  phase format check_format
+  # The downloads need the network, and the compiler needs the processor.
+  phase "peers (background)" provide_quick_peers &
+  phase build build
+  wait $!
+  phase lint lint
+  phase "unit tests" run_tests "$unit_tests" "${without_system[@]}"
+}
+
+check_format() {
+  dotnet format whitespace --folder --verify-no-changes --exclude out ||
+    fail "the format differs from .editorconfig; repair it with: dotnet format whitespace --folder"
+}
+
+lint() {
+  run_linter shellcheck shellcheck
+  run_linter eslint npm
+}
+
+# run_linter LINTER NEEDED_COMMAND
+run_linter() {
+  if command -v "$2" >/dev/null; then
+    scripts/lint.sh "$1"
+  else
+    skip_check "the linter $1 needs the command $2"
+  fi
+}
+
+# Gives out/managed the layout of out. It uses the unit tests' copy of the program, because a publish replaces the files below src.
+link_managed_build() {
+  local programs=$PWD/tests/$unit_tests/bin/${configuration:?}/net10.0/${host_runtime:?}
+  link_managed "$programs"
+  mkdir -p "${out:?}/managed"
+  ln -sfn "$programs" "$out/managed/bin"
+  ln -sfn bin/coreutil "$out/managed/coreutil"
+}
+
+# on_managed_build COMMAND …
+on_managed_build() {
+  link_managed_build
+  COREUTIL_PUBLISHED=$out/managed "$@"
+}
+
+# prepare_system_tests RELEASE: provides the native binary, the peers, and the release that the upgrades start from, unless that is empty.
+prepare_system_tests() {
+  local peers
+  need_toolchain
+  link_managed_build
+  phase "peers and hosts (background)" provide_system_peers &
+  peers=$!
+  phase "publish (background)" publish_if_stale &
+  if [ -n "$1" ]; then
+    phase "earlier release" provide_release "$1"
+  fi
+  wait $!
+  wait "$peers"
+  # shellcheck disable=SC2034 # run_tests reads it.
+  launcher=(with_peers)
+}

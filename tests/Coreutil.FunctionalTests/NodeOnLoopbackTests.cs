@@ -1,0 +1,53 @@
+namespace Coreutil.FunctionalTests;
+
+/// <summary>The programs of one node work together on free ports, with their default timeouts and without root.</summary>
+[LoopbackTest]
+public sealed class NodeOnLoopbackTests : IDisposable
+{
+    private readonly TemporaryDirectory _directory = new();
+
+    public void Dispose() => _directory.Dispose();
+
+    [Fact]
+    public async Task Fleet_runs_a_unit_whose_key_reaches_a_file_of_confd()
+    {
+        Directory.CreateDirectory(_directory["confd/conf.d"]);
+        Directory.CreateDirectory(_directory["confd/templates"]);
+        File.WriteAllText(_directory["confd/templates/state.tmpl"], """{{getv "/web/state" "absent"}}""");
+        File.WriteAllText(_directory["confd/conf.d/state.toml"], $"""
+            [template]
+            src = "state.tmpl"
+            dest = "{_directory["state"]}"
+            keys = ["/"]
+            """);
+        File.WriteAllText(_directory["web.service"], """
+            [Service]
+            ExecStart=/bin/sh -c 'until etcdctl set /web/state started; do sleep 1; done; exec sleep 1000'
+            ExecStopPost=/bin/sh -c 'until etcdctl set /web/state stopped; do sleep 1; done'
+            """);
+        string[] places = ["--data-dir", _directory["node"], "--confdir", _directory["confd"]];
+        await using var node = await Daemon.StartAsync(
+            Published.Binary,
+            ["node", .. places, "--address", "127.0.0.1", "--port", $"{FreePorts.NextRow(4)}"],
+            () => Task.FromResult(File.Exists(_directory["node/fleet.sock"])));
+        await UntilRenderedAsync(node, "absent");
+
+        await FleetctlAsync("start", _directory["web.service"]);
+        await UntilRenderedAsync(node, "started");
+        await FleetctlAsync("destroy", "web.service");
+        await UntilRenderedAsync(node, "stopped");
+
+        Assert.Equal(0, await node.EndAsync("TERM"));
+    }
+
+    private Task UntilRenderedAsync(Daemon node, string text) => node.UntilAsync(
+        () => Task.FromResult(File.Exists(_directory["state"]) && File.ReadAllText(_directory["state"]) == text),
+        TimeSpan.FromMinutes(1),
+        $"confd does not write '{text}'");
+
+    private async Task FleetctlAsync(string command, string unit)
+    {
+        string[] arguments = ["--endpoint", $"unix://{_directory["node/fleet.sock"]}", command, unit];
+        (await Published.RunAsync(Published.Link("fleetctl"), arguments)).Of(command);
+    }
+}
