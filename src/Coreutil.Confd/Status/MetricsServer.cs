@@ -19,7 +19,7 @@ namespace Coreutil.Confd.Status;
 /// <summary>Serves GET /metrics and /status. Each connection handles one request, which is enough for monitoring.</summary>
 internal static class MetricsServer
 {
-    private const int MaxClients = 16;
+    private const int MaxClients = 256;
     private const int MaxRequestBytes = 16 << 10;
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(5);
 
@@ -28,8 +28,8 @@ internal static class MetricsServer
         string address, StatusBoard status, ILogger log, TimeProvider time, CancellationToken cancel)
     {
         var endpoint = Parse(address);
-        var sockets = Options.Create(new SocketTransportOptions { CreateBoundListenSocket = Bind });
-        var transport = new SocketTransportFactory(sockets, NullLoggerFactory.Instance);
+        var sockets = new SocketTransportOptions { CreateBoundListenSocket = Bind, MaxReadBufferSize = 4 * MaxRequestBytes };
+        var transport = new SocketTransportFactory(Options.Create(sockets), NullLoggerFactory.Instance);
         try
         {
             return await HttpServer.StartAsync(Configure, http => AnswerAsync(http, status), cancel, transport);
@@ -80,7 +80,7 @@ internal static class MetricsServer
         }
     }
 
-    /// <summary>Limits the whole connection, so that neither a silent nor a slow client keeps one of the few places.</summary>
+    /// <summary>Limits the whole connection, so that neither a silent nor a slow client keeps its place.</summary>
     private static async Task ServeWithinTimeoutAsync(ConnectionContext connection, ConnectionDelegate next, ILogger log, TimeProvider time)
     {
         using var late = new CancellationTokenSource(_timeout, time);
@@ -89,6 +89,7 @@ internal static class MetricsServer
             log.MetricsClientGone("the client is too slow");
             connection.Abort();
         });
+        await LenientRequest.RewriteAsync(connection, MaxRequestBytes);
         await next(connection);
     }
 

@@ -83,12 +83,29 @@ public sealed class MetricsServerTests : IDisposable
         Assert.StartsWith($"HTTP/1.1 {code} ", await answer.ReadLineAsync().Soon(), StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task The_seventeenth_client_is_refused()
+    [Theory]
+    [InlineData("GET /metrics\n\n")]
+    [InlineData("GET /metrics HTTP/1.1\r\n\r\n")]
+    [InlineData("GET /metrics HTTP/1.0\r\nno colon\r\n\r\n")]
+    public async Task A_request_of_printf_and_nc_is_answered(string request)
     {
         var (server, port) = await ListenAsync();
         await using var listening = server;
-        var clients = await Task.WhenAll(Enumerable.Range(0, 16).Select(_ => ConnectAsync(port)));
+        using var client = await ConnectAsync(port);
+        using var answer = new StreamReader(client.GetStream());
+
+        client.Client.Send(Encoding.ASCII.GetBytes(request));
+        client.Client.Shutdown(SocketShutdown.Send);
+
+        Assert.EndsWith($"\r\n\r\n{_status.Metrics()}", await answer.ReadToEndAsync().Soon(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_client_past_the_limit_is_refused()
+    {
+        var (server, port) = await ListenAsync();
+        await using var listening = server;
+        var clients = await Task.WhenAll(Enumerable.Range(0, 256).Select(_ => ConnectAsync(port)));
         await Eventually.IsTrueAsync(() => _time.Awaited.Length == clients.Length, "not all clients are accepted");
 
         using var refused = await ConnectAsync(port);
