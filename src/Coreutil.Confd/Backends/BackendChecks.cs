@@ -81,14 +81,14 @@ internal static class BackendChecks
             default:
                 foreach (string node in settings.Nodes)
                 {
-                    CheckNode(settings.Backend, node);
+                    CheckNode(settings.Backend, node, warn);
                 }
 
                 break;
         }
     }
 
-    private static void CheckNode(string backend, string node)
+    private static void CheckNode(string backend, string node, Action<string> warn)
     {
         if (backend == "redis")
         {
@@ -100,7 +100,7 @@ internal static class BackendChecks
         }
         else if (backend == "consul")
         {
-            _ = ConsulAddress.Checked(BackendFactory.Endpoint(node, "http"));
+            _ = ConsulAddress.Checked(BackendFactory.Endpoint(node, "http"), warn);
         }
     }
 

@@ -32,7 +32,8 @@ internal static class BackendFactory
         ReportUnhonoured(settings, log);
         WarnOfCertificates(settings, log, time);
         var nodes = await NodesAsync(settings, log, time, cancel);
-        return new OpenedBackend(Create(settings, nodes, log, time), nodes);
+        var sources = settings.Backend == "consul" ? [.. nodes.Select(ConsulAddress.WithoutQuery)] : nodes;
+        return new OpenedBackend(Create(settings, nodes, log, time), sources);
     }
 
     /// <summary>Creates the backend of one resource, which has no SRV record.</summary>
@@ -72,11 +73,11 @@ internal static class BackendFactory
             case "etcdv3":
                 return new EtcdV3Backend(ClientOf(settings, nodes, SchemeOfEtcd(settings), log), time, log.Failed);
             case "consul":
-                var endpoints = nodes.Select(node => ConsulAddress.Checked(Endpoint(node, settings.Scheme)));
+                var endpoints = nodes.Select(node => ConsulAddress.Checked(Endpoint(node, settings.Scheme), log.Warn));
                 var options = OptionsOf(settings, log, [.. endpoints], settings.Username);
                 return new ConsulBackend(new ConsulNodes(options, new ConsulToken(settings.Environment), time), time, log.Warn);
             case "redis":
-                return new RedisBackend(new RedisNodes(settings, nodes, log.TlsFilesUnusable), settings.Separator, time);
+                return new RedisBackend(new RedisNodes(settings, nodes, log.TlsFilesUnusable, log.Warn), settings.Separator, time);
             case "env":
                 return new EnvironmentBackend(settings.Environment);
             case "file" when settings.IsForkForm && settings.Files.IsEmpty:

@@ -165,7 +165,7 @@ internal sealed class RedisConnection : IDisposable
         {
             // A server that does not know the command repeats its arguments, and so the password.
             string reason = refusal.Message.Split(", with args")[0];
-            throw new RedisException($"{address} refuses the login of the user {address.UserName}: {reason}");
+            throw new RedisException($"{address} refuses the login of the user {address.UserName}: {reason}") { IsLoginRefused = true };
         }
     }
 
@@ -216,6 +216,8 @@ internal sealed class RedisConnection : IDisposable
 internal sealed class RedisException(string message, Exception? inner = null) : Exception(message, inner)
 {
     public const string NoPermission = "NOPERM";
+
+    public bool IsLoginRefused { get; init; }
 
     /// <summary>The first word, which names the kind of a server's error.</summary>
     public string Code => Message.Split(' ')[0];

@@ -12,11 +12,18 @@ internal sealed class RedisNodes
 {
     private readonly ImmutableArray<RedisAddress> _addresses;
     private readonly TlsFiles _tls;
+    private readonly Action<string> _warn;
+
+    /// <summary>The passwords to try for the default user if a server refuses the user of the settings.</summary>
+    private readonly ImmutableArray<string> _fallbackPasswords = [];
+
+    private int _hasWarned;
 
     /// <param name="settings">Their login counts for each node whose address has none.</param>
     /// <param name="nodes">The addresses, in the order in which they are tried.</param>
     /// <param name="onUnusableFiles">Called if the TLS files have changed and cannot be used.</param>
-    public RedisNodes(ConfdSettings settings, ImmutableArray<string> nodes, Action<string> onUnusableFiles)
+    /// <param name="warn">Called once if the default user takes the place of the named one.</param>
+    public RedisNodes(ConfdSettings settings, ImmutableArray<string> nodes, Action<string> onUnusableFiles, Action<string> warn)
     {
         var files = TlsFilesOf(settings);
 
@@ -40,6 +47,14 @@ internal sealed class RedisNodes
             }),
         ];
         _tls = new TlsFiles(files, onUnusableFiles);
+        _warn = warn;
+
+        // Upstream confd ignores -username, so a call in its form may name a user that the server never had.
+        if (!settings.IsForkForm && user.Length > 0 && nodes.All(node => RedisAddress.Parse(node) is { User: "", Password: "" }))
+        {
+            string[] passwords = [password, GoText.FromUtf16(PasswordOf(settings with { Password = null }))];
+            _fallbackPasswords = [.. passwords.Distinct()];
+        }
     }
 
     /// <summary>Connects to the first server that can be reached, and logs in.</summary>
@@ -52,7 +67,7 @@ internal sealed class RedisNodes
         {
             try
             {
-                return await RedisConnection.ConnectAsync(address, _tls, cancel);
+                return await LogInAsync(address, cancel);
             }
             catch (Exception failure) when (failure is SocketException or IOException or AuthenticationException)
             {
@@ -61,6 +76,58 @@ internal sealed class RedisNodes
         }
 
         throw new IOException(failures.Count > 0 ? string.Join("; ", failures) : "no node");
+    }
+
+    private async Task<RedisConnection> LogInAsync(RedisAddress address, CancellationToken cancel)
+    {
+        try
+        {
+            return await RedisConnection.ConnectAsync(address, _tls, cancel);
+        }
+        catch (RedisException refusal) when (refusal.IsLoginRefused)
+        {
+            foreach (string password in _fallbackPasswords)
+            {
+                if (await TryLogInAsync(address with { User = "", Password = password }, cancel) is { } connection)
+                {
+                    WarnOnce($"redis: {address} refuses the user {address.UserName}, so confd reads as the default user: "
+                        + "correct the login, or remove -username");
+                    return connection;
+                }
+            }
+
+            throw;
+        }
+    }
+
+    /// <summary>Without a password, only a command shows whether the server wants one.</summary>
+    private async Task<RedisConnection?> TryLogInAsync(RedisAddress address, CancellationToken cancel)
+    {
+        RedisConnection? untested = null;
+        try
+        {
+            var connection = await RedisConnection.ConnectAsync(address, _tls, cancel);
+            untested = connection;
+            await connection.AskAsync(cancel, "SCAN", "0");
+            untested = null;
+            return connection;
+        }
+        catch (RedisException)
+        {
+            return null;
+        }
+        finally
+        {
+            untested?.Dispose();
+        }
+    }
+
+    private void WarnOnce(string warning)
+    {
+        if (Interlocked.Exchange(ref _hasWarned, 1) == 0)
+        {
+            _warn(warning);
+        }
     }
 
     private static TlsSettings TlsFilesOf(ConfdSettings settings)

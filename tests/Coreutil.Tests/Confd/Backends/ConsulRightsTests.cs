@@ -61,13 +61,11 @@ public sealed class ConsulRightsTests : IDisposable
     }
 
     [Theory]
-    [InlineData("http://127.0.0.1:1/v1/kv/", "has /v1 in its path")]
-    [InlineData("127.0.0.1:1/v1/kv", "has /v1 in its path")]
-    [InlineData("http://u:s3cret@127.0.0.1:1/consul/v1", "has /v1 in its path")]
-    [InlineData("http://127.0.0.1:1?token=s3cret", "has a query")]
-    [InlineData("127.0.0.1:1/?dc=s3cret", "has a query")]
+    [InlineData("http://127.0.0.1:1/v1/kv/", "has /v1/kv in its path")]
+    [InlineData("127.0.0.1:1/v1/kv", "has /v1/kv in its path")]
+    [InlineData("http://u:s3cret@127.0.0.1:1/consul/v1/kv", "has /v1/kv in its path")]
     [InlineData("127.0.0.1:x?token=s3cret", "is not a URL")]
-    public void A_node_with_the_path_of_the_API_or_a_query_is_refused_by_its_host(string node, string reason)
+    public void A_node_with_the_path_of_the_API_is_refused_by_its_host(string node, string reason)
     {
         var settings = _workshop.Settings with { Backend = "consul", Nodes = [node] };
 
@@ -76,6 +74,29 @@ public sealed class ConsulRightsTests : IDisposable
         Assert.Contains($"the node with the host 127.0.0.1 {reason}", message, StringComparison.Ordinal);
         Assert.DoesNotContain("s3cret", message, StringComparison.Ordinal);
         Assert.Equal(message, Assert.Single(BackendChecks.Validate(settings)).Text);
+    }
+
+    [Theory]
+    [InlineData("/api/v1", "")]
+    [InlineData("/v1/consul", "")]
+    [InlineData("", "?token=s3cret")]
+    public async Task A_node_may_have_the_path_of_a_proxy_or_a_query_that_is_ignored(string path, string query)
+    {
+        var consul = new FakeConsul("app/a");
+        await using var server = await LoopbackServer.StartAsync(context =>
+        {
+            context.Request.Path = context.Request.Path.Value![path.Length..];
+            return consul.AnswerAsync(context);
+        });
+        RunningConfd.Prepare(_workshop, "/app");
+        string node = $"{server.Url}".TrimEnd('/') + path + query;
+        var settings = _workshop.Settings with { Backend = "consul", Nodes = [node], IsOneTime = true };
+
+        await using var confd = new RunningConfd(_workshop, settings);
+
+        Assert.Equal((0, "1"), (await confd.ExitCode.Soon(), _workshop.Read("out")));
+        Assert.Equal(query.Length > 0, _workshop.Log.Any(line => line.Contains("has a query", StringComparison.Ordinal)));
+        Assert.DoesNotContain(_workshop.Log, line => line.Contains("s3cret", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -38,7 +38,24 @@ public sealed class RealRedisTests : IDisposable
     }
 
     [Theory]
+    [InlineData("-basic-auth -password s3cret-of-default", "on")]
+    [InlineData("-password other -client-key s3cret-of-default", "on")]
+    [InlineData("-password other", "nopass")]
+    public async Task The_default_user_stands_in_for_an_unknown_one_with_a_warning(string flags, string ruleOfDefault)
+    {
+        await using var redis = await StartAsync();
+        await redis.AskAsync($"ACL SETUSER default {ruleOfDefault}");
+
+        var run = await RunAsync($"-backend redis -node NODE -username unknown {flags}", redis);
+
+        Assert.Contains("refuses the user unknown, so confd reads as the default user", run.Error, StringComparison.Ordinal);
+        Assert.Equal((0, "1"), (run.Code, _workshop.Read("out")));
+    }
+
+    [Theory]
     [InlineData("redis --node NODE", "", "NOAUTH")]
+    [InlineData("redis --node NODE --username unknown --password s3cret-of-default", "", "refuses the login of the user unknown")]
+    [InlineData("-backend redis -node NODE -username reader -password wrong", "", "refuses the login of the user reader")]
     [InlineData("-backend redis -node NODE -password s3cret-of-default", "", "-password has no effect without -basic-auth")]
     [InlineData($"redis --node redis://reader:{EscapedPassword}@NODE", "-mget", "(user reader at 127.0.0.1:")]
     [InlineData($"redis --node redis://reader:{EscapedPassword}@NODE", "-scan", ", key /app)")]

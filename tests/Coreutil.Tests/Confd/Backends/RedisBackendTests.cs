@@ -179,7 +179,7 @@ public sealed class RedisBackendTests : IDisposable
     private RedisBackend Open(string separator, params ImmutableArray<string> nodes)
     {
         var settings = new ConfdSettings { Environment = ImmutableDictionary<string, string>.Empty };
-        return new(new RedisNodes(settings, nodes.IsEmpty ? [_redis.Address] : nodes, _ => { }), separator, _time);
+        return new(new RedisNodes(settings, nodes.IsEmpty ? [_redis.Address] : nodes, _ => { }, _ => { }), separator, _time);
     }
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
