@@ -11,7 +11,7 @@ namespace Coreutil.CloudInit;
 /// </summary>
 internal static class CloudConfigReader
 {
-    private const int MostValues = 1_000_000;
+    private const int MostValues = 10_000_000;
     private const int LongestHostname = 64;
 
     private static readonly string[] _commands =
@@ -212,7 +212,7 @@ internal static class CloudConfigReader
 
         if (unit.Content.Length > 0 && !unit.IsNetwork && !UnitName.IsValid(unit.Name))
         {
-            section.Warn(section.Place, $"systemd reads no file named \"{unit.Name}\": use a name such as app.service");
+            section.Advise(section.Place, $"systemd reads no file named \"{unit.Name}\": use a name such as app.service");
         }
         else if (unit.Command.Length > 0 && UnitName.IsTemplate(unit.Name))
         {

@@ -98,7 +98,7 @@ internal sealed partial class DaemonSettingsReader(Section section, string unit,
 
             foreach (string warning in rules.FindWarnings(variable, value))
             {
-                section.Warn(place, warning);
+                section.Advise(place, warning);
             }
         }
 
@@ -107,7 +107,7 @@ internal sealed partial class DaemonSettingsReader(Section section, string unit,
         {
             string? cause = written.Keys.FirstOrDefault(variable => rules.RefuseAll(Without(variable)) != refusal);
             var place = cause is null ? null : section.Find(KeyOf(cause));
-            section.Warn(place ?? section.Place, $"{rules.Program} will not start with these settings alone: {refusal}");
+            section.Advise(place ?? section.Place, $"{rules.Program} will not start with these settings alone: {refusal}");
         }
 
         Dictionary<string, string> Without(string variable) => received.Where(pair => pair.Key != variable).ToDictionary();

@@ -3,6 +3,9 @@ namespace Coreutil.CloudInit;
 /// <summary>An error or a warning about a cloud-config file. An error means that a part of the file cannot be applied.</summary>
 public sealed record Finding(long Line, long Column, bool IsError, string Message)
 {
+    /// <summary>A warning about something that the author may well mean, so the file passes a validation.</summary>
+    public bool IsAdvice { get; init; }
+
     /// <summary>Returns a finding for the character at an index of a text.</summary>
     internal static Finding At(string text, int index, bool isError, string message)
     {

@@ -50,7 +50,7 @@ internal static partial class LostText
         int distance = content.Place.Line - key.Line;
         if (content.Place.Column > key.Column && (distance > 1 || (distance == 1 && content.SpansLines)))
         {
-            section.Warn(key, $"without | YAML joins the lines below and drops those that begin with #: {UseBlock}");
+            section.Advise(key, $"without | YAML joins the lines below and drops those that begin with #: {UseBlock}");
         }
     }
 

@@ -148,6 +148,9 @@ internal sealed class Section
 
     public void Warn(YamlPlace place, string message) => _findings.Add(new(place.Line, place.Column, IsError: false, message));
 
+    public void Advise(YamlPlace place, string message) =>
+        _findings.Add(new(place.Line, place.Column, IsError: false, message) { IsAdvice = true });
+
     public void Fail(YamlPlace place, string message) => _findings.Add(new(place.Line, place.Column, IsError: true, message));
 
     /// <summary>Reports why this section is left out.</summary>

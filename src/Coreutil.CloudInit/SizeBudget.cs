@@ -5,7 +5,7 @@ namespace Coreutil.CloudInit;
 /// <summary>The one limit for a text and all that grows out of it, so that a small file cannot fill the memory or the disk.</summary>
 internal sealed class SizeBudget(int textLength)
 {
-    public const int Limit = 64 << 20;
+    public const int Limit = 256 << 20;
 
     private long _values;
     private long _unpacked;

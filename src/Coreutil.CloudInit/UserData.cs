@@ -7,9 +7,6 @@ namespace Coreutil.CloudInit;
 /// <summary>What the user-data asks of a machine, after the addresses of this machine were inserted.</summary>
 public sealed record UserData
 {
-    /// <summary>The limit of a cloud-config. It is below that of a script, because its tree takes several times as much memory.</summary>
-    private const int LongestText = 12 << 20;
-
     /// <summary>The cloud-config, together with the host name and the keys of the metadata.</summary>
     public CloudConfig Config { get; private init; } = new();
 
@@ -69,11 +66,6 @@ public sealed record UserData
         if (encoding is UTF8Encoding && content.Span[markLength..].StartsWith("#!"u8))
         {
             return ReadScript(content[markLength..], addresses);
-        }
-
-        if (content.Length > LongestText)
-        {
-            return Refuse($"the text is larger than the limit of {InputBytes.Describe(LongestText)}: let a unit download large files");
         }
 
         string text = KeptBytes.DecodeFile(content.Span);

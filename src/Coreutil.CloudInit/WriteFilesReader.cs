@@ -36,7 +36,7 @@ internal static class WriteFilesReader
 
             if (!lines.TryAdd(path, place.Line))
             {
-                root.Warn(place, $"{file.Path} is in line {lines[path]} too, so this entry replaces that one: write the path once");
+                root.Advise(place, $"{file.Path} is in line {lines[path]} too, so this entry replaces that one: write the path once");
             }
 
             files.Add(packed is null ? file : file with { Content = ImmutableCollectionsMarshal.AsImmutableArray(packed.Unpack()) });

@@ -154,17 +154,17 @@ public sealed class CloudInitCommandTests : IDisposable
     public async Task All_unpacked_contents_share_one_limit()
     {
         string entry = $"- {{path: /a, encoding: gz+b64, content: {Convert.ToBase64String(CloudConfigs.Pack(new byte[1 << 20]))}}}\n";
-        string entries = string.Concat(Enumerable.Repeat(entry, 99));
+        string entries = string.Concat(Enumerable.Repeat(entry, 299));
 
         var (code, error) = await ApplyAsync(Encoding.UTF8.GetBytes("#cloud-config\nwrite_files:\n" + entries));
 
         Assert.Equal((1, false), (code, File.Exists(Root + "/a")));
-        Assert.StartsWith("line 66: error: the text and its unpacked contents together are larger", error, StringComparison.Ordinal);
+        Assert.StartsWith("line 258: error: the text and its unpacked contents together are larger", error, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_file_without_an_end_is_refused() => Assert.Equal(
-        (1, "coreos-cloudinit: cannot read the user-data: /dev/zero is larger than the limit of 64 MiB\n"),
+        (1, "coreos-cloudinit: cannot read the user-data: /dev/zero is larger than the limit of 256 MiB\n"),
         await RunAsync("--validate", "--from-file", "/dev/zero"));
 
     [Fact]
@@ -177,11 +177,11 @@ public sealed class CloudInitCommandTests : IDisposable
         using var connection = await listener.AcceptSocketAsync(cancel);
 
         await connection.SendAsync("HTTP/1.0 200 OK\r\n\r\n"u8.ToArray(), cancel);
-        await connection.SendAsync(new byte[(64 << 20) + 1], cancel);
+        await connection.SendAsync(new byte[(256 << 20) + 1], cancel);
 
         var (code, error) = await run;
         Assert.Equal(1, code);
-        Assert.EndsWith("is larger than the limit of 64 MiB\n", error, StringComparison.Ordinal);
+        Assert.EndsWith("is larger than the limit of 256 MiB\n", error, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -224,11 +224,8 @@ public sealed class CloudInitCommandTests : IDisposable
     }
 
     [Theory]
-    [InlineData("write_files:\n- path: /a\n  content:\n    a\n    b", "line 4: warning: without |")]
-    [InlineData("write_files:\n- path: /a\n  content:\n    #!/bin/sh\n    a", "line 4: warning: without |")]
     [InlineData("write_files:\n- path: /a\n  content: !a.sh", "line 4: warning: YAML takes a word that begins with !")]
     [InlineData("coreos:\n units:\n - name: a.service\n   content: >\n    [Unit]\n    After=b", "line 5: warning: a section and its")]
-    [InlineData("write_files:\n- path: /a\n- path: //a", "line 4: warning: //a is in line 3 too")]
     [InlineData("write_files:\n- path: /a\n  permissions: 420", "line 4: warning: permissions are octal, and 420 is")]
     [InlineData("write_files:\n- path: /a\n  permissions: 484", "write \"0744\"")]
     [InlineData("hostname: a\n...\nusers: []", "remove the line \"...\" above")]
@@ -239,6 +236,31 @@ public sealed class CloudInitCommandTests : IDisposable
 
         Assert.Equal(1, code);
         Assert.Contains(finding, error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("write_files:\n- path: /a\n  content:\n    a\n    b", "line 4: warning: without |")]
+    [InlineData("write_files:\n- path: /a\n  content:\n    #!/bin/sh\n    a", "line 4: warning: without |")]
+    [InlineData("write_files:\n- path: /a\n- path: //a", "line 4: warning: //a is in line 3 too")]
+    [InlineData("coreos: {units: [{name: app.env, content: A=1}]}", "warning: systemd reads no file")]
+    [InlineData("coreos: {etcd2: {cert_file: /a}}", "warning: etcd will not start with these settings alone")]
+    public async Task A_text_that_may_be_meant_passes_the_validation_with_a_warning(string text, string warning)
+    {
+        var (code, error) = await ApplyAsync(Encoding.UTF8.GetBytes($"#cloud-config\n{text}\n"), "--validate");
+
+        Assert.Contains(warning, error, StringComparison.Ordinal);
+        Assert.Equal(0, code);
+    }
+
+    [Fact]
+    public async Task A_large_cloud_config_is_applied()
+    {
+        const int Length = 13 << 20;
+        string text = $"#cloud-config\nwrite_files:\n- path: /a\n  content: |-\n    {new string('x', Length)}\n";
+
+        var (code, _) = await ApplyAsync(Encoding.UTF8.GetBytes(text));
+
+        Assert.Equal((0, Length), (code, ReadBytes("/a").Length));
     }
 
     [Theory]

@@ -70,12 +70,12 @@ public sealed class SectionTests
     [Fact]
     public void Aliases_cannot_repeat_a_content_past_the_limit()
     {
-        string units = string.Concat(Enumerable.Repeat(", {name: a.service, content: *big}", 1100));
+        string units = string.Concat(Enumerable.Repeat(", {name: a.service, content: *big}", 4200));
         string big = new('x', 64 << 10);
 
         var (config, findings) = CloudConfigs.Read($"coreos: {{units: [{{name: a.service, content: &big {big}}}{units}]}}");
 
         Assert.Empty(config.Units);
-        Assert.Contains("limit of 64 MiB", Assert.Single(findings).Message, StringComparison.Ordinal);
+        Assert.Contains("limit of 256 MiB", Assert.Single(findings).Message, StringComparison.Ordinal);
     }
 }

@@ -32,12 +32,12 @@ internal static class CloudInitCommand
         }
     }
 
-    /// <summary>Reads the text as a run does, for an imagined machine. As upstream, it takes a warning for a failure.</summary>
+    /// <summary>Reads the text as a run does, for an imagined machine. As upstream, it fails for warnings, except advice.</summary>
     private static int Validate(AppletContext context, MachineData data)
     {
         var findings = UserData.Read(data, DaemonChecks.All, MachineAddresses.Examples).Findings;
         Tell(context, findings);
-        return findings.IsEmpty ? ExitCode.Success : ExitCode.Failure;
+        return findings.All(finding => finding.IsAdvice) ? ExitCode.Success : ExitCode.Failure;
     }
 
     private static async Task<int> ApplyAsync(
