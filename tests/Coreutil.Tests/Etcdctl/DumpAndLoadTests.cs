@@ -123,7 +123,7 @@ public sealed class DumpAndLoadTests
         var endless = await Assert.ThrowsAsync<EtcdctlFailure>(() => LoadAsync(writer, File.OpenRead("/dev/zero")));
         var foreign = await Assert.ThrowsAsync<EtcdctlFailure>(() => LoadAsync(writer, latin));
 
-        Assert.Equal("etcdctl: line 1 is longer than the limit of 64 MiB; nothing was loaded\n", endless.Message);
+        Assert.Equal("etcdctl: line 1 is longer than the limit of 256 MiB; nothing was loaded\n", endless.Message);
         Assert.Equal("etcdctl: line 2 is not UTF-8: save the dump as UTF-8; nothing was loaded\n", foreign.Message);
     }
 

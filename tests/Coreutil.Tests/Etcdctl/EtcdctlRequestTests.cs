@@ -312,7 +312,7 @@ public sealed class EtcdctlRequestTests
         var set = await RunAsync("set /a", "", _ => Leaf, bytes: endless);
 
         Assert.Equal((1, "", "etcdctl: load takes one dump: join several with 'cat FILE... | etcdctl load'\n"), load);
-        Assert.Equal((1, "", "etcdctl: the value is larger than the limit of 64 MiB\n"), set);
+        Assert.Equal((1, "", "etcdctl: the value is larger than the limit of 256 MiB\n"), set);
     }
 
     [Fact]

@@ -8,8 +8,8 @@ namespace Coreutil.Applets.Etcdctl;
 /// <summary>Reads a dump line by line, in the encodings of <see cref="TextFile"/>. It is never read whole, as it has no limit.</summary>
 internal sealed class DumpText(Stream source)
 {
-    /// <summary>The limit of a line or a value. It fits the largest value of etcd's default, even if JSON escapes each byte.</summary>
-    public const int LineLimit = 64 << 20;
+    /// <summary>The limit of a line or a value. It leaves room for the escapes of JSON, and for a raised --max-request-bytes.</summary>
+    public const int LineLimit = 256 << 20;
 
     private const int LongestMark = 4;
     private static readonly StreamPipeReaderOptions _options = new(bufferSize: 64 << 10, leaveOpen: true);

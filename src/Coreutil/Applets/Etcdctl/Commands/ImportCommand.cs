@@ -11,7 +11,7 @@ namespace Coreutil.Applets.Etcdctl.Commands;
 internal static class ImportCommand
 {
     private const int FileLimit = 1 << 30;
-    private const int PipeLimit = 64 << 20;
+    private const int PipeLimit = 256 << 20;
 
     public static Command Create(EtcdctlSession session)
     {
