@@ -50,7 +50,7 @@ public sealed class ConfdToml
     {
         get
         {
-            Finding[] ofEncoding = _encodingWarning is null ? [] : [new(_encodingWarning)];
+            Finding[] ofEncoding = _encodingWarning is null ? [] : [new(_encodingWarning) { MayBeHarmless = true }];
             var ofKeys = _document.Root.Select(pair => FindingOf(pair.Key, pair.Value)).OfType<Finding>();
             return [.. ofEncoding, .. ofKeys, .. _document.Repetitions];
         }

@@ -50,7 +50,7 @@ public sealed class Validation(ConfdSettings settings, ConfdToml toml, ILogger l
     {
         foreach (var finding in findings)
         {
-            if (finding.IsMistake)
+            if (finding.IsMistake && (settings.IsForkForm || !finding.MayBeHarmless))
             {
                 faults.Add(finding.Text);
             }
@@ -107,7 +107,7 @@ public sealed class Validation(ConfdSettings settings, ConfdToml toml, ILogger l
         FileOwner.Resolve(resource.Owner, resource.Group, faults.Add);
         if (resource.TemplatePath.Length > 0)
         {
-            Try(() => faults.AddRange(ParseTemplate(resource).CheckCalls()));
+            Try(() => Add(FindFailingCalls(resource), faults));
         }
 
         Try(() => CommandTemplate.Fill("checkcmd", resource.CheckCommand, resource.Destination, resource.Destination));
@@ -125,6 +125,9 @@ public sealed class Validation(ConfdSettings settings, ConfdToml toml, ILogger l
             }
         }
     }
+
+    private IEnumerable<Finding> FindFailingCalls(ResourceFile resource) =>
+        ParseTemplate(resource).CheckCalls().Select(call => new Finding(call.Text) { MayBeHarmless = call.IsConditional });
 
     private Template ParseTemplate(ResourceFile resource)
     {

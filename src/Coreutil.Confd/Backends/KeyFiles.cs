@@ -29,7 +29,7 @@ internal sealed class MergedKeys(Dictionary<string, string> values)
 /// <param name="warn">Receives the warnings of a file, once for each of its versions.</param>
 internal sealed class KeyFiles(ConfdSettings settings, Action<string> warn)
 {
-    private const int Limit = 16 << 20;
+    private const int Limit = 256 << 20;
 
     /// <summary>Opening a file takes about as long as reading so many bytes.</summary>
     private const int CostOfOpening = 4 << 10;

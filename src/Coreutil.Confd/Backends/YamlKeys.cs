@@ -14,24 +14,30 @@ internal sealed record FlatYaml(IReadOnlyList<KeyValuePair<string, string>> Pair
 /// </summary>
 internal sealed class YamlKeys
 {
-    private const int MostValues = 1_000_000;
-    private const int MostCharactersOfKeys = 64 << 20;
+    private const int MostValues = 10_000_000;
     private const int MostWarnings = 10;
 
     private readonly string _file;
     private readonly bool _isForkForm;
     private readonly List<KeyValuePair<string, string>> _pairs = [];
     private readonly List<string> _warnings = [];
+    private readonly long _mostCharactersOfKeys;
     private long _charactersOfKeys;
 
-    private YamlKeys(string file, bool isForkForm) => (_file, _isForkForm) = (file, isForkForm);
+    private YamlKeys(string file, bool isForkForm, int textLength)
+    {
+        (_file, _isForkForm) = (file, isForkForm);
+
+        // The limit grows with the file, so that the aliases of a small one are refused soon.
+        _mostCharactersOfKeys = Math.Clamp(32L * textLength, 64 << 20, 512 << 20);
+    }
 
     /// <param name="text">The whole file.</param>
     /// <param name="file">Its path, for messages.</param>
     /// <param name="isForkForm">See <see cref="ConfdSettings.IsForkForm"/>.</param>
     public static FlatYaml Read(string text, string file, bool isForkForm)
     {
-        var reader = new YamlKeys(file, isForkForm);
+        var reader = new YamlKeys(file, isForkForm, text.Length);
         reader.Read(YamlDocuments.Parse(text, MostValues));
         return new FlatYaml(reader._pairs, [.. reader._warnings]);
     }
@@ -58,9 +64,9 @@ internal sealed class YamlKeys
     private void Flatten(YamlNode node, string path)
     {
         _charactersOfKeys += path.Length;
-        if (_charactersOfKeys > MostCharactersOfKeys)
+        if (_charactersOfKeys > _mostCharactersOfKeys)
         {
-            throw Error(node.Place, $"all keys together have more than {MostCharactersOfKeys} characters");
+            throw Error(node.Place, $"all keys together have more than {_mostCharactersOfKeys} characters");
         }
 
         WarnOfLostText(node, path);

@@ -10,7 +10,7 @@ namespace Coreutil.Confd.Functions;
 internal static class FunctionSet
 {
     /// <summary>Creates the functions for one rendering. Of two with the same name, the later one counts.</summary>
-    public static IEnumerable<TemplateFunction> Create(KeyMap keys, HostView host, bool isForkForm = false) =>
+    public static IEnumerable<TemplateFunction> Create(KeyMap keys, HostView host, bool isForkForm = false, Action<string>? warn = null) =>
     [
         .. StoreFunctions.Create(keys),
         .. TextFunctions.All,
@@ -18,7 +18,7 @@ internal static class FunctionSet
         .. NumberFunctions.All,
         .. CollectionFunctions.All,
         .. HelperFunctions.All,
-        .. new RegexpFunctions().All,
+        .. new RegexpFunctions(warn).All,
         .. HostFunctions.Create(host),
         .. ForkFunctions.Added,
         .. isForkForm ? ForkFunctions.Changed : [],

@@ -11,7 +11,7 @@ namespace Coreutil.Confd.Regexps;
 /// they read UTF-16, and differ in classes, anchors and empty matches. All texts are byte strings (<see cref="GoText"/>). An instance is
 /// for one thread.
 /// </summary>
-internal sealed class GoRegexp
+internal sealed class GoRegexp : IRegexp
 {
     private readonly ImmutableArray<string> _groupNames;
     private readonly RegexpMatcher _matcher;
@@ -34,7 +34,6 @@ internal sealed class GoRegexp
         _charge = charge;
     }
 
-    /// <summary>Returns the leftmost match, or null.</summary>
     public string? Find(string text) => _matcher.Search(text, 0) is [var start, var end, ..] ? text[start..end] : null;
 
     /// <summary>Replaces each match, except an empty one directly behind another match.</summary>

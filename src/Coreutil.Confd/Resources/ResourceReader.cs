@@ -41,7 +41,8 @@ internal sealed class ResourceReader
         {
             var file = TextFile.Read(path);
             var reading = Read(path, file.Text, settings);
-            return file.Warning is { } warning ? reading with { Findings = [new(warning), .. reading.Findings] } : reading;
+            Finding[] ofEncoding = file.Warning is { } warning ? [new(warning) { MayBeHarmless = true }] : [];
+            return reading with { Findings = [.. ofEncoding, .. reading.Findings] };
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {
@@ -321,8 +322,9 @@ internal sealed class ResourceReader
 
         if (value is not (TomlTable or TomlTableArray))
         {
-            bool isMisplaced = IsKeyOfTemplate(key);
-            return isMisplaced ? Misplaced(_document.Subject(TomlDocument.Top, key)) : _document.Unknown(TomlDocument.Top, key, []);
+            return IsKeyOfTemplate(key)
+                ? Misplaced(_document.Subject(TomlDocument.Top, key))
+                : _document.Unknown(TomlDocument.Top, key, []) with { MayBeHarmless = true };
         }
 
         if (key.Equals(BackendTable.Name, StringComparison.OrdinalIgnoreCase))
@@ -331,7 +333,8 @@ internal sealed class ResourceReader
         }
 
         string guess = Spelling.Nearest(key, [TemplateTable, BackendTable.Name]) is { } meant ? $", did you mean [{meant}]?" : "";
-        return new Finding(_document.Subject(TomlDocument.Top, key, $"unknown table [{key}]") + guess);
+        string subject = _document.Subject(TomlDocument.Top, key, $"unknown table [{key}]");
+        return new Finding(subject + guess) { MayBeHarmless = guess.Length == 0 };
     }
 
     private bool IsKeyOfTemplate(string key) => _fields.Known.Contains(key) || _keysOfFork.Contains(key);

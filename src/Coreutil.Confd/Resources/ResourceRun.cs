@@ -174,7 +174,7 @@ internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILog
 
         log.CompilingTemplate(resource.TemplatePath);
         var host = new HostView(name => settings.Environment.GetValueOrDefault(name), time, LookUpServices);
-        var functions = FunctionSet.Create(keys, host, settings.IsForkForm);
+        var functions = FunctionSet.Create(keys, host, settings.IsForkForm, warning => WarnOnce($"{resource.TemplatePath}: {warning}"));
         return TemplateFile.Parse(resource.TemplatePath, functions, resource.Delimiters, settings).Execute(Value.Missing);
     }
 

@@ -9,7 +9,7 @@ namespace Coreutil.Confd.Resources;
 /// <summary>Loads a resource's template, the partials that every template can call by their file name, and included files.</summary>
 internal static class TemplateFile
 {
-    private const int Limit = 16 << 20;
+    private const int Limit = 128 << 20;
 
     public static Template Parse(string path, IEnumerable<TemplateFunction> functions, Delimiters delimiters, ConfdSettings settings)
     {

@@ -128,7 +128,8 @@ internal sealed partial class TomlDocument
     {
         if (!_lines.TryAdd($"{table}\n{key}", line))
         {
-            _repetitions.Add(new Finding($"{Subject(table, key)} occurs again in line {line}, and only one value counts"));
+            string text = $"{Subject(table, key)} occurs again in line {line}, and only one value counts";
+            _repetitions.Add(new Finding(text) { MayBeHarmless = true });
         }
     }
 

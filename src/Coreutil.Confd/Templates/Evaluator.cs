@@ -8,13 +8,13 @@ namespace Coreutil.Confd.Templates;
 /// <summary>
 /// Executes the nodes of a template and writes the result. It remembers the last visited node, because errors name its position (confd.md §7.6).
 /// </summary>
-internal sealed class Evaluator(Template main, long mostSteps)
+internal sealed class Evaluator(Template main, long mostSteps, long mostHeld)
 {
     private const int DeepestCall = 100000;
 
     private readonly StringBuilder _output = new();
     private readonly HashSet<string> _including = new(StringComparer.Ordinal);
-    private readonly HeldValues _held = new();
+    private readonly HeldValues _held = new(mostHeld);
     private List<(string Name, Value Value)> _variables = [];
     private Template _template = main;
     private string _executing = main.Name;

@@ -4,9 +4,9 @@ namespace Coreutil.Confd.Templates;
 /// Limits the memory of the values that a running template holds. A sum of all results would refuse a loop that extends one text, so the
 /// sum only decides when the values that are still in use are measured.
 /// </summary>
-internal sealed class HeldValues
+internal sealed class HeldValues(long mostHeld)
 {
-    private const int MadeBetweenMeasurements = Limits.MostHeld / 4;
+    private const int MeasurementsPerLimit = 4;
     private const int SizeOfStep = 32;
     private const int SizeOfObject = 24;
     private const int SizeOfReference = 8;
@@ -34,24 +34,24 @@ internal sealed class HeldValues
             _made += (long)parsed.Length * SizeOfObject;
         }
 
-        if (_made < MadeBetweenMeasurements)
+        if (_made < mostHeld / MeasurementsPerLimit)
         {
             return;
         }
 
         _made = 0;
-        if (SizeOf(_scopes.SelectMany(scope => scope).Append(result)) > Limits.MostHeld)
+        if (SizeOf(_scopes.SelectMany(scope => scope).Append(result)) > mostHeld)
         {
-            throw new FunctionException($"the values of the template take more than {Limits.MostHeld} bytes of memory");
+            throw new FunctionException($"the values of the template take more than {mostHeld} bytes of memory");
         }
     }
 
-    private static long SizeOf(IEnumerable<Value> values)
+    private long SizeOf(IEnumerable<Value> values)
     {
         var seen = new HashSet<object>(ReferenceEqualityComparer.Instance);
         var waiting = new Stack<IEnumerable<object?>>([values.Select(value => value.Data)]);
         long size = 0;
-        while (size <= Limits.MostHeld && waiting.TryPop(out var items))
+        while (size <= mostHeld && waiting.TryPop(out var items))
         {
             size += items.Sum(item => OwnSize(item, seen, waiting));
         }

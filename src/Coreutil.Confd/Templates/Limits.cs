@@ -8,17 +8,20 @@ internal static class Limits
     /// <summary>The maximum number of steps, about ten seconds of work. Visited nodes, loop iterations and the results of functions count as steps.</summary>
     public const long MostSteps = 100_000_000;
 
+    /// <summary>The maximum number of steps of all regular expressions. They take several for each byte of the longest text.</summary>
+    public const long MostRegexpSteps = 1_000_000_000;
+
     /// <summary>The maximum size in bytes of a function's result. Each takes two bytes of memory.</summary>
-    public const int LongestText = 16 * 1024 * 1024;
+    public const int LongestText = 64 * 1024 * 1024;
 
     /// <summary>The maximum size in bytes of a template's output.</summary>
     public const int LongestOutput = 64 * 1024 * 1024;
 
     /// <summary>The maximum memory in bytes of all values that a template holds at one time.</summary>
-    public const int MostHeld = 64 * 1024 * 1024;
+    public const int MostHeld = 1024 * 1024 * 1024;
 
     /// <summary>The maximum number of elements in a list that a function creates.</summary>
-    public const int LongestList = 1_000_000;
+    public const int LongestList = 10_000_000;
 
     /// <exception cref="FunctionException">The text is too long.</exception>
     public static void CheckText(long length)

@@ -67,7 +67,8 @@ internal sealed class Template
     }
 
     /// <summary>Executes the template. If it throws <see cref="TemplateException"/>, there is no output.</summary>
-    public byte[] Execute(Value data, long mostSteps = Limits.MostSteps) => GoText.ToBytes(new Evaluator(this, mostSteps).Run(data));
+    public byte[] Execute(Value data, long mostSteps = Limits.MostSteps, long mostHeld = Limits.MostHeld) =>
+        GoText.ToBytes(new Evaluator(this, mostSteps, mostHeld).Run(data));
 
     public Definition? Find(string name) => _definitions.GetValueOrDefault(name) ?? _main._definitions.GetValueOrDefault(name);
 
@@ -92,14 +93,15 @@ internal sealed class Template
     }
 
     /// <summary>Returns the calls that always fail, in this file and in those that it includes by a constant name.</summary>
-    public List<string> CheckCalls()
+    /// <remarks>A call in a branch, loop or definition of this file is conditional, because it may never run.</remarks>
+    public List<(string Text, bool IsConditional)> CheckCalls()
     {
-        var faults = new List<string>();
+        var faults = new List<(string, bool)>();
         var seen = new HashSet<string>(StringComparer.Ordinal);
         var waiting = new Queue<Template>([this]);
         while (waiting.TryDequeue(out var template))
         {
-            foreach (var (word, constant) in template.Calls())
+            foreach (var (word, constant, depth) in template.Calls())
             {
                 try
                 {
@@ -110,7 +112,8 @@ internal sealed class Template
                 }
                 catch (FunctionException fault)
                 {
-                    faults.Add(GoText.ToUtf16($"template: {template.Name}:{word.Line}: {word.Text}: {fault.Message}"));
+                    string text = GoText.ToUtf16($"template: {template.Name}:{word.Line}: {word.Text}: {fault.Message}");
+                    faults.Add((text, template == this && depth > 0));
                 }
             }
         }
@@ -124,12 +127,29 @@ internal sealed class Template
     public TemplateFunction Function(string name) => _functions[name];
 
     /// <summary>The names of functions and the word <c>template</c>, each with its first argument if that is a constant text.</summary>
-    private IEnumerable<(Token Word, string? Constant)> Calls()
+    private IEnumerable<(Token Word, string? Constant, int Depth)> Calls()
     {
         Token[] words = [.. Lexer.Tokenize(_definitions[Name].Text, _delimiters).Where(token => token.Kind != TokenKind.Space)];
-        return words.Zip(words.Skip(1))
-            .Where(pair => pair.First.Kind is TokenKind.Identifier or TokenKind.Template)
-            .Select(pair => (pair.First, ConstantOf(pair.Second)));
+        int depth = 0;
+        var previous = TokenKind.Text;
+        foreach (var (word, next) in words.Zip(words.Skip(1)))
+        {
+            switch (word.Kind)
+            {
+                case TokenKind.If or TokenKind.With when previous != TokenKind.Else:
+                case TokenKind.Range or TokenKind.Define or TokenKind.Block:
+                    depth++;
+                    break;
+                case TokenKind.End:
+                    depth--;
+                    break;
+                case TokenKind.Identifier or TokenKind.Template:
+                    yield return (word, ConstantOf(next), depth);
+                    break;
+            }
+
+            previous = word.Kind;
+        }
     }
 
     private static string? ConstantOf(Token token) =>

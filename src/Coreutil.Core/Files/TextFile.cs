@@ -11,7 +11,7 @@ namespace Coreutil.Core.Files;
 public sealed class TextFile
 {
     /// <summary>The limit of a file of settings, a password or a certificate.</summary>
-    public const int SettingsLimit = 4 << 20;
+    public const int SettingsLimit = 64 << 20;
 
     private TextFile(string text) => WithOwnLineEnds = text;
 

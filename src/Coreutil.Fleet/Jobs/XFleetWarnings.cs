@@ -13,7 +13,7 @@ public static class XFleetWarnings
 
     /// <param name="unit">The unit's name.</param>
     /// <param name="text">The file as its author has saved it.</param>
-    public static IEnumerable<(int Line, string What)> Find(string unit, string text)
+    public static IEnumerable<(int Line, string What, bool IsRefusal)> Find(string unit, string text)
     {
         var options = ReadOptions(TypedUnitFile.Tidy(text));
         Rule[] rules = [.. options.Where(rule => rule.Option.Section == Section && XFleetRequirements.Names.Contains(rule.Option.Name))];
@@ -25,7 +25,7 @@ public static class XFleetWarnings
         {
             if (FindInName(rule.Option) is { } misnamed)
             {
-                yield return (rule.Line, misnamed);
+                yield return (rule.Line, misnamed, false);
             }
         }
 
@@ -37,7 +37,7 @@ public static class XFleetWarnings
             if (warning is not null)
             {
                 string value = rule.Option.Value.Replace("\\\n", " ", StringComparison.Ordinal);
-                yield return (rule.Line, $"{rule.Option.Name}={value}: {warning}");
+                yield return (rule.Line, $"{rule.Option.Name}={value}: {warning}", false);
             }
         }
 
@@ -45,7 +45,7 @@ public static class XFleetWarnings
         {
             // A refusal begins with the name of a setting, or else it concerns a peer.
             var refused = byKind[refusal.Split(' ', '=')[0]].LastOrDefault() ?? byKind["MachineOf"].Last();
-            yield return (refused.Line, $"{refusal}: fleet refuses the unit");
+            yield return (refused.Line, $"{refusal}: fleet refuses the unit", true);
         }
     }
 

@@ -7,6 +7,9 @@ namespace Coreutil.Supervisor.Loading;
 /// <summary>A problem in a unit file, or a setting that does not do what it seems to do.</summary>
 public sealed record UnitProblem(int Line, int Column, string What)
 {
+    /// <summary>The unit runs all the same, so the file passes a verification.</summary>
+    public bool IsAdvice { get; init; }
+
     public override string ToString() => $"{Line}:{Column}: {What}";
 }
 

@@ -12,7 +12,7 @@ public static partial class TypedUnitFile
     /// <summary>The limit of a unit file in bytes. No request to fleetd can be larger.</summary>
     public const int Largest = 16 << 20;
 
-    private const int MostLines = 100_000;
+    private const int MostLines = 4_000_000;
 
     /// <summary>systemd has the same limit.</summary>
     private const int LongestLine = 1 << 20;

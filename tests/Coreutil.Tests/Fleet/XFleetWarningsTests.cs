@@ -110,5 +110,6 @@ public sealed class XFleetWarningsTests
     [InlineData("[Unit]\nConflicts=a.service\n[X-Other]\nCheck=1")]
     public void A_rule_that_works_gets_no_warning(string rules) => Assert.Empty(Find(rules));
 
-    private static (int Line, string What)[] Find(string rules) => [.. XFleetWarnings.Find("web@.service", $"[X-Fleet]\n{rules}\n")];
+    private static (int Line, string What)[] Find(string rules) =>
+        [.. XFleetWarnings.Find("web@.service", $"[X-Fleet]\n{rules}\n").Select(warning => (warning.Line, warning.What))];
 }

@@ -20,15 +20,24 @@ internal sealed class ConfdStyle : GoUsageStyle
             ShowFlagsOfFork(root);
         }
 
+        if (IsRefused(root, result) && TryDropTail(root, arguments) is { } head)
+        {
+            context.Error.WriteLine($"confd: the arguments from {GoQuote.Quote(head.Words[0])} on have no effect: remove them");
+            return Answer(root, context, head);
+        }
+
         if (result is not GoFlagResult.Parsed parsed)
         {
             return Answer(root, context, result);
         }
 
         var flags = parsed.Flags.ToList();
-        string? refusal = CallWords.BackendOf(parsed.Words) is { } backend
-            ? RefuseForkForm(backend, parsed) ?? AddVariables(root, context, flags)
-            : RefuseUpstreamForm(root, parsed);
+        string? refusal = Refuse(root, parsed);
+        if (CallWords.BackendOf(parsed.Words) is not null)
+        {
+            refusal ??= AddVariables(root, context, flags);
+        }
+
         if (refusal is not null)
         {
             context.Error.WriteLine($"confd: {refusal}");
@@ -39,6 +48,25 @@ internal sealed class ConfdStyle : GoUsageStyle
         return reading is CommandLineReading.Canonical canonical
             ? new CommandLineReading.Canonical([.. canonical.Arguments, "--", .. parsed.Words])
             : reading;
+    }
+
+    private static bool IsRefused(Command root, GoFlagResult result) =>
+        result is GoFlagResult.Parsed parsed ? Refuse(root, parsed) is not null : result is GoFlagResult.Refused;
+
+    private static string? Refuse(Command root, GoFlagResult.Parsed parsed) =>
+        CallWords.BackendOf(parsed.Words) is { } backend ? RefuseForkForm(backend, parsed) : RefuseUpstreamForm(root, parsed);
+
+    /// <summary>Reads only up to the first word, as upstream does. Returns null if that would lose a flag or the backend.</summary>
+    private static GoFlagResult.Parsed? TryDropTail(Command root, IReadOnlyList<string> arguments)
+    {
+        if (GoFlags.Parse(arguments, name => Find(root, name)) is not GoFlagResult.Parsed { Words.IsEmpty: false } head)
+        {
+            return null;
+        }
+
+        bool losesFlag = head.Words.Any(word => word.StartsWith('-') && Find(root, word.TrimStart('-').Split('=')[0]) is not null);
+        bool losesBackend = ValueOf(head.Flags, "backend") is null && CallWords.BackendOf(head.Words) is not null;
+        return losesFlag || losesBackend || RefuseUpstreamForm(root, head) is not null ? null : head;
     }
 
     private static void ShowFlagsOfFork(Command root)

@@ -62,6 +62,50 @@ public sealed class ConfdCallFormTests : IDisposable
             && line.Contains(warning, StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData("-backend env stray -unknown", 0, "top")]
+    [InlineData("-backend env file", 0, "top")]
+    [InlineData("-backend env vault", 0, "top")]
+    [InlineData("-backend env stray -unknown -noop", 2, "")]
+    [InlineData("env -unknown", 2, "")]
+    [InlineData("evn -unknown", 2, "")]
+    public async Task An_unusable_end_of_a_call_is_ignored_unless_it_has_a_flag_or_the_backend(string call, int code, string text)
+    {
+        Write("a", Template);
+
+        var (exitCode, _, error) = await RunAsync("-onetime " + call, "");
+
+        Assert.Equal((code, text), (exitCode, _workshop.Read("a")));
+        Assert.Equal(code == 0, error.Contains("on have no effect", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("", "[notes]\nteam = 'web'", "unknown table [notes]", 0)]
+    [InlineData("", "mode = '0600'\nmode = '0600'", "occurs again", 0)]
+    [InlineData("{{if exists `/s`}}{{cgetv `/s`}}{{end}}", "", "encrypted values", 0)]
+    [InlineData("{{if 1}}{{else if 2}}{{end}}{{cgetv `/s`}}", "", "encrypted values", 1)]
+    public async Task Only_the_fork_fails_the_validation_of_a_resource_that_renders(string template, string lines, string finding, int code)
+    {
+        Write("a", template, lines);
+
+        var (exitCode, _, error) = await RunAsync("-backend env -validate", "");
+
+        Assert.Contains(finding, error, StringComparison.Ordinal);
+        Assert.Equal((code, code), (exitCode, (await RunAsync("-backend env -onetime", "")).ExitCode));
+        Assert.Equal(1, (await RunAsync("env --validate", "")).ExitCode);
+    }
+
+    [Fact]
+    public async Task The_warning_about_a_regular_expression_names_its_template()
+    {
+        Write("a", @"{{regexMatch `b\Z` `ab`}}");
+
+        var (exitCode, _, error) = await RunAsync("-backend env -onetime", "");
+
+        Assert.Equal((0, "true"), (exitCode, _workshop.Read("a")));
+        Assert.Contains("a.tmpl: a regular expression is invalid in Go's syntax", error, StringComparison.Ordinal);
+    }
+
     // Each call has --validate, so that it reaches no server if the refusal is missing.
     [Theory]
     [InlineData("env stray", "", "", 2, "the argument \"stray\" is neither")]

@@ -58,6 +58,29 @@ public sealed class TypedInputTests : IDisposable
         Assert.Equal(new(1, $"{UnitPath}:4:1: {Misplaced}\n{UnitPath}:6:1: {NoMatch}\n", ""), verified);
     }
 
+    [Theory]
+    [InlineData("[X-Fleet]\nConflicts=a", 0, NoMatch)]
+    [InlineData("[X-Fleet]\nTeam=web", 0, "unknown setting Team=")]
+    [InlineData("# café", 0, "not UTF-8")]
+    [InlineData("[X-Fleet]\nGlobal=true\nMachineOf=a.service", 1, "fleet refuses the unit")]
+    public async Task Unitctl_verify_only_warns_if_the_unit_runs(string lines, int code, string message)
+    {
+        await File.WriteAllTextAsync(UnitPath, $"[Service]\nExecStart=/bin/true\n{lines}\n", Encoding.Latin1, Cancel);
+
+        var verified = await ProgramRun.OfAsync($"unitctl verify {UnitPath}");
+
+        Assert.Contains(message, verified.Output, StringComparison.Ordinal);
+        Assert.Equal(code, verified.Code);
+    }
+
+    [Fact]
+    public async Task A_file_with_very_many_lines_is_submitted()
+    {
+        await File.WriteAllTextAsync(UnitPath, "[Service]\nExecStart=/bin/true" + new string('\n', 150_000), Cancel);
+
+        Assert.Equal((0, ""), (await RunAsync(_screen.Context, "submit", UnitPath), _screen.Error));
+    }
+
     [Fact]
     public async Task A_continued_line_with_CRLF_and_an_equals_sign_is_no_unknown_setting()
     {
@@ -85,7 +108,7 @@ public sealed class TypedInputTests : IDisposable
     }
 
     [Theory]
-    [InlineData("\n", 100_000, 1, "has more than the limit of 100000 lines\n")]
+    [InlineData("\n", 4_000_000, 1, "has more than the limit of 4000000 lines\n")]
     [InlineData("#", 1_048_577, 1, ":3: this line is longer than the limit of 1048576 characters\n")]
     [InlineData("Unknown=1\n", 150, 0, ":103: and 50 more problems from here on\n")]
     public async Task Lines_and_warnings_have_limits(string part, int count, int code, string ending)
@@ -129,7 +152,7 @@ public sealed class TypedInputTests : IDisposable
         Assert.Equal(new(1, "", $"unitctl: {UnitPath} is larger than the limit of 16 MiB\n"), verified);
 
         var daemon = await ProgramRun.OfAsync($"fleetd --config {UnitPath}");
-        Assert.Contains("larger than the limit of 4 MiB", daemon.Error, StringComparison.Ordinal);
+        Assert.Contains("larger than the limit of 64 MiB", daemon.Error, StringComparison.Ordinal);
     }
 
     [Theory]

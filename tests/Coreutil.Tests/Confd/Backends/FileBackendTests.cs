@@ -177,18 +177,29 @@ public sealed class FileBackendTests : IDisposable
     }
 
     [Fact]
+    public async Task A_file_of_20_MB_is_read_to_its_end()
+    {
+        var entries = Enumerable.Range(0, 20_000).Select(number => $"\"{number}\": \"{new string('v', 1000)}\"");
+        string text = "{" + string.Join(",\n", entries) + "}";
+        await File.WriteAllTextAsync(Path.Combine(_directory, "keys.json"), text, TestContext.Current.CancellationToken);
+        using var backend = Open("*", "");
+
+        Assert.Equal("/19999=" + new string('v', 1000), await ReadAsync(backend, "/19999"));
+    }
+
+    [Fact]
     public async Task Files_past_the_limit_in_all_are_refused()
     {
         foreach (string name in (string[])["a.yml", "b.yml"])
         {
             using var file = File.Create(Path.Combine(_directory, name));
-            file.SetLength(9 << 20);
+            file.SetLength(name == "a.yml" ? 1 : 256 << 20);
         }
 
         using var backend = Open("*", "");
 
         Assert.Equal(
-            $"{_directory}/b.yml: the files of -file are larger than the limit of 16 MiB in all",
+            $"{_directory}/b.yml: the files of -file are larger than the limit of 256 MiB in all",
             (await Assert.ThrowsAsync<ConfdException>(() => ReadAsync(backend, "/"))).Message);
     }
 

@@ -18,10 +18,10 @@ public sealed class ResourceReaderTests : IDisposable
 
     [Theory]
     [InlineData("check_cmd = 'false'\n" + Start, "check_cmd in line 1 has no effect there: move it below [template]")]
-    [InlineData("other = 1\n" + Start, "unknown key other in line 1")]
+    [InlineData("other = 1\n" + Start, "unknown key other in line 1", true)]
     [InlineData(Start + "[templates]\nmode = '0600'", "unknown table [templates] in line 3, did you mean [template]?")]
     [InlineData(Start + "reload-cmd = 'x'", "unknown key reload-cmd in line 3, did you mean reload_cmd?")]
-    [InlineData(Start + "dest = 'a' # \"\n\"dest\" = 'b'", "dest in line 3 occurs again in line 4, and only one value counts")]
+    [InlineData(Start + "dest = 'a' # \"\n\"dest\" = 'b'", "dest in line 3 occurs again in line 4, and only one value counts", true)]
     [InlineData(Start + "reload_cmd = \"\"\"\nx=1\nx=\\\"\n[ x ]\n\"\"\"\nx = 1", "unknown key x in line 8")]
     [InlineData(Start + "reload_cmd = '''\nsrc=1\n'''\nx = 1", "unknown key x in line 6")]
     [InlineData(Start + "mode = '600'", "mode = \"600\" in line 3 is a decimal number and gives ---x-wx---, did you mean \"0600\"?")]
@@ -29,12 +29,12 @@ public sealed class ResourceReaderTests : IDisposable
     [InlineData(Start + "output_format = 'json'", "output_format in line 3 " + NotRead)]
     [InlineData(Start + "reload_cmd = 'echo {{ .dest }}'", "{{.dest}} of reload_cmd in line 3 " + NotRead)]
     [InlineData(Start + "check_cmd = 'cmp {{.src}} {{.dest}}'", "{{.dest}} of check_cmd in line 3 " + NotRead)]
-    public void A_line_without_its_seeming_effect_is_named(string toml, string finding)
+    public void A_line_without_its_seeming_effect_is_named(string toml, string finding, bool mayBeHarmless = false)
     {
         var reading = ResourceReader.Read("t.toml", toml, _workshop.Settings);
 
         Assert.Empty(reading.Errors);
-        Assert.Equal([new Finding("t.toml: " + finding)], reading.Findings);
+        Assert.Equal([new Finding("t.toml: " + finding) { MayBeHarmless = mayBeHarmless }], reading.Findings);
     }
 
     [Theory]
@@ -112,10 +112,13 @@ public sealed class ResourceReaderTests : IDisposable
     public void A_file_past_the_limit_is_refused()
     {
         string path = _workshop["t.toml"];
-        File.WriteAllBytes(path, new byte[TextFile.SettingsLimit + 1]);
+        using (var file = File.Create(path))
+        {
+            file.SetLength(TextFile.SettingsLimit + 1);
+        }
 
         Action[] readers = [() => ResourceReader.Load(path, _workshop.Settings), () => ConfdToml.Load(path)];
         Assert.All(readers, read => Assert.EndsWith(
-            $"{path} is larger than the limit of 4 MiB", Assert.Throws<ConfdException>(read).Message, StringComparison.Ordinal));
+            $"{path} is larger than the limit of 64 MiB", Assert.Throws<ConfdException>(read).Message, StringComparison.Ordinal));
     }
 }

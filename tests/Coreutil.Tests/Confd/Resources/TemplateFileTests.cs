@@ -58,11 +58,11 @@ public sealed class TemplateFileTests : IDisposable
     {
         using (var file = File.Create(_workshop["templates/main"]))
         {
-            file.SetLength((16 << 20) + 1);
+            file.SetLength((128 << 20) + 1);
         }
 
         Assert.Equal(
-            $"{_workshop["templates/main"]} is larger than the limit of 16 MiB", Assert.Throws<ConfdException>(() => Parse()).Message);
+            $"{_workshop["templates/main"]} is larger than the limit of 128 MiB", Assert.Throws<ConfdException>(() => Parse()).Message);
     }
 
     [Fact]

@@ -8,8 +8,9 @@ namespace Coreutil.Tests.Confd.Templates;
 public sealed class LimitsTests
 {
     private const string Steps = "the template took more than 100000 steps";
-    private const string Text = "text of more than 16777216 bytes";
-    private const string Held = "the values of the template take more than 67108864 bytes of memory";
+    private const string Text = "text of more than 67108864 bytes";
+    private const string DoubledMap = "{{$m := repeat 9999 `a`}}{{range seq 1 64}}{{$m = map `a` $m `b` $m}}{{end}}";
+    private const int SmallMemory = 1 << 20;
 
     [Theory]
     [InlineData("{{range seq 1 9999}}{{range seq 1 9999}}{{end}}{{end}}")]
@@ -26,23 +27,35 @@ public sealed class LimitsTests
     [InlineData("{{$s := printf \"%999999d\" 1}}{{$x := join (split $s \"\") $s}}", "error calling join: " + Text)]
     [InlineData("{{$s := printf \"%999999d\" 1}}{{$x := indent 1000 (replace $s \" \" \"\\n\" -1)}}", "error calling indent: " + Text)]
     // Each map contains the previous map twice.
-    [InlineData("{{$m := map \"a\" 1}}{{range seq 1 64}}{{$m = map \"a\" $m \"b\" $m}}{{end}}{{$m}}", Text)]
-    [InlineData("{{$m := map \"a\" 1}}{{range seq 1 64}}{{$m = map \"a\" $m \"b\" $m}}{{end}}{{toJSON $m}}", "error calling toJSON: " + Text)]
-    [InlineData("{{$m := map \"a\" 1}}{{range seq 1 64}}{{$m = map \"a\" $m \"b\" $m}}{{end}}{{toYAML $m}}", "error calling toYAML: " + Text)]
-    [InlineData("{{seq 0 1000000}}", "error calling seq: seq of more than 1000000 numbers")]
+    [InlineData(DoubledMap + "{{$m}}", Text)]
+    [InlineData(DoubledMap + "{{toJSON $m}}", "error calling toJSON: " + Text)]
+    [InlineData(DoubledMap + "{{toYAML $m}}", "error calling toYAML: " + Text)]
+    [InlineData("{{seq 0 10000000}}", "error calling seq: seq of more than 10000000 numbers")]
     [InlineData("{{$s := `x`}}{{range seq 1 27}}{{$s = printf `%s%s` $s $s}}{{end}}", "error calling printf: " + Text)]
-    [InlineData("{{len (split (repeat 2000000 `a`) ``)}}", "split of more than 1000000 parts")]
-    [InlineData("{{$l := list}}{{range seq 1 100}}{{$l = append $l (repeat 5000000 `x`)}}{{end}}", Held)]
-    [InlineData("{{define `T`}}{{$s := repeat 5000000 `x`}}{{if lt . 20}}{{template `T` (add . 1)}}{{end}}{{end}}{{template `T` 0}}", Held)]
+    [InlineData("{{len (split (repeat 10000000 `a`) `a`)}}", "split of more than 10000000 parts")]
     [InlineData("{{$s := printf \"%999999d\" 1}}{{atoi (replace $s \" \" \"1\" -1) | len}}", "value out of range")] // in linear, not quadratic time
     public void The_memory_is_limited(string template, string refusal) => Assert.EndsWith(refusal, Refusal(template, Limits.MostSteps), StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("{{$l := list}}{{range seq 1 100}}{{$l = append $l (repeat 50000 `x`)}}{{end}}")]
+    [InlineData("{{define `T`}}{{$s := repeat 50000 `x`}}{{if lt . 20}}{{template `T` (add . 1)}}{{end}}{{end}}{{template `T` 0}}")]
+    public void Values_that_are_held_together_share_one_limit(string template) => Assert.EndsWith(
+        "the values of the template take more than 1048576 bytes of memory",
+        Assert.Throws<TemplateException>(() => Execute(template, Limits.MostSteps, mostHeld: SmallMemory)).Message,
+        StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("{{len (seq 0 1000000)}}", "1000001")]
+    [InlineData("{{len (repeat 65536 (repeat 1024 `x`))}}", "67108864")]
+    public void Large_values_within_the_limits_render(string template, string text) =>
+        Assert.Equal(text, Execute(template, Limits.MostSteps));
 
     [Fact]
     public void Values_that_are_dropped_or_shared_do_not_add_up()
     {
-        const string Loop = "{{$s := repeat 1000000 `x`}}{{$l := list}}{{range seq 1 50}}{{$l = append $l $s}}{{$t := print $s .}}{{end}}";
+        const string Loop = "{{$s := repeat 100000 `x`}}{{$l := list}}{{range seq 1 50}}{{$l = append $l $s}}{{$t := print $s .}}{{end}}";
 
-        Assert.Equal("50", Execute(Loop + "{{len $l}}", Limits.MostSteps));
+        Assert.Equal("50", Execute(Loop + "{{len $l}}", Limits.MostSteps, mostHeld: SmallMemory));
     }
 
     [Theory]
@@ -78,10 +91,11 @@ public sealed class LimitsTests
 
     private static string Refusal(string template, long mostSteps) => Assert.Throws<TemplateException>(() => Execute(template, mostSteps)).Message;
 
-    private static string Execute(string template, long mostSteps, int keys = 0)
+    private static string Execute(string template, long mostSteps, int keys = 0, long mostHeld = Limits.MostHeld)
     {
         var pairs = Enumerable.Range(0, keys).Select(number => KeyValuePair.Create($"/s/{number}/k", "v"));
         var functions = FunctionSet.Create(KeyMap.Create(pairs, "/"), new HostView(_ => null, TimeProvider.System));
-        return Encoding.UTF8.GetString(Template.Parse("t", Encoding.UTF8.GetBytes(template), functions).Execute(Value.Missing, mostSteps));
+        var parsed = Template.Parse("t", Encoding.UTF8.GetBytes(template), functions);
+        return Encoding.UTF8.GetString(parsed.Execute(Value.Missing, mostSteps, mostHeld));
     }
 }

@@ -61,7 +61,7 @@ public sealed class TextFileTests : IDisposable
 
     [Fact]
     public void An_endless_device_is_refused() =>
-        Assert.Equal("/dev/zero is larger than the limit of 4 MiB", Refusal("/dev/zero", TextFile.SettingsLimit));
+        Assert.Equal("/dev/zero is larger than the limit of 64 MiB", Refusal("/dev/zero", TextFile.SettingsLimit));
 
     private static string Refusal(string path, int limit) =>
         Assert.Throws<InputTooLargeException>(() => InputBytes.Read(path, limit)).Message;

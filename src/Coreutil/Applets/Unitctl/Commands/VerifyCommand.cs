@@ -24,7 +24,7 @@ internal static class VerifyCommand
                     var read = TypedUnitFile.Read(file);
                     if (read.Warning is { } warning)
                     {
-                        isClean = false;
+                        isClean &= !read.IsDamaged;
                         await session.Context.Out.WriteLineAsync(warning.AsMemory(), cancel);
                     }
 
@@ -32,7 +32,7 @@ internal static class VerifyCommand
                     var (name, path) = (Path.GetFileName(file), Path.GetFullPath(file));
                     foreach (var problem in UnitFileProblems.Find(verifier, name, path, text))
                     {
-                        isClean = false;
+                        isClean &= problem.IsAdvice;
                         await session.Context.Out.WriteLineAsync($"{file}:{problem}".AsMemory(), cancel);
                     }
 
