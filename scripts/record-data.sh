@@ -14,8 +14,9 @@ fi
 
 binary=$2 archive=$3
 client=http://127.0.0.1:2379 peer=http://127.0.0.1:2380
-machine=0123456789abcdef0123456789abcdef
-century=3153600000
+scripts=$(realpath "$(dirname "$0")")
+# shellcheck source=scripts/record-common.sh
+. "$scripts/record-common.sh"
 
 prepare() {
   hostname fixture
@@ -32,17 +33,6 @@ prepare() {
   /run/bin/coreutil --install /run/bin >/dev/null
   export PATH=/run/bin:/usr/sbin:/usr/bin:/bin FLEETCTL_ENDPOINT=unix:///run/fleet.sock
   cd /srv
-}
-
-until_true() {
-  local deadline=$((SECONDS + 60))
-  until "$@" >/dev/null 2>&1; do
-    if [ $SECONDS -gt $deadline ]; then
-      echo "record-data.sh: this did not succeed in a minute: $*" >&2
-      exit 1
-    fi
-    sleep 0.1
-  done
 }
 
 request() { curl -fsS -u root:secret "$@"; }
@@ -72,8 +62,6 @@ write_users() {
   auth users/app '{"user":"app","password":"app secret","roles":["app"]}'
 }
 
-unit() { printf '%s\n' "${@:2}" >"/run/$1"; }
-
 write_fleet() {
   fleetd --etcd-servers=$client --machine-id=$machine --public-ip=127.0.0.1 --metadata=role=web --state-dir=/srv/fleet --agent-ttl=10s \
     --unit-manager=embedded --leave-running=true --listen=$FLEETCTL_ENDPOINT 2>/run/fleetd.log &
@@ -84,14 +72,10 @@ write_fleet() {
   unit loaded.service '[Service]' 'ExecStart=/bin/sleep 1000'
   (cd /run && fleetctl submit web@.service && fleetctl start web@1 web@2 everywhere.service && fleetctl load loaded.service) >/dev/null
   until_true sh -c 'fleetctl journal web@1 | grep "first version"'
+  sed -i 's/first/second/' /run/web@.service
+  fleetctl deploy /run/web@.service >/dev/null
   fleet_answer cat web@1.service
-  if fleetctl --help | grep -w deploy >/dev/null; then
-    sed -i 's/first/second/' /run/web@.service
-    fleetctl deploy /run/web@.service >/dev/null
-    : >answers/fleetctl.jsonl
-    fleet_answer cat web@1.service
-    fleet_answer history -o json
-  fi
+  fleet_answer history -o json
   fleet_answer list-unit-files --full
   fleet_answer list-units --full
   kill $fleetd
@@ -152,9 +136,7 @@ record_etcd() {
   record_answers
   etcdctl -u root:secret dump >dump.jsonl
   etcdctl backup --data-dir etcd --backup-dir backups/copied >/dev/null
-  if request -o /dev/null $client/v2/backup 2>/dev/null; then
-    etcdctl -u root:secret backup --from $client backups/sent >/dev/null
-  fi
+  etcdctl -u root:secret backup --from $client backups/sent >/dev/null
   key PUT /torn -d "value=$(printf '%04000d' 0)"
   kill -KILL $etcd_pid
   wait $etcd_pid 2>/dev/null || true
@@ -183,9 +165,7 @@ record_node() {
   local node=$!
   until_true fleetctl --endpoint unix:///srv/node/fleet.sock start /run/loaded.service
   etcdctl set /node kept >/dev/null
-  if coreutil node --help | grep -w invite >/dev/null; then
-    coreutil node invite --data-dir /srv/node 2>/dev/null | grep -o -m 1 'NODE_TOKEN=[0-9a-f]*' >answers/invitation
-  fi
+  coreutil node invite --data-dir /srv/node >/dev/null 2>&1
   kill $node
   wait $node
 }
@@ -195,5 +175,7 @@ mkdir answers
 record_etcd
 record_unitd
 record_node
+"$scripts/record-v3.sh"
+"$scripts/record-host.sh"
 find . \( -type s -o -type p -o -name unitd.log \) -delete
 tar --sort=name --numeric-owner -czf "$archive" -- *

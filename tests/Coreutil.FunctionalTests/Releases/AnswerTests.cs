@@ -13,4 +13,19 @@ public sealed class AnswerTests
 
         ReleaseLists.AssertNothingIsLost(Published.Root, "answers.txt", tours.SelectMany(entries => entries));
     }
+
+    [Fact]
+    public async Task No_metric_of_a_release_is_lost()
+    {
+        var served = await MetricsTour.RunAsync();
+
+        ReleaseLists.AssertNothingIsLost(Published.Root, "metrics.txt", served.SelectMany(EntriesOf));
+
+        static string[] EntriesOf(ServedMetric metric) =>
+        [
+            $"metric {metric.Name}",
+            $"type {metric.Name} {metric.Type}",
+            .. metric.Labels.Select(label => $"label {metric.Name} {label}"),
+        ];
+    }
 }

@@ -57,7 +57,7 @@ internal static class FleetTour
         await tour.StartAsync("fleetd --config {dir}/fleet.conf");
     }
 
-    private static async ValueTask<Stream> ConnectAsync(string path, CancellationToken cancel)
+    public static async ValueTask<Stream> ConnectAsync(string path, CancellationToken cancel)
     {
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
@@ -203,6 +203,7 @@ internal static class FleetTour
             PUT /fleet/v1/units/c.timer {"desiredState":"launched","options":[{{soon}},{{later}},{{once}}]}
             """);
         await tour.UntilAsync("{fleet}/fleet/v1/x-runs", "Succeeded");
+        await tour.UntilAsync("{fleet}/fleet/v1/x-runs", "\"next\"");
         await tour.AskAsync("fleet", "GET /fleet/v1/x-runs?unitName=c.timer");
         await tour.RunAsync("fleetctl list-timers -o json", Fleetctl);
     }

@@ -13,6 +13,13 @@ internal sealed class ReleasedData : IDisposable
 
     public string this[string name] => _directory[name];
 
+    /// <summary>The releases from this one on.</summary>
+    public static TheoryData<string> Since(string first)
+    {
+        var releases = Directory.GetDirectories(Releases).Select(path => Path.GetFileName(path));
+        return [.. releases.Where(release => Version.Parse(release) >= Version.Parse(first))];
+    }
+
     public static async Task<ReleasedData> UnpackAsync(string release)
     {
         var data = new ReleasedData();
@@ -26,6 +33,19 @@ internal sealed class ReleasedData : IDisposable
         JsonNode[] answers = [.. File.ReadLines(this[$"answers/{program}.jsonl"]).Select(line => JsonNode.Parse(line)!)];
         Assert.NotEmpty(answers);
         return answers;
+    }
+
+    /// <summary>The recorded runs, without the machine and the next firing of each unit, which a new start decides again.</summary>
+    public JsonArray Runs()
+    {
+        var units = JsonNode.Parse(File.ReadAllText(this["setup/answers/runs"]))!.AsArray();
+        foreach (var unit in units.Cast<JsonObject>())
+        {
+            unit.Remove("machine");
+            unit.Remove("next");
+        }
+
+        return units;
     }
 
     public void Dispose() => _directory.Dispose();

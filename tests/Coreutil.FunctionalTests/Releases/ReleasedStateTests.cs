@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
 using Coreutil.FunctionalTests.Fleet;
 
@@ -90,6 +88,10 @@ public sealed class ReleasedStateTests
             await File.WriteAllTextAsync(data["node/machine-id"], MachineId);
         }
 
+        // The first release has no authority.
+        string trusted = data["node/cluster/trusted.pem"];
+        string? authority = release == "0.1.0" ? null : await File.ReadAllTextAsync(trusted);
+
         await using var node = await Daemon.StartAsync(
             Published.Binary,
             ["node", "--data-dir", data["node"], "--address", "127.0.0.1"],
@@ -101,12 +103,9 @@ public sealed class ReleasedStateTests
         invite.Kill();
 
         Assert.StartsWith("NODE_TOKEN=", line, StringComparison.Ordinal);
-        if (File.Exists(data["answers/invitation"]))
+        if (authority is not null)
         {
-            // The token of that release begins with the fingerprint of the authority.
-            using var authority = X509Certificate2.CreateFromPem(await File.ReadAllTextAsync(data["node/cluster/trusted.pem"]));
-            string start = $"NODE_TOKEN={Convert.ToHexStringLower(SHA256.HashData(authority.RawData))}";
-            Assert.StartsWith(start, await File.ReadAllTextAsync(data["answers/invitation"]), StringComparison.Ordinal);
+            Assert.Equal(authority, await File.ReadAllTextAsync(trusted));
         }
     }
 
@@ -118,7 +117,7 @@ public sealed class ReleasedStateTests
     [InlineData("node/unitd", "node --data-dir {0}/..")]
     public async Task A_state_directory_of_a_newer_release_is_refused_and_stays_as_it_is(string directory, string command)
     {
-        using var data = await ReleasedData.UnpackAsync("caacb7b");
+        using var data = await ReleasedData.UnpackAsync("0.2.0");
         await File.WriteAllTextAsync(data[$"{directory}/format"], "2\n");
         string checksums = $"find {data["."]} -type f -exec md5sum {{}} + | sort";
         string before = await Published.ShellAsync(checksums);
@@ -136,7 +135,7 @@ public sealed class ReleasedStateTests
     [InlineData("", "has no valid format number")]
     public async Task Unitd_stays_if_it_could_not_take_its_own_directory_back_after_an_upgrade(string format, string reason)
     {
-        using var data = await ReleasedData.UnpackAsync("caacb7b");
+        using var data = await ReleasedData.UnpackAsync("0.2.0");
         await using var unitd = await StartUnitdAsync(data);
         await File.WriteAllTextAsync(data["unitd/format"], format);
 
@@ -155,11 +154,7 @@ public sealed class ReleasedStateTests
             return output == released;
         }
 
-        var (before, after) = (JsonNode.Parse(released)!.AsArray(), JsonNode.Parse(output)!.AsArray());
-        return before.Count == after.Count && before.Zip(after).All(pair => HasFieldsOf(pair.First!.AsObject(), pair.Second!.AsObject()));
-
-        static bool HasFieldsOf(JsonObject old, JsonObject present) =>
-            old.All(field => present.TryGetPropertyValue(field.Key, out var value) && JsonNode.DeepEquals(field.Value, value));
+        return ReleasedJson.IsKept(JsonNode.Parse(released), JsonNode.Parse(output));
     }
 
     /// <summary>

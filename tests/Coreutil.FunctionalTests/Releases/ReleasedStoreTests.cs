@@ -13,8 +13,7 @@ public sealed partial class ReleasedStoreTests
     private readonly string _client = $"http://127.0.0.1:{FreePorts.Next()}";
     private readonly string _peer = $"http://127.0.0.1:{FreePorts.Next()}";
 
-    public static TheoryData<string> Releases =>
-        [.. Directory.GetDirectories(ReleasedData.Releases).Select(path => Path.GetFileName(path))];
+    public static TheoryData<string> Releases => ReleasedData.Since("0.1.0");
 
     [Theory]
     [MemberData(nameof(Releases))]
@@ -62,9 +61,10 @@ public sealed partial class ReleasedStoreTests
         await using var etcd = await StartAsync(
             data["empty"], "--initial-advertise-peer-urls", _peer, "--initial-cluster", $"fixture={_peer}");
 
-        (await Published.RunAsync(Published.Link("etcdctl"), ["--endpoints", _client, "load", data["dump.jsonl"]])).Of("load");
+        string[] connection = ["--endpoints", _client, "--timeout", "60s", "--total-timeout", "60s"];
+        (await Published.RunAsync(Published.Link("etcdctl"), [.. connection, "load", data["dump.jsonl"]])).Of("load");
 
-        string dumped = (await Published.RunAsync(Published.Link("etcdctl"), ["--endpoints", _client, "dump"])).Of("dump");
+        string dumped = (await Published.RunAsync(Published.Link("etcdctl"), [.. connection, "dump"])).Of("dump");
         Assert.Equal(Lasting(await File.ReadAllTextAsync(data["dump.jsonl"])), Lasting(dumped));
 
         static string[] Lasting(string dump) =>
