@@ -9,6 +9,7 @@ usage: install.sh SOURCE [--sha256 SUM] [--without-etcd] [--root DIR [--arch NAM
        install.sh --uninstall [--purge] [--root DIR]
 
 SOURCE is the .tar.gz of coreutil, a directory with it, or its URL.
+Of several versions in a directory, the highest one is installed.
 The files go to /usr, or to /opt if /usr is read-only.
 
   --sha256 SUM    the archive's checksum (default: read from SOURCE.sha256)
@@ -64,8 +65,9 @@ fetch() {
       if [ -d "$source" ]; then
         set -- "$source"/coreutil-*-"$runtime".tar.gz
         [ -f "$1" ] || set -- "$source"/coreutil-*.tar.gz
-        if [ $# != 1 ] || [ ! -f "$1" ]; then fail "$source does not have exactly one coreutil-*-$runtime.tar.gz: name the file"; fi
+        [ -f "$1" ] || fail "$source has no coreutil-*-$runtime.tar.gz: name the file"
         source=$1
+        if [ $# -gt 1 ]; then source=$(printf '%s\n' "$@" | sort -V | tail -n 1); fi
       fi
       cp "$source" "$work/archive" || fail "cannot read $source"
       [ -n "$sum" ] || cp "$source.sha256" "$work/sum" || fail "cannot read $source.sha256: give the checksum with --sha256" ;;

@@ -29,6 +29,8 @@ internal static class Multicall
                 return ExitCode.Success;
             case ["--version" or "-v"]:
                 await context.Out.WriteLineAsync($"{ProgramName} {ProgramVersion.Current}");
+                // This line has no second field, because scripts take the version from all lines with cut -d' ' -f2 or with awk.
+                await context.Out.WriteLineAsync($"  commit={BuiltCommit.Read()}");
                 return ExitCode.Success;
             case ["--list"]:
                 foreach (var applet in applets.Where(applet => !applet.IsHidden))

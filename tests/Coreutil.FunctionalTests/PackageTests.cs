@@ -73,6 +73,36 @@ public sealed class PackageTests : IDisposable
         Assert.Contains(message, outcome.Error, StringComparison.Ordinal);
     }
 
+    // The copy of a new release does not replace the old files, because their names differ.
+    [Fact]
+    public async Task The_script_takes_the_highest_version_of_a_directory()
+    {
+        Directory.CreateDirectory(_directory["release"]);
+        await File.WriteAllTextAsync(_directory["release/coreutil-0.9.0-linux-x64.tar.gz"], "an earlier release");
+
+        var outcome = await InstallFromBothAsync("x86_64", "release", version: "0.10.0");
+
+        Assert.Equal((0, ""), (outcome.ExitCode, outcome.Error));
+        Assert.EndsWith("x86-64\n", await File.ReadAllTextAsync(_directory["host/usr/bin/coreutil"]), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Each_package_has_the_version_of_the_tree()
+    {
+        string version = (await File.ReadAllTextAsync(Path.Combine(Published.Root, "VERSION"))).Trim();
+
+        string shown = await Published.ShellAsync($"""
+            cd {await Published.Release}
+            tar -C {_directory.Path} -xzf coreutil-{version}-linux-x64.tar.gz usr/bin/coreutil
+            {_directory["usr/bin/coreutil"]} --version | sed -n 1p
+            dpkg-deb --field coreutil_{version}_amd64.deb Version
+            tar -xOf coreutil-{version}-image.tar manifest.json | jq -r '.[].RepoTags[]'
+            jq -r .metadata.component.version coreutil-{version}.cdx.json
+            """);
+
+        Assert.Equal($"coreutil {version}\n{version}\ncoreutil:{version}\n{version}\n", shown);
+    }
+
     [Fact]
     public async Task Another_checkout_at_another_time_gives_the_same_packages()
     {
@@ -181,15 +211,15 @@ public sealed class PackageTests : IDisposable
     }
 
     /// <summary>Runs install.sh beside an archive of each architecture. Its program has only the field e_machine, and a name.</summary>
-    private Task<Outcome> InstallFromBothAsync(string machine, string arguments)
+    private Task<Outcome> InstallFromBothAsync(string machine, string arguments, string version = "1")
     {
         string script = $$"""
             mkdir -p release usr/bin usr/lib/coreutil tools
             touch usr/lib/coreutil/stop-services
             archive() {
               printf '%18s%b%s\n' '' "$2" "$3" >usr/bin/coreutil
-              tar -czf "release/coreutil-1-$1.tar.gz" usr/bin/coreutil usr/lib/coreutil/stop-services
-              sha256sum "release/coreutil-1-$1.tar.gz" >"release/coreutil-1-$1.tar.gz.sha256"
+              tar -czf "release/coreutil-{{version}}-$1.tar.gz" usr/bin/coreutil usr/lib/coreutil/stop-services
+              sha256sum "release/coreutil-{{version}}-$1.tar.gz" >"release/coreutil-{{version}}-$1.tar.gz.sha256"
             }
             archive linux-x64 '\x3e' x86-64
             archive linux-arm64 '\xb7' arm64
