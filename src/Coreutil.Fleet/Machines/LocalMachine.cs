@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
+using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Net;
 using Coreutil.Fleet.Settings;
@@ -27,6 +28,7 @@ public static class LocalMachine
         Cpus = Environment.ProcessorCount,
         IsEngineDisabled = config.DisableEngine,
         Version = FleetVersion.Current,
+        CoreutilVersion = ProgramVersion.Current,
     };
 
     internal static string ReadHostName() => ForeignName.Clean(Dns.GetHostName());

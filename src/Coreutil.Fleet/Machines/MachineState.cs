@@ -25,6 +25,9 @@ public sealed record MachineState
 
     public string Version { get; init; } = "";
 
+    /// <summary>The version of coreutil that the machine's fleetd runs. Empty for upstream fleetd, and before 0.4.0.</summary>
+    public string CoreutilVersion { get; init; } = "";
+
     /// <summary>Distinguishes a restarted fleetd of this machine from another machine with the same ID.</summary>
     public string Instance { get; init; } = "";
 

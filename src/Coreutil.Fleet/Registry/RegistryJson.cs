@@ -22,6 +22,7 @@ internal static class RegistryJson
     private const string CpusMember = "x-cpus";
     private const string ExceptionsMember = "x-hashes";
     private const string RevisionMember = "x-revision";
+    private const string VersionMember = "x-version";
     private const string LeavingMember = "x-leaving";
     private const string StartMember = "x-start";
     private const string FailuresMember = "x-failures";
@@ -44,6 +45,11 @@ internal static class RegistryJson
         {
             json.WriteString(InstanceMember, machine.Instance);
             json.WriteNumber(RevisionMember, machine.Revision);
+        }
+
+        if (machine.CoreutilVersion.Length > 0)
+        {
+            json.WriteString(VersionMember, machine.CoreutilVersion);
         }
 
         if (machine.HostName.Length > 0)
@@ -77,6 +83,7 @@ internal static class RegistryJson
         IsEngineDisabled = root.TryGetProperty("Capabilities", out var capabilities) && capabilities.ValueKind == JsonValueKind.Object
             && capabilities.TryGetProperty("DISABLE_ENGINE", out var disabled) && disabled.ValueKind == JsonValueKind.True,
         Version = Text(root, "Version") ?? "",
+        CoreutilVersion = ForeignName.Clean(Text(root, VersionMember)),
         Instance = Text(root, InstanceMember) ?? "",
         Memory = root.TryGetProperty(MemoryMember, out var memory) ? memory.GetUInt64() : 0,
         Cpus = root.TryGetProperty(CpusMember, out var cpus) ? cpus.GetInt32() : 0,

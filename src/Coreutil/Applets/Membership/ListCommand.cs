@@ -5,6 +5,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Machines;
 
 namespace Coreutil.Applets.Membership;
 
@@ -12,21 +13,31 @@ namespace Coreutil.Applets.Membership;
 internal static class ListCommand
 {
     private const int IdLength = 8;
+    private const string FirstReportedVersion = "0.4.0";
 
     public static Command Create(AppletContext context, string applet, Func<ParseResult, ClusterPlace> findPlace)
     {
-        var command = new Command("list", "list the members, the workers and the removed machines");
-        command.SetAction(
-            (parsed, cancel) => ClusterCommand.TryAsync(context, applet, () => RunAsync(context, findPlace(parsed), cancel), cancel));
+        var versions = new Option<bool>("--versions") { Description = "show each machine's version of coreutil also in a pipe" };
+        var command = new Command("list", "list the members, the workers and the removed machines") { versions };
+        command.SetAction((parsed, cancel) => ClusterCommand.TryAsync(
+            context, applet, () => RunAsync(context, findPlace(parsed), parsed.GetValue(versions), cancel), cancel));
         return command;
     }
 
-    private static async Task RunAsync(AppletContext context, ClusterPlace place, CancellationToken cancel)
+    private static async Task RunAsync(AppletContext context, ClusterPlace place, bool wantsVersions, CancellationToken cancel)
     {
         using var store = new ClusterStore(place.Files, place.StoreSocket, context.Time);
         var facts = await ClusterFacts.ReadAsync(store, place.Applet, cancel);
         ListedMachine[] machines = [.. facts.Machines.OrderBy(RoleOf).ThenBy(machine => machine.Label, StringComparer.Ordinal)];
         string[][] rows = [["MACHINE", "ADDRESS", "NAME", "ROLE", "STATE", "KEY"], .. machines.Select(RowOf)];
+
+        // A pipe gets the column only on request, because scripts take KEY for the last one.
+        if (wantsVersions || context.OutTerminal is not null)
+        {
+            var versions = machines.Select(machine => VersionOf(facts.Registry.Machines.GetValueOrDefault(machine.Id)));
+            rows = [.. rows.Zip(versions.Prepend("VERSION"), string[] (row, version) => [.. row, version])];
+        }
+
         await context.Out.WriteAsync(context.OutTerminal?.Table(rows, hasHeading: true) ?? ColumnWriter.Format(rows));
         if (facts.Roster.MustClose)
         {
@@ -46,6 +57,14 @@ internal static class ListCommand
         StateOf(machine),
         machine.Host switch { null => "none", { IsRemoved: true } => "revoked", _ => "registered" },
     ];
+
+    /// <summary>Only a running fleetd tells the version, because an absent machine may have got another one since.</summary>
+    private static string VersionOf(MachineState? registered) => registered switch
+    {
+        null or { IsNative: false } => "-",
+        { CoreutilVersion: "" } => $"<{FirstReportedVersion}",
+        _ => registered.CoreutilVersion,
+    };
 
     private static string OrDash(string text) => text.Length > 0 ? text : "-";
 
