@@ -30,26 +30,32 @@ internal sealed class NotifySocket : IDisposable
     /// <summary>systemd has the same limit. The kernel cuts a longer message, and half a value may mean something else.</summary>
     private const int LongestMessage = 4096;
 
+    /// <summary>Twice the usual length of the socket's queue (net.unix.max_dgram_qlen). A flood cannot hold up a drain beyond it.</summary>
+    private const int MaxDrained = 1024;
+
     private static readonly KeyValuePair<string, string> _barrier = KeyValuePair.Create("BARRIER", "1");
 
     private readonly object _gate = new();
     private readonly Epoll _poll = new();
     private readonly StopSignal _stop;
     private readonly Socket _socket;
+    private readonly Action<Notification> _onMessage;
+    private readonly byte[] _buffer = new byte[LongestMessage + 1];
 
     /// <param name="name">The name of the socket. Each supervisor on this host has its own.</param>
     /// <param name="isAbstract">Binds in the abstract namespace, even if /run is writable.</param>
     /// <param name="kept">The socket of the previous supervisor, if the guard has kept it.</param>
     /// <param name="waitForRoom">Called before each message is taken, while no lock is held.</param>
-    /// <param name="onMessage">Called on the socket's thread. The receiver must release the sender.</param>
+    /// <param name="onMessage">Called for one message at a time, on any thread. The receiver must release the sender.</param>
     /// <exception cref="UnitdException">The address is in use.</exception>
     public NotifySocket(string name, bool isAbstract, Socket? kept, Action waitForRoom, Action<Notification> onMessage)
     {
+        _onMessage = onMessage;
         _stop = new(_poll);
         _socket = kept ?? Bind(name, isAbstract);
         Address = _socket.LocalEndPoint!.ToString()!;
         _poll.Watch(Descriptor, isOnce: false);
-        new Thread(() => Receive(waitForRoom, onMessage)) { IsBackground = true, Name = "notify" }.Start();
+        new Thread(() => Receive(waitForRoom)) { IsBackground = true, Name = "notify" }.Start();
     }
 
     /// <summary>The value of NOTIFY_SOCKET.</summary>
@@ -59,6 +65,21 @@ internal sealed class NotifySocket : IDisposable
 
     /// <summary>Takes no message from the socket until the result is disposed of. All earlier messages have been reported.</summary>
     public IDisposable Freeze() => new HeldLock(_gate);
+
+    /// <summary>Reports the messages that wait in the socket, on the caller's thread.</summary>
+    public void Drain()
+    {
+        lock (_gate)
+        {
+            for (int count = 0; count < MaxDrained; count++)
+            {
+                if (_socket.SafeHandle.IsClosed || !TryReportOne())
+                {
+                    return;
+                }
+            }
+        }
+    }
 
     /// <summary>Also ends the socket's thread.</summary>
     public void Dispose()
@@ -132,9 +153,8 @@ internal sealed class NotifySocket : IDisposable
         }
     }
 
-    private void Receive(Action waitForRoom, Action<Notification> onMessage)
+    private void Receive(Action waitForRoom)
     {
-        byte[] buffer = new byte[LongestMessage + 1];
         var ready = new Epoll.Report[1];
         for (; ; )
         {
@@ -153,22 +173,31 @@ internal sealed class NotifySocket : IDisposable
                     return;
                 }
 
-                nint count = LocalSockets.Receive((int)_socket.SafeHandle.DangerousGetHandle(), buffer, LibC.DoNotWait, out int[] descriptors, out int? sender);
-                var fields = count is > 0 and <= LongestMessage ? Parse(buffer.AsSpan(0, (int)count)) : [];
-                int? barrier = sender is not null && descriptors is [var only] && fields.Contains(_barrier) ? only : null;
-
-                // unitd does not store other descriptors (FDSTORE=1). Each one that stayed open would be missing for the services.
-                foreach (int unwanted in descriptors.Where(descriptor => descriptor != barrier))
-                {
-                    LibC.Close(unwanted);
-                }
-
-                if (sender is { } process && fields.Count > 0)
-                {
-                    onMessage(new(process, fields, barrier));
-                }
+                TryReportOne();
             }
         }
+    }
+
+    /// <summary>Returns false if no message waits. The caller holds the lock.</summary>
+    private bool TryReportOne()
+    {
+        int socket = (int)_socket.SafeHandle.DangerousGetHandle();
+        nint count = LocalSockets.Receive(socket, _buffer, LibC.DoNotWait, out int[] descriptors, out int? sender);
+        var fields = count is > 0 and <= LongestMessage ? Parse(_buffer.AsSpan(0, (int)count)) : [];
+        int? barrier = sender is not null && descriptors is [var only] && fields.Contains(_barrier) ? only : null;
+
+        // unitd does not store other descriptors (FDSTORE=1). Each one that stayed open would be missing for the services.
+        foreach (int unwanted in descriptors.Where(descriptor => descriptor != barrier))
+        {
+            LibC.Close(unwanted);
+        }
+
+        if (sender is { } process && fields.Count > 0)
+        {
+            _onMessage(new(process, fields, barrier));
+        }
+
+        return count >= 0;
     }
 
     private static List<KeyValuePair<string, string>> Parse(ReadOnlySpan<byte> message) =>

@@ -313,7 +313,14 @@ public sealed partial class UnitSupervisor : IDisposable
         }
     }
 
-    private void OnProcessExited(int pid, ProcessExit exit, string? membership) => Post(() =>
+    private void OnProcessExited(int pid, ProcessExit exit, string? membership)
+    {
+        // The last messages of the process come first. A service that ends right after READY=1 would otherwise count as never ready.
+        _notify.Drain();
+        Post(() => HandleExit(pid, exit, membership));
+    }
+
+    private void HandleExit(int pid, ProcessExit exit, string? membership)
     {
         if (_host.Owners.Take(pid) is var (unit, role))
         {
@@ -326,7 +333,7 @@ public sealed partial class UnitSupervisor : IDisposable
             service.CheckGroup();
             _toCollect.Add(service);
         }
-    });
+    }
 
     private void OnNotified(Notification message)
     {

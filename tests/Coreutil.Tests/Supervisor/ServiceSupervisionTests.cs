@@ -248,6 +248,27 @@ public sealed class ServiceSupervisionTests : IAsyncLifetime
         await _host.UntilAsync("a.service", "active/running");
     }
 
+    [Fact]
+    public async Task A_message_that_was_sent_before_the_end_of_the_main_process_is_handled_first()
+    {
+        _host.Write("a.service", "[Service]\nType=notify\nNotifyAccess=all\nKillMode=none\nExecStart=/a\n");
+        await _host.DoAsync("start", "a.service");
+        _host.Children.Fork("/a", "/sender", Environment.ProcessId);
+
+        var crowd = await _host.AskAsync(supervisor =>
+        {
+            // While so many steps wait, the socket's thread takes at most one message.
+            Task[] steps = [.. Enumerable.Range(0, 1000).Select(number => supervisor.AskAsync(_ => number))];
+            _host.Notify("/a", "STATUS=starting");
+            _host.Notify("/a", "READY=1");
+            _host.Children.Exit("/a");
+            return steps;
+        });
+        await Task.WhenAll(crowd);
+
+        Assert.Equal("inactive/dead", await _host.StatesAsync("a.service"));
+    }
+
     // systemd.service(5), Type=idle: the process waits at a socket until the supervisor closes the other end.
     [Fact]
     public async Task An_idle_service_waits_until_the_last_job_is_complete()
