@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Units;
 
 namespace Coreutil.Fleet.Scheduling;
 
@@ -230,10 +231,9 @@ public static class Schedule
             return null;
         }
 
-        string[] holders = [.. state.HoldersOf(job.Name)];
-        if (holders.Length > 0)
+        if (state.HoldersOf(job.Name).Any())
         {
-            return holders is [var only] && CanReturn(job, only, state, board) ? new(job.Name, only, "it is still there") : null;
+            return FindHolderToKeep(job, state, board) is { } holder ? new(job.Name, holder, "it is still there") : null;
         }
 
         if (state.IsSettling)
@@ -265,6 +265,21 @@ public static class Schedule
             .Where(other => Placement.IsCircular(job, other))
             .MinBy(other => other.Name, StringComparer.Ordinal);
 
+    /// <summary>Returns the machine that still has the unit and may keep it, or null.</summary>
+    private static string? FindHolderToKeep(Job job, ClusterState state, Board board)
+    {
+        string[] holders = [.. state.HoldersOf(job.Name)];
+        if (!state.IsSettling)
+        {
+            return holders is [var only] && CanReturn(job, only, state, board) ? only : null;
+        }
+
+        // A copy that is stopping may have a successor on a machine that has not registered yet. Of two running copies one stays.
+        return Array.Find(holders, id => MayStay(state.States[job.Name][id].State.Activity) && CanReturn(job, id, state, board));
+
+        bool MayStay(Activity activity) => holders.Length == 1 ? activity != Activity.Deactivating : activity == Activity.Active;
+    }
+
     private static bool CanReturn(Job job, string machineId, ClusterState state, Board board) =>
         state.Move?.Takes(job.Name, machineId) != true
         && board.Machines.TryGetValue(machineId, out var machine) && machine.LeavesWith?.Contains(job.Name) != false
@@ -274,7 +289,7 @@ public static class Schedule
     private static string? WhyHeld(Job job, ClusterState state, Board board) => state.HoldersOf(job.Name).ToArray() switch
     {
         [] => state.IsSettling ? "the registry lost its data, and a machine that runs the unit may not have registered yet" : null,
-        [var only] when CanReturn(job, only, state, board) => null,
+        _ when FindHolderToKeep(job, state, board) is not null => null,
         var holders when Array.Find(holders, id => !state.Machines.ContainsKey(id)) is { } away => $"Machine({away}) does not answer, and the unit may still run there",
         var holders => $"still stopping on Machine({holders[0]})",
     };

@@ -118,6 +118,27 @@ public sealed class ScheduleTests
         Assert.Equal(["+old.service@m2"], Decide(cluster.With(Schedule.Decide(cluster))));
     }
 
+    // fleetd(8), "etcd lost its data".
+    [Theory]
+    [InlineData("m1", "active", "+a.service@m1")]
+    [InlineData("m1", "deactivating", "?a.service")]
+    [InlineData("m1 m2", "deactivating", "+a.service@m2")]
+    [InlineData("m1 m2", "inactive", "+a.service@m2")]
+    [InlineData("m1 m2", "active", "+a.service@m1")]
+    public void A_registry_that_lost_its_data_keeps_a_running_copy(string holders, string stateOnFirst, string decision)
+    {
+        var states = StatesOf("a.service", holders.Split(' '));
+        var copies = states["a.service"];
+        foreach (var (id, copy) in states["a.service"])
+        {
+            copies = copies.SetItem(id, copy with { State = new("loaded", id == "m1" ? stateOnFirst : "active", "any") });
+        }
+
+        var cluster = ClusterOf([Machine("m1"), Machine("m2")], Job("a.service"));
+
+        Assert.Equal([decision], Decide(cluster with { IsSettling = true, States = states.SetItem("a.service", copies) }));
+    }
+
     // The old machine removes its state after the unit has stopped. This change causes the next pass of the engine.
     [Theory]
     [InlineData("m1", "", "+a.service@m1", null)] // the unit is wanted again and returns
