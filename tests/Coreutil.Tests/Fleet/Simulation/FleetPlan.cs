@@ -11,9 +11,17 @@ internal sealed record FleetPlan(int Seed, int Machines, int Units, bool HasFenc
     /// <summary>The user also deploys, drains and rebalances.</summary>
     public bool HasOperations { get; init; }
 
+    /// <summary>The load of a unit takes up to 90 seconds, so an agent's orders grow old while it carries them out.</summary>
+    public bool HasSlowLoads { get; init; }
+
     public static FleetPlan Of(int seed, Mistake mistake = Mistake.None)
     {
         var random = new SeededRandom((ulong)seed);
-        return new(seed, random.Next(2, 6), random.Next(2, 7), random.Chance(50), random.Chance(70), TimeSpan.FromMinutes(random.Next(5, 30)), mistake) { LosesStore = random.Chance(25) };
+        var (machines, units) = (random.Next(2, 6), random.Next(2, 7));
+        return new(seed, machines, units, random.Chance(50), random.Chance(70), TimeSpan.FromMinutes(random.Next(5, 30)), mistake)
+        {
+            LosesStore = random.Chance(25),
+            HasSlowLoads = seed % 3 == 1,
+        };
     }
 }

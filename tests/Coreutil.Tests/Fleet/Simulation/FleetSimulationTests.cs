@@ -70,16 +70,16 @@ public sealed class FleetSimulationTests(ITestOutputHelper output)
 
     /// <param name="first">A seed that reveals the mistake at once. After a change of the fleet, a later one may be needed.</param>
     [Theory]
-    [InlineData(nameof(Mistake.LetGoBeforeStopped), 1)]
-    [InlineData(nameof(Mistake.ForgetTheHold), 4)]
-    [InlineData(nameof(Mistake.LoseAStart), 3)]
+    [InlineData(nameof(Mistake.LetGoBeforeStopped), 2)]
+    [InlineData(nameof(Mistake.ForgetTheHold), 15)]
+    [InlineData(nameof(Mistake.LoseAStart), 6)]
     public void A_planted_mistake_is_detected(string name, int first) => AssertDetects(Enum.Parse<Mistake>(name), first);
 
     [Theory]
-    [InlineData(nameof(Mistake.StartWithoutState), 593)]
+    [InlineData(nameof(Mistake.StartWithoutState), 777)]
     [InlineData(nameof(Mistake.TrustOldOrders), 64)]
-    [InlineData(nameof(Mistake.SweepStatesOfLivingMachines), 16)]
-    [InlineData(nameof(Mistake.FenceTooLate), 50)]
+    [InlineData(nameof(Mistake.SweepStatesOfLivingMachines), 17)]
+    [InlineData(nameof(Mistake.FenceTooLate), 71)]
     public void A_rare_mistake_is_detected(string name, int first)
     {
         SkipUnlessRareMistakesAreWanted();
@@ -90,13 +90,14 @@ public sealed class FleetSimulationTests(ITestOutputHelper output)
     internal static void SkipUnlessRareMistakesAreWanted() =>
         Assert.SkipWhen(TestSetting.Of("COREUTIL_FLEETS_RARE", 0) == 0, "./build.sh simulate --target mistakes runs this test");
 
+    /// <summary>The seed that reveals the mistake must pass without it.</summary>
     private void AssertDetects(Mistake mistake, int first)
     {
         for (int seed = first; seed < first + SeedsAtMost; seed++)
         {
-            // The slow loads of TrustOldOrders can cause a disturbance by themselves, so that one proves nothing.
-            if (FleetWorld.Run(FleetPlan.Of(seed, mistake)) is { Invariant: not "disturbed" } caught)
+            if (FleetWorld.Run(FleetPlan.Of(seed, mistake)) is { } caught)
             {
+                Assert.Null(FleetWorld.Run(FleetPlan.Of(seed))?.Message);
                 output.WriteLine($"{mistake} is caught by seed {seed}: {caught.Message}");
                 return;
             }

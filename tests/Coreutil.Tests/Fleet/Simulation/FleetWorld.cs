@@ -44,6 +44,7 @@ internal sealed class FleetWorld
 
     // Starts that were on their way when the user asked for the stop. The copy that such a start brings is unwanted too.
     private readonly Dictionary<(string Machine, string Unit), (string Text, TimeSpan Deadline)> _lateStarts = [];
+    private readonly ForgottenCopies _forgotten = new();
     private SimulationFailure? _failure;
     private TimeSpan _lastStep;
     private TimeSpan _storeSince;
@@ -357,6 +358,10 @@ internal sealed class FleetWorld
             foreach (var machine in _machines)
             {
                 SetRole(machine, "web");
+                foreach (var unit in machine.Host.Units.Where(unit => unit.Phase == UnitPhase.Running))
+                {
+                    _forgotten.Add(machine.Id, unit.Name);
+                }
             }
 
             foreach (var (unit, (text, target)) in _wanted.ToArray())
@@ -426,13 +431,19 @@ internal sealed class FleetWorld
         bool isPurge = !machine.HasFleetd;
         bool isWanted = _wanted.TryGetValue(unit, out var wanted) && wanted.Target == TargetState.Launched;
         bool isExcused = _excused.Contains((machine.Id, unit)) || _unwanted.Contains((machine.Id, unit));
-
-        // A registry that has lost its data cannot know which of two copies had been given up, so it may keep either.
-        bool isSecondCopy = _plan.LosesStore && _machines.Any(other => other != machine && other.Host.IsRunning(unit));
-        if (isWanted && _plan is { HasFence: false, HasOperations: false } && !isPurge && !isExcused && !isSecondCopy)
+        bool isSecondCopy = _forgotten.ExcuseStop(machine.Id, unit);
+        if (!isWanted || _plan.HasFence || _plan.HasOperations || isPurge || isExcused)
         {
-            Fail("disturbed", $"{machine.Id} stops {unit}, which the user wants");
+            return;
         }
+
+        if (isSecondCopy)
+        {
+            Note($"the new registry keeps the other copy of {unit}");
+            return;
+        }
+
+        Fail("disturbed", $"{machine.Id} stops {unit}, which the user wants");
     }
 
     private void Check()
@@ -466,6 +477,7 @@ internal sealed class FleetWorld
 
             _excused.RemoveWhere(copy => copy.Machine == machine.Id && !machine.Host.IsRunning(copy.Unit));
             _unwanted.RemoveWhere(copy => copy.Machine == machine.Id && !machine.Host.IsRunning(copy.Unit));
+            _forgotten.RemoveEnded(machine.Id, machine.Host.IsRunning);
             if (machine.Failure is { } failure)
             {
                 Fail("fault", $"a part of {machine.Id}'s fleetd failed: {failure}");

@@ -41,6 +41,9 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
     /// <summary>Called after each change of a unit.</summary>
     public Action? OnChange { get; set; }
 
+    /// <inheritdoc cref="FleetPlan.HasSlowLoads"/>
+    public bool HasSlowLoads { get; init; }
+
     public bool IsHostStopping { get; set; }
 
     /// <summary>The description of a call that no unit manager should receive.</summary>
@@ -106,9 +109,8 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
     public async Task LoadAsync(string name, string normalisedText, CancellationToken cancel)
     {
         await WorkAsync(cancel);
-        if (mistake == Mistake.TrustOldOrders)
+        if (HasSlowLoads)
         {
-            // Orders are rarely old enough to do harm. A slow load lets them age, and is no mistake itself.
             await Task.Delay(TimeSpan.FromSeconds(random.Next(90)), time, cancel);
         }
 

@@ -38,7 +38,10 @@ internal sealed class SimulatedMachine
             LeaveRunning = plan.LeavesRunning,
         };
         Directory.CreateDirectory(_config.StateDirectory);
-        Host = new(time, random, isPatient: random.Chance(50), plan.Mistake, () => Link!.IsCut, unit => onStop(this, unit));
+        Host = new(time, random, isPatient: random.Chance(50), plan.Mistake, () => Link!.IsCut, unit => onStop(this, unit))
+        {
+            HasSlowLoads = plan.HasSlowLoads,
+        };
         Link = new(store, new(_config.EtcdKeyPrefix), Id, time, random, plan.Mistake);
         Downloads = new(time);
     }
