@@ -51,6 +51,9 @@ public sealed class CommandRun : IAsyncLifetime
         {
             string results = host.Inside($"/t/{manager}/results");
             Assert.True(File.Exists($"{results}/ended"), $"the commands for {manager} did not come to an end");
+            var printed = Directory.EnumerateFiles(results, "*.out").SelectMany(File.ReadLines);
+            string? timeout = printed.FirstOrDefault(line => line.StartsWith("TIMED OUT", StringComparison.Ordinal));
+            Assert.True(timeout is null, $"{manager} did not reach a state that Commands/commands waits for: {timeout}");
             foreach (int number in Commands.Select(command => command.Number))
             {
                 _outcomes[(manager, number)] = new(
