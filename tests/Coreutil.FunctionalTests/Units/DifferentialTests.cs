@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Coreutil.FunctionalTests.Units;
 
 /// <summary>
@@ -17,25 +15,11 @@ public sealed class DifferentialTests(DifferentialRun run) : IClassFixture<Diffe
         NspawnHost.SkipUnlessPossible();
         var scenario = DifferentialRun.Scenarios.Single(scenario => scenario.Name == name);
         Assert.SkipUnless(scenario.IsPossible, $"this machine has no {scenario.Needed}");
-        var (systemd, unitd) = run.Of(scenario);
+        var comparison = run.Of(scenario);
 
-        Assert.False(systemd.IsTimedOut, systemd.ToString());
-        if (scenario.Difference is { } reason)
-        {
-            Assert.False(unitd.IsTimedOut, unitd.ToString());
-            Assert.True(systemd != unitd, $"no longer different ({reason}): take the line out\n{systemd}");
-            Assert.NotEmpty(scenario.Ours);
-            Assert.All(scenario.Ours, line => Assert.Contains($"\n{line}\n", unitd.ToString(), StringComparison.Ordinal));
-            return;
-        }
+        string? error = comparison.FindError();
 
-        Assert.True(systemd == unitd, $"---- systemd\n{systemd}---- unitd\n{unitd}");
-        if (run.RunsOf(name) is > 1 and var runs)
-        {
-            string first = $"---- systemd\n{run.FirstOf("systemd", name)}---- unitd\n{run.FirstOf("unitd", name)}";
-            string warning = string.Create(CultureInfo.InvariantCulture, $"the same only after {runs} runs; the first:\n{first}");
-            TestContext.Current.AddWarning(warning);
-        }
+        Assert.True(error is null, $"{error}\n{comparison}");
     }
 
     [Fact]

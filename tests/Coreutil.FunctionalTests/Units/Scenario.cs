@@ -19,8 +19,15 @@ internal sealed record Scenario(string Name, string? Difference, bool IsUnordere
 
     public bool IsPossible => Needed is null || Path.Exists(Needed);
 
+    /// <summary>The units that have a state. Templates and drop-ins have none.</summary>
+    public IEnumerable<string> ObservedUnits =>
+        Units.Select(unit => unit.Name).Where(unit => !unit.Contains("@.", StringComparison.Ordinal) && !unit.Contains('/'));
+
     private static readonly string[] _unitVerbs =
-        ["start", "stop", "restart", "try-restart", "reload", "reset-failed", "kill", "until", "show", "enable", "disable", "background"];
+    [
+        "start", "stop", "restart", "try-restart", "reload", "reset-failed", "kill", "until", "show", "enable", "disable",
+        "background", "open-when",
+    ];
 
     public static ImmutableArray<Scenario> ReadAll(string directory) =>
         [.. Directory.EnumerateFiles(directory, "*.scenarios").Order(StringComparer.Ordinal).SelectMany(file => Parse(File.ReadAllLines(file)))];
