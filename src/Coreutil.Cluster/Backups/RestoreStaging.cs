@@ -79,7 +79,9 @@ internal sealed class RestoreStaging(ThisMachine machine, RestoreSource source, 
         {
             var socket = new Uri($"unix://{sockets.FullName}/etcd.sock");
             await using var server = await EtcdServer.StartAsync(ConfigOf(socket), NullLogger.Instance, time, cancel);
-            using var store = new ClusterStore(_staged, socket, time);
+
+            // No other member could answer instead, so a short timeout would only fail the restore on a busy machine.
+            using var store = new ClusterStore(_staged, socket, time, timeout: TimeSpan.FromMinutes(1));
             return await new Takeover(machine, source, _staged, store, time).RunAsync(cancel);
         }
         finally

@@ -18,12 +18,13 @@ public sealed class ClusterStore : IDisposable
     private readonly TimeProvider _time;
 
     /// <exception cref="JoinException">This release has not prepared the machine.</exception>
-    public ClusterStore(ClusterDirectory cluster, Uri rootSocket, TimeProvider time)
+    public ClusterStore(ClusterDirectory cluster, Uri rootSocket, TimeProvider time, TimeSpan? timeout = null)
     {
         var file = cluster.Roster ?? throw new JoinException("this machine has not registered its key yet: run 'coreutil setup' first");
         var external = cluster.Etcd;
         (_cluster, _time, Own, Paths) = (cluster, time, file.Own, new(file.Prefix));
-        _options = external?.OptionsIn(cluster.EtcdDirectory) ?? new() { Endpoints = [rootSocket] };
+        var options = external?.OptionsIn(cluster.EtcdDirectory) ?? new() { Endpoints = [rootSocket] };
+        _options = options with { EndpointTimeout = timeout ?? options.EndpointTimeout };
         _api = external is null ? ApiVersion.Auto : ApiVersion.V3;
         Http = new(_options);
         Keys = new RegistryHome(Http, Paths, _api, time).Keys(isMember: false);
