@@ -139,7 +139,7 @@ build() {
 install_tree() {
   local dest=${1:-}
   [ -n "$dest" ] || fail "install needs a directory to install below; / is this machine"
-  publish_if_stale
+  publish_for_release
   packaging/tree.sh "$out/coreutil" "$dest"
 }
 

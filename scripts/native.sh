@@ -93,7 +93,7 @@ publish() {
     mkdir -p "$directory/bin"
     ln -sfn ../coreutil "$directory/bin/coreutil"
     "$binary" --install "$directory/bin" --force
-    summary=$("$binary" --version)
+    summary=$("$binary" --version | sed -n 1p)
   fi
   say "${binary#"$PWD"/}: $(stat -c %s "$binary") bytes, $summary"
 }
@@ -110,10 +110,18 @@ publish_if_stale() {
   if is_stale "$@"; then publish "$@"; fi
 }
 
+# publish_for_release [--arch NAME]: a binary that gets shipped must also name the current commit. Tests keep the binary that they run.
+publish_for_release() {
+  publish_if_stale "$@"
+  if [ -z "${COREUTIL_KEEP_BINARY:-}" ] && ! grep -qaF "$(packaging/commit.sh)" "$binary"; then
+    publish "$@"
+  fi
+}
+
 # package [--arch NAME]: replaces the files of this architecture in out/release. Only those of arm64 have it in all their names.
 package() {
   need dpkg=dpkg-deb tar=tar jq=jq pkgconf=pkg-config
-  publish_if_stale "$@"
+  publish_for_release "$@"
   if [ -n "$sysroot" ]; then
     need_emulator
     make_sysroot || exit 1

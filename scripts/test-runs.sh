@@ -68,7 +68,7 @@ run_tests() {
   directory=$(mktemp -d)
   touch "$directory/results.xml" "$directory/fixtures"
   # Below nohup the program would ignore SIGHUP, which a test needs.
-  "${launcher[@]}" env --default-signal=HUP COREUTIL_FIXTURE_TIMES="$directory/fixtures" \
+  "${launcher[@]}" env --default-signal=HUP COREUTIL_KEEP_BINARY=1 COREUTIL_FIXTURE_TIMES="$directory/fixtures" \
     "$(test_program "$name")" "$@" -result-xml "$directory/results.xml" 2>&1 | tee "$directory/log" || code=$?
   skip_reasons+=$(read_skip_reasons "$directory/results.xml")$'\n'
   line=$(grep -aE 'Total: [0-9]+' "$directory/log" | tail -n 1) || true
