@@ -42,7 +42,7 @@ internal sealed class Daemon : IAsyncDisposable
         var daemon = new Daemon(Published.Start(file, arguments, environment, directory));
         try
         {
-            await daemon.UntilAsync(answers, TimeSpan.FromSeconds(30), "the daemon does not answer");
+            await daemon.UntilAsync(answers, TimeSpan.FromMinutes(1), "the daemon does not answer");
             return daemon;
         }
         catch

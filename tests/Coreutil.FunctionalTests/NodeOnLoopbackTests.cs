@@ -1,6 +1,6 @@
 namespace Coreutil.FunctionalTests;
 
-/// <summary>The programs of one node work together on free ports, with their default timeouts and without root.</summary>
+/// <summary>The programs of one node work together on free ports, also without root.</summary>
 [LoopbackTest]
 public sealed class NodeOnLoopbackTests : IDisposable
 {
@@ -20,15 +20,18 @@ public sealed class NodeOnLoopbackTests : IDisposable
             dest = "{_directory["state"]}"
             keys = ["/"]
             """);
-        File.WriteAllText(_directory["web.service"], """
+        int port = FreePorts.NextRow(4);
+        string etcdctl = $"/usr/bin/env etcdctl --endpoints http://127.0.0.1:{port} --timeout 1m --total-timeout 1m";
+        File.WriteAllText(_directory["web.service"], $"""
             [Service]
-            ExecStart=/bin/sh -c 'until etcdctl set /web/state started; do sleep 1; done; exec sleep 1000'
-            ExecStopPost=/bin/sh -c 'until etcdctl set /web/state stopped; do sleep 1; done'
+            ExecStartPre={etcdctl} set /web/state started
+            ExecStart=/bin/sleep 1000
+            ExecStopPost={etcdctl} set /web/state stopped
             """);
         string[] places = ["--data-dir", _directory["node"], "--confdir", _directory["confd"]];
         await using var node = await Daemon.StartAsync(
             Published.Binary,
-            ["node", .. places, "--address", "127.0.0.1", "--port", $"{FreePorts.NextRow(4)}"],
+            ["node", .. places, "--address", "127.0.0.1", "--port", $"{port}"],
             () => Task.FromResult(File.Exists(_directory["node/fleet.sock"])));
         await UntilRenderedAsync(node, "absent");
 

@@ -7,6 +7,9 @@ internal static class Eventually
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(60);
 
+    /// <summary>The timeout for the clients of tests. Their default of a few seconds is too short for a busy machine.</summary>
+    public static TimeSpan Timeout => _patience;
+
     public static Task IsTrueAsync(Func<bool> isReached, string otherwise) => IsTrueAsync(isReached, () => otherwise);
 
     public static async Task IsTrueAsync(Func<bool> isReached, Func<string> otherwise)

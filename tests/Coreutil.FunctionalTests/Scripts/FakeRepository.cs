@@ -90,7 +90,7 @@ internal sealed class FakeRepository : IDisposable
         };
 
         // A child of another test may still hold a file that this process wrote. Linux refuses to execute such a file, but not its copy.
-        const string script = "cp -RT written tree && exec \"$@\"";
+        const string script = "cp -pRT written tree && exec \"$@\"";
         return Published.RunAsync("/bin/sh", ["-c", script, "sh", .. command], TimeSpan.FromMinutes(5), environment, _directory.Path);
     }
 }

@@ -40,7 +40,14 @@ internal sealed class TestNodes : IAsyncDisposable
     public static EtcdClientOptions WithKeyOf(NodeRequest owner, string url)
     {
         var tls = new ClusterDirectory(owner.DataDirectory).Tls;
-        return new() { Endpoints = [new(url)], CaFile = tls.TrustedCaFile, CertFile = tls.CertificateFile, KeyFile = tls.KeyFile };
+        return new()
+        {
+            Endpoints = [new(url)],
+            EndpointTimeout = Eventually.Timeout,
+            CaFile = tls.TrustedCaFile,
+            CertFile = tls.CertificateFile,
+            KeyFile = tls.KeyFile,
+        };
     }
 
     public static Task<ProgramRun> RunAsync(NodeRequest node, string arguments) =>

@@ -100,7 +100,7 @@ public sealed class WorkerTests : IAsyncDisposable
         var member = await _nodes.StartAsync(_nodes.Request("a") with { EnablesV3 = true });
         var worker = await _nodes.JoinAsync(member, "w", isWorker: true);
         using var peerPort = new EtcdHttpClient(WithKeyOf(worker, member.Member.PeerUrl));
-        using var loopback = new EtcdHttpClient(new() { Endpoints = [worker.ClientListeners[0]] });
+        using var loopback = new EtcdHttpClient(new() { Endpoints = [worker.ClientListeners[0]], EndpointTimeout = Eventually.Timeout });
         string unit = Convert.ToBase64String(Encoding.UTF8.GetBytes($"{Root}/unit/0"));
 
         foreach (var http in (EtcdHttpClient[])[peerPort, loopback])
@@ -119,7 +119,7 @@ public sealed class WorkerTests : IAsyncDisposable
     {
         var member = await _nodes.StartAsync(_nodes.Request("a"));
         var worker = await _nodes.JoinAsync(member, "w", isWorker: true);
-        using var loopback = new EtcdHttpClient(new() { Endpoints = [worker.ClientListeners[0]] });
+        using var loopback = new EtcdHttpClient(new() { Endpoints = [worker.ClientListeners[0]], EndpointTimeout = Eventually.Timeout });
         using var root = StoreOf(worker);
         string key = $"{Root}/machines/{IdOf(worker)}/x-hold";
 

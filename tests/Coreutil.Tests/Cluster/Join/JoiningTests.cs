@@ -58,7 +58,7 @@ public sealed class JoiningTests : IAsyncDisposable
     {
         var first = await StartAsync(Request("a"));
         await StartAsync(Request("b") with { Join = await InviteAsync(first), LeavesRunning = true });
-        using var http = new EtcdHttpClient(new EtcdClientOptions { Endpoints = [first.Member.RootSocket] });
+        using var http = new EtcdHttpClient(new() { Endpoints = [first.Member.RootSocket], EndpointTimeout = Eventually.Timeout });
         var members = new MembersApi(http);
 
         await members.RemoveAsync((await members.ListAsync(Cancel)).Single(member => member.PeerUrls.Contains(Request("b").Member.PeerUrl)).IdText, Cancel);

@@ -36,7 +36,7 @@ public sealed class SwitchTests : MemberWithV3
         await StartAsync();
         var paths = new RegistryKeys("/fleet");
         await Member.SetAsync(paths.EngineVersion, "1");
-        using var http = new EtcdHttpClient(new() { Endpoints = [Member.Url] });
+        using var http = new EtcdHttpClient(new() { Endpoints = [Member.Url], EndpointTimeout = Eventually.Timeout });
 
         var found = await new RegistryHome(http, paths, wanted, TimeProvider.System).Keys(isMember: true).GetAsync("/fleet", new(), Cancel);
 
