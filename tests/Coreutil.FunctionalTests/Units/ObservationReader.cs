@@ -22,7 +22,8 @@ internal static class ObservationReader
     }
 
     private static Observation Observe(
-        NspawnHost host, string manager, Scenario scenario, Dictionary<string, List<string>> states, Func<string, IEnumerable<string>> journalOf)
+        NspawnHost host, string manager, Scenario scenario,
+        Dictionary<string, List<string>> states, Func<string, IEnumerable<string>> journalOf)
     {
         string directory = host.Inside($"/t/{manager}/{scenario.Name}");
         string result = File.ReadAllText($"{directory}/result");

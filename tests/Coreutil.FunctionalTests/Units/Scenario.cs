@@ -19,6 +19,9 @@ internal sealed record Scenario(string Name, string? Difference, bool IsUnordere
 
     public bool IsPossible => Needed is null || Path.Exists(Needed);
 
+    /// <summary>True if a step makes the manager read all unit files again.</summary>
+    public bool ReloadsManager => Steps.Any(step => step.Split(' ')[0] is "enable" or "disable" or "daemon-reload");
+
     /// <summary>The units that have a state. Templates and drop-ins have none.</summary>
     public IEnumerable<string> ObservedUnits =>
         Units.Select(unit => unit.Name).Where(unit => !unit.Contains("@.", StringComparison.Ordinal) && !unit.Contains('/'));

@@ -22,12 +22,20 @@ internal static class ScenarioHost
         await host.ShellAsync("hostname scenarios && mkdir /t && mount -t tmpfs tmpfs /t && cp -a /prepared/. /t");
         await (manager == "unitd" ? StartUnitdAsync(host) : MonitorSystemdAsync(host));
         await WaitForMonitorAsync(host, manager, "firstbell");
-        string names = string.Join(' ', scenarios.Select(scenario => scenario.Name));
-        await host.RunAsync(
-            $"echo {names} | xargs -P {parallel} -n 1 timeout {ScenarioTimeoutSeconds} /t/bin/drive {manager}", TimeSpan.FromMinutes(20));
+
+        // A reload of the manager resets start limits and results of all units, so no other scenario may run beside it.
+        await DriveAsync(host, manager, scenarios.Where(scenario => scenario.ReloadsManager), parallel: 1);
+        await DriveAsync(host, manager, scenarios.Where(scenario => !scenario.ReloadsManager), parallel);
         await (manager == "unitd" ? CollectFromUnitdAsync(host) : CollectFromSystemdAsync(host));
         await WaitForMonitorAsync(host, manager, "lastbell");
         return ObservationReader.Read(host, manager, scenarios);
+    }
+
+    private static async Task DriveAsync(NspawnHost host, string manager, IEnumerable<Scenario> scenarios, int parallel)
+    {
+        string names = string.Join(' ', scenarios.Select(scenario => scenario.Name));
+        await host.RunAsync(
+            $"echo {names} | xargs -rP {parallel} -n 1 timeout {ScenarioTimeoutSeconds} /t/bin/drive {manager}", TimeSpan.FromMinutes(20));
     }
 
     private static async Task StartUnitdAsync(NspawnHost host)
