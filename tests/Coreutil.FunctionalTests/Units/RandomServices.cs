@@ -43,7 +43,7 @@ internal static class RandomServices
     /// <summary>A service whose stages have commands that may fail.</summary>
     public static (ImmutableArray<(string Name, string Text)> Units, ImmutableArray<string> Steps) CreateStages(Random random)
     {
-        var unit = new StringBuilder($"{Limits}TimeoutStopSec=5\n");
+        var unit = new StringBuilder($"{Limits}TimeoutStartSec=5\nTimeoutStopSec=5\n");
         unit.Append(random.Maybe(2, $"Type={random.Pick("simple", "exec", "oneshot")}"));
         unit.Append(random.Maybe(3, $"Restart={random.Pick("no", "on-failure", "on-abnormal", "on-abort")}"));
         unit.Append(random.Maybe(3, "RemainAfterExit=yes"));
@@ -56,7 +56,14 @@ internal static class RandomServices
             unit.Append(random.Maybe(stage == "ExecCondition" ? 6 : 3, Command(random, stage)));
         }
 
-        unit.Append(CultureInfo.InvariantCulture, $"ExecStart={random.Pick(_mains)}\n");
+        string main = random.Pick(_mains);
+        if (main.Contains("say=up", StringComparison.Ordinal))
+        {
+            // A command that fails at once would otherwise end the main process before or after its first line, by chance.
+            unit.Replace("ExecStartPost=", "ExecStartPost=/t/bin/serve post after=main:up exit=0\nExecStartPost=");
+        }
+
+        unit.Append(CultureInfo.InvariantCulture, $"ExecStart={main}\n");
         return ([("a.service", unit.ToString())], ["start a", "sleep 2", "settle", "stop a"]);
     }
 
