@@ -163,7 +163,8 @@ download_for_host() {
   fi
 }
 
-# unpack NAME RECIPE DOWNLOAD ARGUMENT …: unpacks in $cache/NAME what `DOWNLOAD DIRECTORY ARGUMENT …` brings. No script of a package runs.
+# unpack NAME RECIPE DOWNLOAD ARGUMENT …: unpacks in $cache/NAME what `DOWNLOAD DIRECTORY ARGUMENT …` brings.
+# No script of a package runs.
 unpack() {
   local directory=$cache/$1 recipe=$2 downloads
   if is_cached "$directory" "$recipe"; then

@@ -91,7 +91,7 @@ public abstract class StaticStabilityTests(StoreKind store) : IDisposable
         string before = (await cluster[0].FleetctlAsync("list-unit-files", "--no-legend", "--full", "--fields=unit,target")).Output.Replace("/127.0.0.1", "", StringComparison.Ordinal);
 
         // One command stops both. On a busy host two commands can be so far apart that the second machine outlives the first.
-        Assert.Equal(0, (await Published.SignalAsync("STOP", $"{cluster[1].Process.ProcessId}", $"{cluster[2].Process.ProcessId}")).ExitCode);
+        (await Published.SignalAsync("STOP", $"{cluster[1].Process.ProcessId}", $"{cluster[2].Process.ProcessId}")).Of("kill");
         await cluster[1].EndAsync("KILL");
         await cluster[2].EndAsync("KILL");
         await cluster[0].Process.UntilAsync(
