@@ -141,8 +141,7 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
     {
         await using var stream = await ConnectAsync(cancel);
         using var reader = new StreamReader(stream, Encoding.UTF8);
-        await SendAsync(stream, request, cancel);
-        var reply = await ReadReplyAsync(reader, cancel);
+        var reply = await ExchangeAsync(reader, request, cancel);
         if (reply.ExitCode != 0 && isRefusalEmpty)
         {
             yield break;
@@ -191,8 +190,7 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
     {
         await using var stream = await ConnectAsync(cancel);
         using var reader = new StreamReader(stream, Encoding.UTF8);
-        await SendAsync(stream, request, cancel);
-        return await ReadReplyAsync(reader, cancel);
+        return await ExchangeAsync(reader, request, cancel);
     }
 
     /// <summary>Asks unitd to stop its units and end, and waits until its socket is gone.</summary>
@@ -276,16 +274,12 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
         }
     }
 
-    private static async Task SendAsync(NetworkStream stream, UnitdRequest request, CancellationToken cancel)
-    {
-        await stream.WriteAsync(JsonSerializer.SerializeToUtf8Bytes(request, UnitdJson.Default.UnitdRequest), cancel);
-        await stream.WriteAsync("\n"u8.ToArray(), cancel);
-    }
-
-    private async Task<UnitdReply> ReadReplyAsync(StreamReader reader, CancellationToken cancel)
+    private async Task<UnitdReply> ExchangeAsync(StreamReader reader, UnitdRequest request, CancellationToken cancel)
     {
         try
         {
+            await reader.BaseStream.WriteAsync(JsonSerializer.SerializeToUtf8Bytes(request, UnitdJson.Default.UnitdRequest), cancel);
+            await reader.BaseStream.WriteAsync("\n"u8.ToArray(), cancel);
             string? line = await reader.ReadLineAsync(cancel);
             return line is not null && JsonSerializer.Deserialize(line, UnitdJson.Default.UnitdReply) is { } reply
                 ? reply
@@ -293,7 +287,7 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
         }
         catch (Exception broken) when (broken is IOException or JsonException)
         {
-            // unitd may end while it answers. The line is then incomplete.
+            // unitd may end before it has read the request, or in the middle of its answer.
             throw new UnitdException($"the connection to unitd on {socketPath} failed: {broken.Message}", broken);
         }
     }

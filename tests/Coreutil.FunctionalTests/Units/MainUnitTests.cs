@@ -45,7 +45,7 @@ public sealed class MainUnitTests : IDisposable
         Assert.Contains("\"_SYSTEMD_UNIT\":\"a.service\",\"MESSAGE\":\"first\"}\n", json, StringComparison.Ordinal);
         Assert.Equal(1, (await UnitctlAsync("journal", "--since", "whenever", "a")).ExitCode);
 
-        Assert.Equal(0, (await UnitctlAsync("poweroff")).ExitCode);
+        (await UnitctlAsync("poweroff")).Of("poweroff");
         Assert.False(File.Exists(_directory["state/unitd.sock"]));
     }
 
