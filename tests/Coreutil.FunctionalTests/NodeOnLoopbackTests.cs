@@ -21,7 +21,7 @@ public sealed class NodeOnLoopbackTests : IDisposable
             keys = ["/"]
             """);
         int port = FreePorts.NextRow(4);
-        string etcdctl = $"/usr/bin/env etcdctl --endpoints http://127.0.0.1:{port} --timeout 1m --total-timeout 1m";
+        string etcdctl = $"'{Published.Link("etcdctl")}' --endpoints http://127.0.0.1:{port} --timeout 1m --total-timeout 1m";
         File.WriteAllText(_directory["web.service"], $"""
             [Service]
             ExecStartPre={etcdctl} set /web/state started

@@ -127,7 +127,8 @@ public sealed class ClusterUpgradeTests
 
     private static async Task UpgradeOneAtATimeAsync(NspawnHost[] hosts)
     {
-        bool hadV3 = (await hosts[0].ShellAsync("coreutil etcdctl --help")).Contains("enable-v3", StringComparison.Ordinal);
+        // The v3 API came with 0.3.0, which this help tells from 0.2.0 (docs/compatibility.md).
+        bool hadV3 = (await hosts[0].ShellAsync("coreutil setup --help")).Contains("backup", StringComparison.Ordinal);
         foreach (var (at, host) in hosts.Index())
         {
             await host.UntilAsync("coreutil etcdctl --strict cluster-health");
