@@ -10,6 +10,9 @@ public sealed class MachineRemovedException() : Exception("this machine was remo
 {
     /// <summary>The exit code of fleetd, after which the service manager should not start it again.</summary>
     public const int ExitCode = 78;
+
+    /// <summary>True if the removal has only begun. The machine's member of etcd still counts for the quorum.</summary>
+    public bool IsLeaving { get; init; }
 }
 
 /// <summary>Follows the roster for a fleetd, and judges the other side of its TLS connections. It outlasts a reload.</summary>
@@ -55,7 +58,7 @@ public sealed class RosterWatch
             var roster = _roster = Roster.Read(files, paths);
             if (roster.Hosts.GetValueOrDefault(Own.Id) is { State: not HostState.Present } entry && entry.Key == Own.Key)
             {
-                throw new MachineRemovedException();
+                throw new MachineRemovedException { IsLeaving = entry.State == HostState.Leaving };
             }
 
             Clients.Review();

@@ -60,7 +60,7 @@ internal static partial class NodeCommand
         await using var store = await NodeStore.StartAsync(member, logs.CreateLogger("etcd"), context.Time, cancel);
         var config = member.ReadFleetConfig();
         var manager = LocalUnitManager.Embedded(config);
-        bool isRemoved = false;
+        MachineRemovedException? removal = null;
         try
         {
             await using var fleet = await FleetDaemon.StartAsync(
@@ -73,18 +73,25 @@ internal static partial class NodeCommand
             await Waiting.UntilFirstEndAsync(
                 [store.WaitForEndAsync, fleet.WaitForFailureAsync, invitations.RunAsync, oldMembers.RunAsync, RunConfdAsync], cancel);
         }
-        catch (MachineRemovedException)
+        catch (MachineRemovedException removed)
         {
-            isRemoved = true;
+            removal = removed;
         }
         finally
         {
             // Other machines start the units of a removed one.
-            if (!request.LeavesRunning || isRemoved || store.IsRemoved)
+            if (!request.LeavesRunning || removal is not null || store.IsRemoved)
             {
                 // Stop the remaining units and unitd before the store, because sidekick units still use the store while they stop.
                 await manager.ShutDownAsync(context.Time, CancellationToken.None);
             }
+        }
+
+        if (removal is { IsLeaving: true } && store.Server is not null)
+        {
+            // The removal of the member needs a quorum, which may need this member.
+            LogLeaving(log);
+            await store.WaitForEndAsync(cancel);
         }
 
         Task StartUnitdAsync(CancellationToken stop) =>
@@ -129,4 +136,7 @@ internal static partial class NodeCommand
 
     [LoggerMessage(EventId = 1, Level = LogLevel.Information, Message = "up on {Address}: the store on ports {Ports}, the fleet API on {Api}")]
     private static partial void LogUp(ILogger logger, IPAddress address, string ports, Uri api);
+
+    [LoggerMessage(EventId = 2, Level = LogLevel.Information, Message = "leaving: the store runs until 'coreutil node remove' has ended")]
+    private static partial void LogLeaving(ILogger logger);
 }

@@ -3,6 +3,7 @@ using Coreutil.Applets.Node;
 using Coreutil.Cluster.Join;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Api.Client;
+using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Supplies;
 using Coreutil.Tests.Applets.Fleetd;
@@ -20,6 +21,24 @@ public sealed class RemovalTests : IAsyncDisposable
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     public ValueTask DisposeAsync() => _nodes.DisposeAsync();
+
+    [Fact]
+    public async Task A_dismissed_node_keeps_the_quorum_of_two_until_its_removal_is_repeated()
+    {
+        var first = await _nodes.StartAsync(_nodes.Request("a"));
+        var second = await _nodes.JoinAsync(first, "b");
+        using var store = StoreOf(second);
+        var host = (await store.Roster.ReadAsync(Cancel)).Hosts[IdOf(first)];
+        var (running, _, log, _) = _nodes[first];
+
+        await store.Roster.WriteAsync(host with { State = HostState.Leaving }, Cancel);
+        await Eventually.IsTrueAsync(
+            () => running.IsCompleted || log.ToString().Contains("node: leaving", StringComparison.Ordinal), log.ToString);
+        var removal = await RunAsync(second, $"remove {IdOf(first)}");
+
+        Assert.True(removal.Code == 0, removal.Error);
+        Assert.Equal(0, await running.Soon());
+    }
 
     [Fact]
     public async Task A_removed_member_loses_its_units_its_connections_and_all_keys()
