@@ -9,11 +9,14 @@ namespace Coreutil.Fleet.Api;
 /// <param name="HasRestarts">False: a fleetd is too old for the restarts of the engine.</param>
 public sealed record Availability(ImmutableArray<UnavailableInstance> Unavailable, bool HasRestarts)
 {
+    /// <summary>False: no engine knows <c>x-operations</c>.</summary>
+    public bool HasOperations { get; init; }
+
     internal static Availability Of(RegistrySnapshot snapshot)
     {
         var all = new StopRule(ClusterState.Of(snapshot)).AllUnavailable;
         var instances = all.Select(one => new UnavailableInstance(one.Instance.Unit, one.Reason, one.Instance.Machine));
-        return new([.. instances], OperationRules.HasRestarts(snapshot));
+        return new([.. instances], OperationRules.HasRestarts(snapshot)) { HasOperations = OperationRules.HasOperations(snapshot) };
     }
 }
 

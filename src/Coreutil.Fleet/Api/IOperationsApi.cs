@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
@@ -14,6 +15,15 @@ namespace Coreutil.Fleet.Api;
 /// </summary>
 public interface IOperationsApi
 {
+    /// <summary>Begins a restart, a scale, a rebalance or a drain.</summary>
+    Task<OperationStatus> BeginAsync(OperationRequest request, CancellationToken cancel);
+
+    /// <summary>Reads an operation of any kind.</summary>
+    Task<OperationStatus> ReadAsync(string id, CancellationToken cancel);
+
+    /// <summary>Ends a restart, a scale or a rebalance after its present step.</summary>
+    Task<OperationStatus> AbortAsync(string id, CancellationToken cancel);
+
     /// <summary>Returns the plan. The deployment has begun, unless the request is a dry run or the plan has no steps.</summary>
     Task<Deployment> DeployAsync(DeployRequest request, CancellationToken cancel);
 
@@ -86,6 +96,9 @@ public sealed record MoveReport(
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true, UseStringEnumConverter = true)]
+[JsonSerializable(typeof(OperationRequest))]
+[JsonSerializable(typeof(OperationStatus[]))]
+[JsonSerializable(typeof(SecretsRequest))]
 [JsonSerializable(typeof(DeployRequest))]
 [JsonSerializable(typeof(Deployment[]))]
 [JsonSerializable(typeof(ClusterEvent[]))]

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Api;
 
@@ -14,6 +15,9 @@ public interface ISecretsApi
     /// </summary>
     Task<SecretReceipt> StoreSecretAsync(string name, SecretValue value, CancellationToken cancel);
 
+    /// <summary>Stores values, and begins one deployment that brings them to their units together.</summary>
+    Task<Deployment> SetSecretsAsync(SecretsRequest request, CancellationToken cancel);
+
     /// <summary>Refuses a secret that a unit uses. Returns the other secrets.</summary>
     Task<SecretEntry[]> RemoveSecretAsync(string name, CancellationToken cancel);
 }
@@ -22,6 +26,9 @@ public interface ISecretsApi
 /// <param name="Time">When the current value was set.</param>
 /// <param name="Units">The units that name the secret.</param>
 public sealed record SecretEntry(string Name, ImmutableArray<string> Units, string? Version = null, DateTimeOffset? Time = null);
+
+/// <param name="Values">The values by the names of their secrets.</param>
+public sealed record SecretsRequest(Dictionary<string, byte[]> Values, DeployPace Pace, bool IsSurge = false);
 
 public sealed record SecretValue(byte[] Value);
 

@@ -49,6 +49,42 @@ internal sealed class RegistrySecrets(
         return new(version, IsFirst: current is null);
     }
 
+    public Task<Deployment> SetSecretsAsync(SecretsRequest request, CancellationToken cancel) => SetSecretsAsync(request, by: null, cancel);
+
+    /// <param name="by">The caller, as fleetd has found it out.</param>
+    public async Task<Deployment> SetSecretsAsync(SecretsRequest request, string? by, CancellationToken cancel)
+    {
+        // A first value takes effect at once, so all that can be checked comes before it.
+        var snapshot = await read(cancel);
+        FleetApiException.ThrowIfRefused(OperationRules.WhyBadPace(request.Pace));
+        foreach (var (name, value) in request.Values)
+        {
+            FleetApiException.ThrowIfRefused(value is null ? $"{name} has no value" : WhyBadName(name) ?? WhyTooLarge(new(value)));
+        }
+
+        if (request.Values.Keys.Any(name => snapshot.CurrentSecret(name) is not null))
+        {
+            FleetApiException.ThrowIfRefused(OperationRules.WhyBusy(ClusterState.Of(snapshot)));
+        }
+
+        var changed = new List<SecretVersion>();
+        foreach (var (name, value) in request.Values)
+        {
+            if (await StoreSecretAsync(name, new(value), cancel) is { IsFirst: false } receipt)
+            {
+                changed.Add(receipt.Version);
+            }
+        }
+
+        if (changed.Count == 0)
+        {
+            return new(Number: 0, new(time.GetUtcNow(), request.Pace, Steps: []), DeployProgress.Start);
+        }
+
+        var deployment = new DeployRequest(Files: [], request.Pace) { IsSurge = request.IsSurge };
+        return await new RegistryOperations(registry, read, time).DeployAsync(deployment, [.. changed], by, cancel);
+    }
+
     public async Task<SecretEntry[]> RemoveSecretAsync(string name, CancellationToken cancel)
     {
         var snapshot = await read(cancel);
@@ -93,7 +129,7 @@ internal sealed class RegistrySecrets(
     {
         await registry.SetCurrentSecretAsync(version, cancel);
         var snapshot = await read(cancel);
-        foreach (var (name, file) in DeployFiles.WithSecret(version, snapshot))
+        foreach (var (name, file) in DeployFiles.WithSecrets([version], snapshot))
         {
             await registry.ReplaceFileAsync(snapshot.Jobs[name], file, cancel);
         }
@@ -103,7 +139,7 @@ internal sealed class RegistrySecrets(
     private async Task RemoveUnusedAsync(string name, RegistrySnapshot snapshot, CancellationToken cancel)
     {
         var secret = snapshot.Secrets[name];
-        var changes = snapshot.Deployments.Values.Select(deployment => deployment.Plan.Secret).OfType<SecretChange>();
+        var changes = snapshot.Deployments.Values.SelectMany(deployment => deployment.Plan.AllSecrets);
         var used = snapshot.Jobs.Values.SelectMany(job => job.Application.Secrets)
             .Concat(changes.SelectMany(change => (SecretVersion[])[change.From, change.To])).Append(secret.Current!);
         var old = secret.Times.Where(version => time.GetUtcNow() - version.Value > _shortestLife);

@@ -26,10 +26,11 @@ internal static class DeployFiles
         return pinned;
     }
 
-    /// <summary>Returns the present files of the units that use a secret and lack this value of it, with the value.</summary>
-    public static Dictionary<string, StoredUnit> WithSecret(SecretVersion version, RegistrySnapshot snapshot) => (
-        from job in UsersOf(version.Name, snapshot)
-        let file = SecretPins.Apply(job.Name, job.Unit, name => name == version.Name ? version : snapshot.CurrentSecret(name))
+    /// <summary>Returns the present files of the units that use these secrets and lack one of the values, with the values.</summary>
+    public static Dictionary<string, StoredUnit> WithSecrets(SecretVersion[] versions, RegistrySnapshot snapshot) => (
+        from job in versions.SelectMany(version => UsersOf(version.Name, snapshot)).DistinctBy(job => job.Name)
+        let file = SecretPins.Apply(
+            job.Name, job.Unit, name => versions.FirstOrDefault(one => one.Name == name) ?? snapshot.CurrentSecret(name))
         where job.Version != JobVersion.Of(file.Hash)
         select (job.Name, file)).ToDictionary();
 

@@ -1,5 +1,5 @@
-using Coreutil.Core.Go;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 
@@ -66,7 +66,8 @@ public static class MoveStages
             return move;
         }
 
-        return move.Failure is null ? StayOn(move, move.From, $"{WhyOpen(move, state)} (after {GoDuration.Format(limit)})") : null;
+        var late = new OperationReason(ReasonCode.NotStopped, $"{WhyOpen(move, state)}").After(limit);
+        return move.Failure is null ? StayOn(move, move.From, late) : null;
     }
 
     private static Move? Arrive(Move move, ClusterState state, StageTimes times)
@@ -91,20 +92,21 @@ public static class MoveStages
         }
 
         string where = job.TargetMachine is null ? "" : $" on Machine({job.TargetMachine})";
-        string when = failed is null ? $" (after {GoDuration.Format(timeout)})" : "";
-        return GoBack(move, job.TargetMachine ?? move.To, $"{job.Name} {trouble}{where}{when}", state);
+        string text = $"{job.Name} {trouble}{where}";
+        var reason = failed is null ? new OperationReason(ReasonCode.NotHealthy, text).After(timeout) : new(ReasonCode.UnitFailed, text);
+        return GoBack(move, job.TargetMachine ?? move.To, reason, state);
     }
 
     /// <summary>The way back stops the healthy units of the group, so it needs the rule's consent like any other move.</summary>
-    private static Move GoBack(Move move, string present, string failure, ClusterState state)
+    private static Move GoBack(Move move, string present, OperationReason failure, ClusterState state)
     {
-        var back = move with { From = present, To = move.From, HasLeft = false, Failure = failure };
+        var back = move with { From = present, To = move.From, HasLeft = false, Failure = failure.Text, Code = failure.Code };
         bool canGoBack = present != move.From && state.HasAgent(move.From) && WhyNot(back, state, new(state)) is null;
         return canGoBack ? back : StayOn(move, present, failure);
     }
 
-    private static Move StayOn(Move move, string machineId, string failure) =>
-        move with { From = machineId, To = machineId, HasLeft = true, Failure = failure };
+    private static Move StayOn(Move move, string machineId, OperationReason failure) =>
+        move with { From = machineId, To = machineId, HasLeft = true, Failure = failure.Text, Code = failure.Code };
 
     /// <summary>Returns the first finding among the units that were healthy before the move.</summary>
     private static (Job Job, string Finding)? FindFirst(Move move, ClusterState state, Func<ClusterState, Job, string?, string?> find)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 
@@ -8,6 +9,11 @@ namespace Coreutil.Fleet.Deployments;
 /// <summary>Decides whether a deployment, a drain or a rebalance may begin. Each <c>Why…</c> returns the reason, or null.</summary>
 internal static class OperationRules
 {
+    /// <summary>The revision of the first fleetd that knows <see cref="Operation"/>.</summary>
+    public const int Revision = 5;
+
+    public const string TooOld = "a fleetd of the cluster is too old for this";
+
     /// <summary>Returns the steps of a deployment, or the reason why it cannot begin.</summary>
     /// <param name="isDryRun">True: another deployment may be under way.</param>
     public static (ImmutableArray<DeployStep> Steps, string? Refusal) PlanDeployment(
@@ -50,11 +56,15 @@ internal static class OperationRules
     public static bool HasRestarts(RegistrySnapshot snapshot) =>
         snapshot.Layout.HasOperations() && snapshot.Machines.Values.All(machine => machine.Revision > 1);
 
+    /// <summary>True if an engine runs that carries out an <see cref="Operation"/>. It takes the lease from an older one.</summary>
+    public static bool HasOperations(RegistrySnapshot snapshot) => HasRestarts(snapshot)
+        && snapshot.Machines.Values.Any(machine => machine is { Revision: >= Revision, IsEngineDisabled: false, LeavesWith: null });
+
     public static string? WhyNoRestart(RegistrySnapshot snapshot, string unit, string machineId)
     {
         if (!HasRestarts(snapshot))
         {
-            return "a fleetd of the cluster is too old for this";
+            return TooOld;
         }
 
         return RestartStages.WhyNotThere(unit, machineId, ClusterState.Of(snapshot));

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using Coreutil.Core.Go;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units;
@@ -17,12 +17,15 @@ namespace Coreutil.Fleet.Deployments;
 /// </summary>
 public static class RestartStages
 {
+    /// <summary>Without a time to stay up, a unit may need some attempts. More of them are not worth the timeout.</summary>
+    private const int UnwatchedRestarts = 3;
+
     /// <summary>Returns the restart that should be in the registry now. The result is the same object while nothing changes.</summary>
     public static Restart Next(Restart restart, ClusterState state, StageTimes times)
     {
         if (WhyNotThere(restart.Unit, restart.Machine, state) is { } reason)
         {
-            return Halt(restart, reason);
+            return Halt(restart, new(ReasonCode.Conflict, WhyEnded(restart.Unit, state) ?? reason));
         }
 
         var job = state.Jobs[restart.Unit];
@@ -39,8 +42,14 @@ public static class RestartStages
 
     /// <summary>Returns why a unit of the restart is not healthy, or null.</summary>
     public static string? FindTrouble(Restart restart, ClusterState state) => JobsOf(restart, state)
+        .Where(job => job.Name == restart.Unit || !Readiness.IsLeftBehind(state, Instance.Of(job, restart.Machine)))
         .Select(job => Readiness.FindTrouble(state, job, restart.Machine) is { } trouble ? $"{job.Name} {trouble}" : null)
         .FirstOrDefault(reason => reason is not null);
+
+    /// <summary>True while the unit's own <c>TimeoutStartSec=</c> counts. The timeout follows it, so a job may take its time.</summary>
+    public static bool IsInFirstStart(Restart restart, ClusterState state) =>
+        state.HasAgent(restart.Machine) && state.Jobs.TryGetValue(restart.Unit, out var job)
+        && state.StateOf(job, restart.Machine)?.State is { Activity: Activity.Activating, Restarts: 0, SubState: not "auto-restart" };
 
     /// <summary>
     /// A restart interrupts its own unit's command, because the user has named it. It waits for the command of any other unit.
@@ -85,7 +94,8 @@ public static class RestartStages
         bool isUp = published?.State.Activity == Activity.Active;
         var announceDelay = JobsOf(restart, state).Max(one => one.Requirements.Service.Delay);
         var limit = isUp ? restart.Limits.Timeout + announceDelay : restart.Limits.TimeToStop(state.HasAgent(restart.Machine));
-        return times.InStage < limit ? restart : Halt(restart, $"{job.Name} has not stopped (after {GoDuration.Format(limit)})");
+        var late = new OperationReason(ReasonCode.NotStopped, $"{job.Name} has not stopped").After(limit);
+        return times.InStage < limit ? restart : Halt(restart, late);
     }
 
     /// <summary>A unit that was down before has a result of its last start until the agent has seen the order to stop.</summary>
@@ -93,25 +103,44 @@ public static class RestartStages
 
     private static Restart Start(Restart restart, Job job, ClusterState state, StageTimes times)
     {
-        if (times.Healthy >= Readiness.Settling)
+        if (FindFailure(restart, job, state) is { } failure)
+        {
+            return Halt(restart, failure);
+        }
+
+        if (times.Healthy >= Readiness.Settling && times.Healthy >= restart.Wait)
         {
             return restart with { Stage = RestartStage.Done };
         }
 
-        // The state is still that of the earlier run until the agent has a result of this start.
-        bool hasResult = state.StateOf(job, restart.Machine)?.Start is StartResult.Done or StartResult.Failed;
-        if (hasResult && Readiness.FindFailure(state, job, restart.Machine) is { } failure)
-        {
-            return Halt(restart, $"{job.Name} {failure}");
-        }
-
         var timeout = restart.Limits.Timeout;
-        return times.InStage >= timeout && FindTrouble(restart, state) is { } trouble
-            ? Halt(restart, $"{trouble} (after {GoDuration.Format(timeout)})")
+        return !IsInFirstStart(restart, state) && times.InStage >= timeout && FindTrouble(restart, state) is { } trouble
+            ? Halt(restart, new OperationReason(ReasonCode.NotHealthy, trouble).After(timeout))
             : restart;
     }
 
-    private static Restart Halt(Restart restart, string reason) => restart with { Stage = RestartStage.Halted, Reason = reason };
+    /// <summary>A dependent counts once it has had its own start, which follows that of the unit.</summary>
+    private static OperationReason? FindFailure(Restart restart, Job job, ClusterState state)
+    {
+        int allowedRestarts = restart.Wait > TimeSpan.Zero ? 0 : UnwatchedRestarts;
+        bool isUp = state.StateOf(job, restart.Machine)?.State.Activity.IsUp() == true;
+        return JobsOf(restart, state).Where(one => one.Name == job.Name || (isUp && HasFailedAnew(one)))
+            .Select(one => StartResults.FindFailure(state, one, restart.Machine, allowedRestarts))
+            .FirstOrDefault(failure => failure is not null);
+
+        bool HasFailedAnew(Job dependent) => restart.Healthy.Contains(dependent.Name)
+            && state.StateOf(dependent, restart.Machine) is { IsWaiting: false, State.Activity: Activity.Failed };
+    }
+
+    private static string? WhyEnded(string unit, ClusterState state) => state.Jobs.GetValueOrDefault(unit) switch
+    {
+        null => $"somebody has destroyed {unit} before it was launched",
+        { TargetState: not TargetState.Launched } => $"somebody has stopped {unit} during its restart",
+        _ => null,
+    };
+
+    private static Restart Halt(Restart restart, OperationReason reason) =>
+        restart with { Stage = RestartStage.Halted, Reason = reason.Text, Error = reason };
 
     private static ImmutableArray<Job> JobsOf(Restart restart, ClusterState state) =>
         [.. restart.Units.Select(name => FindJob(name, restart.Machine, state)).OfType<Job>()];

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 
@@ -52,9 +53,14 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
 
     public RolloutAction Next()
     {
+        if (!deployment.IsRestoring && _health.FindConflict(Applied) is { } conflict)
+        {
+            return Fail(ReasonCode.Conflict, conflict);
+        }
+
         if (!deployment.IsRestoring && (_health.FindFailure(Applied) ?? _surge.FindFailure()) is { } failure)
         {
-            return Fail(failure);
+            return Fail(ReasonCode.UnitFailed, failure);
         }
 
         if (!deployment.Batch.IsEmpty)
@@ -87,7 +93,7 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
         var changes = _changes.Of(batch);
         if (changes.FirstOrDefault(change => change.Next?.Hashes.All(state.UnitFiles.ContainsKey) == false) is { } lost)
         {
-            return Fail($"{lost.Unit} has no such file in the registry");
+            return Fail(ReasonCode.RegistryError, $"{lost.Unit} has no such file in the registry");
         }
 
         if (!changes.IsEmpty)
@@ -103,7 +109,7 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
 
         if (_health.FindTrouble(batch) is { } trouble)
         {
-            return new RolloutAction.Wait(trouble);
+            return new RolloutAction.Wait(ReasonCode.NotHealthy, trouble);
         }
 
         bool isIdle = batch.All(_changes.IsIdle);
@@ -120,14 +126,14 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
         // An instance that has passed may have become unhealthy since.
         if (_health.FindTrouble(Applied) is { } relapse)
         {
-            return new RolloutAction.Wait(relapse);
+            return new RolloutAction.Wait(ReasonCode.NotHealthy, relapse);
         }
 
         if (Unapplied.IsEmpty)
         {
             return WhyNotRelease() is { } obstacle
-                ? new RolloutAction.Wait($"without Sticky=true, {obstacle}")
-                : _surge.End(DeployPhase.Done);
+                ? new RolloutAction.Wait(ReasonCode.StopRefused, $"without Sticky=true, {obstacle}")
+                : _surge.End(_progress with { Phase = DeployPhase.Done, Error = DeployResult.FindMissed(deployment.Plan, state) });
         }
 
         if (state.Move is { } move)
@@ -173,7 +179,7 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
             return Begin(next, [.. next.Rest.Reverse(), .. next.Batch.Reverse(), .. Unapplied], _progress.Applied - next.Batch.Length);
         }
 
-        return _surge.End(DeployPhase.Restored);
+        return _surge.End(_progress with { Phase = DeployPhase.Restored });
     }
 
     /// <summary>Names the batch in the progress, after the plan has it in its place.</summary>
@@ -181,7 +187,7 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
     {
         if (next.Obstacle is { } obstacle)
         {
-            return new RolloutAction.Wait(obstacle);
+            return new RolloutAction.Wait(ReasonCode.StopRefused, obstacle);
         }
 
         return steps.SequenceEqual(_steps)
@@ -190,7 +196,7 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
     }
 
     private RolloutAction Replan(ImmutableArray<DeployStep> steps) =>
-        OperationRules.WhyTooMany(steps.Length) is { } tooMany ? Fail(tooMany) : new RolloutAction.Replan(steps);
+        OperationRules.WhyTooMany(steps.Length) is { } tooMany ? Fail(ReasonCode.Conflict, tooMany) : new RolloutAction.Replan(steps);
 
-    private RolloutAction.Advance Fail(string reason) => new(_progress.Fail(reason));
+    private RolloutAction.Advance Fail(string code, string reason) => new(_progress.Fail(new(code, reason)));
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Deployments;
@@ -17,10 +18,10 @@ public abstract record RolloutAction
     public sealed record ChangeExtra(string Unit, JobVersion? Present, StoredUnit? Next) : RolloutAction;
 
     /// <summary>The deployment fails with this reason if it lasts until the timeout.</summary>
-    public record Wait(string Reason) : RolloutAction;
+    public record Wait(string Code, string Reason) : RolloutAction;
 
     /// <summary>The timeout does not run meanwhile, because the move has a limit of its own.</summary>
-    public sealed record WaitForMove(string Reason) : Wait(Reason);
+    public sealed record WaitForMove(string Reason) : Wait(ReasonCode.Conflict, Reason);
 
     /// <param name="After">The time for which this must have been the answer.</param>
     public sealed record Advance(DeployProgress Progress, TimeSpan After = default) : RolloutAction;

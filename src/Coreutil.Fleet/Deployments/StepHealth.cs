@@ -9,6 +9,9 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
 {
     private readonly Lazy<Board> _board = new(() => new(state));
 
+    /// <summary>Returns what a user has done that keeps the steps from their goal, or null.</summary>
+    public string? FindConflict(IEnumerable<DeployStep> steps) => FirstOf(steps.Select(FindConflict));
+
     /// <summary>Returns why the new version has failed for good, or null.</summary>
     public string? FindFailure(IEnumerable<DeployStep> steps) => FirstOf(steps.Select(FindFailure));
 
@@ -16,16 +19,14 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
     public string? FindTrouble(IEnumerable<DeployStep> steps) =>
         FirstOf(steps.Where(step => !IsSkipped(step)).Select(step => FindOwnTrouble(step) ?? FindOthersTrouble(step)));
 
+    private string? FindConflict(DeployStep step) =>
+        FindJob(step) is { } job && StepChanges.IsForeign(step, job) ? $"{step.Unit} was replaced by somebody else" : null;
+
     private string? FindFailure(DeployStep step)
     {
         if (FindJob(step) is not { } job)
         {
             return null;
-        }
-
-        if (StepChanges.IsForeign(step, job))
-        {
-            return $"{step.Unit} was replaced by somebody else";
         }
 
         return FirstOf(

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 
@@ -64,7 +65,7 @@ internal sealed class Surge(Deployment deployment, ClusterState state)
 
         if (Describe(name, FindTrouble(wanted)) is { } trouble)
         {
-            return new RolloutAction.Wait(trouble);
+            return new RolloutAction.Wait(ReasonCode.NotHealthy, trouble);
         }
 
         return IsTested(step) ? begin : begin with { After = observation };
@@ -75,7 +76,7 @@ internal sealed class Surge(Deployment deployment, ClusterState state)
         Remove(Array.Find(_extras, extra => applied.All(step => Instance.ServiceOf(step.Unit) != extra.Service)));
 
     /// <summary>Removes the extra instances before the end. One that does not stop delays the end, but fails no deployment.</summary>
-    public RolloutAction End(DeployPhase phase)
+    public RolloutAction End(DeployProgress end)
     {
         if (Remove(_extras.FirstOrDefault()) is { } removal)
         {
@@ -84,7 +85,7 @@ internal sealed class Surge(Deployment deployment, ClusterState state)
 
         var removed = state.States.Keys.Where(unit => !state.Jobs.ContainsKey(unit) && FindPlanned(Instance.ServiceOf(unit)) is not null);
         bool isStopping = removed.Any(unit => state.HoldersOf(unit).Any(state.HasAgent));
-        return new RolloutAction.Advance(deployment.Progress with { Phase = phase }, isStopping ? deployment.Plan.Pace.Timeout : default);
+        return new RolloutAction.Advance(end, isStopping ? deployment.Plan.Pace.Timeout : default);
     }
 
     private static RolloutAction.ChangeExtra? Remove(Job? extra) => extra is null ? null : new(extra.Name, extra.Version, Next: null);

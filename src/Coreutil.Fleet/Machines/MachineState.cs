@@ -5,7 +5,7 @@ namespace Coreutil.Fleet.Machines;
 /// <summary>A machine in the cluster. Metadata set through the API overrides the configured metadata.</summary>
 public sealed record MachineState
 {
-    public const int CurrentRevision = 4;
+    public const int CurrentRevision = 5;
 
     public required string Id { get; init; }
 

@@ -64,6 +64,9 @@ public sealed class RestoredRegistry(IKeysApi keys, RegistryKeys layout)
         await DeleteAsync(layout.Drained(machineId), cancel);
         await DeleteAsync(layout.Lease, cancel);
         await DeleteAsync(layout.Members, cancel);
+
+        // They may have ended after the backup, and must not run again.
+        await DeleteAsync(layout.Operations, cancel);
     }
 
     private RecordedMachine Describe(string id, ImmutableArray<string> stickyUnits)

@@ -28,5 +28,8 @@ public sealed record UnitOrder(DesiredUnit Unit, string? TargetMachine);
 public sealed record LeaseHolder(string MachineId, int Version, RegistryLayout? Layout)
 {
     /// <summary>The engine does not know <see cref="ApplicationSettings"/>.</summary>
-    public bool IsOlder { get; init; }
+    public bool IsOlder => Revision is null;
+
+    /// <summary>The revision of the engine's fleetd. Null for upstream fleet and for releases before 0.3.0.</summary>
+    public int? Revision { get; init; }
 }

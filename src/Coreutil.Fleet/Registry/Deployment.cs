@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -9,6 +10,9 @@ public sealed record Deployment(int Number, DeployPlan Plan, DeployProgress Prog
 {
     /// <summary>The number of deployments that the registry keeps, with their unit files.</summary>
     public const int Kept = 20;
+
+    /// <summary>In the answer to a request: the ID to follow. Null if nothing has begun, and in a cluster of older engines.</summary>
+    public string? Operation { get; init; }
 
     /// <summary>The steps that are being carried out, or undone.</summary>
     [JsonIgnore]
@@ -36,6 +40,19 @@ public sealed record DeployPlan(
 
     /// <summary>The new value of a secret that the steps bring to their units. New units get it when the deployment is done.</summary>
     public SecretChange? Secret { get; init; }
+
+    /// <summary>The secrets that change together with <see cref="Secret"/>.</summary>
+    public SecretChange[]? OtherSecrets { get; init; }
+
+    [JsonIgnore]
+    public SecretChange[] AllSecrets => Secret is null ? [] : [Secret, .. OtherSecrets ?? []];
+
+    /// <summary>The hashes of the deployment's files by unit, also of those that need no step. Null in plans before 0.4.0.</summary>
+    public Dictionary<string, string>? Files { get; init; }
+
+    /// <summary>True unless the deployment is a rollback or brings a secret.</summary>
+    [JsonIgnore]
+    public bool IsOfGivenFiles => Undoes is null && Secret is null;
 
     /// <summary>The names for the extra instances, one for each template that gets one. Null without <c>--surge</c>.</summary>
     public ImmutableArray<string>? Surge { get; init; }
@@ -90,13 +107,19 @@ public sealed record DeployProgress(DeployPhase Phase, int Applied, int Checked,
 {
     public static DeployProgress Start { get; } = new(DeployPhase.Running, 0, 0);
 
+    /// <summary>The <see cref="ReasonCode"/> of the first failure.</summary>
+    public string? Code { get; init; }
+
+    /// <summary>Why the wanted state does not hold although all steps are done. They stay, because a restore would not help.</summary>
+    public OperationReason? Error { get; init; }
+
     [JsonIgnore]
     public bool IsOver => Phase is not (DeployPhase.Running or DeployPhase.Restoring);
 
     /// <summary>Begins to restore the old version in all applied steps. A failure during this ends the deployment.</summary>
-    public DeployProgress Fail(string reason) => Phase == DeployPhase.Running
-        ? new(DeployPhase.Restoring, Applied, Checked: Applied, reason)
-        : this with { Phase = DeployPhase.Halted, Failure = $"{Failure}; then, with the old version, {reason}" };
+    public DeployProgress Fail(OperationReason reason) => Phase == DeployPhase.Running
+        ? new(DeployPhase.Restoring, Applied, Checked: Applied, reason.Text) { Code = reason.Code }
+        : this with { Phase = DeployPhase.Halted, Failure = $"{Failure}; then, with the old version, {reason.Text}" };
 }
 
 public enum DeployPhase

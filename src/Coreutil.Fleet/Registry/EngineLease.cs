@@ -1,5 +1,6 @@
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Machines;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -39,7 +40,7 @@ public sealed class EngineLease(IKeysApi keys, RegistryKeys paths, string machin
     public async Task<bool> IsOthersAsync(CancellationToken cancel)
     {
         await LookAsync(cancel);
-        return Holder is { } holder && holder.MachineId != machineId && holder.Version >= version;
+        return Holder is { } holder && holder.MachineId != machineId && !IsOutdated(holder);
     }
 
     /// <summary>
@@ -79,7 +80,7 @@ public sealed class EngineLease(IKeysApi keys, RegistryKeys paths, string machin
             return new(await TrySetAsync(value, new(Ttl: ttl, PrevIndex: current.ModifiedIndex), cancel), TimeSpan.Zero);
         }
 
-        return holder.Version < version && await TrySetAsync(value, new(Ttl: ttl + remaining, PrevIndex: current.ModifiedIndex), cancel)
+        return IsOutdated(holder) && await TrySetAsync(value, new(Ttl: ttl + remaining, PrevIndex: current.ModifiedIndex), cancel)
             ? new(true, remaining)
             : new(false, TimeSpan.Zero);
     }
@@ -103,6 +104,10 @@ public sealed class EngineLease(IKeysApi keys, RegistryKeys paths, string machin
         _index = 0;
         _unanswered = null;
     }
+
+    /// <summary>An engine of an earlier revision knows fewer operations and settings, so it leads only while no later one can.</summary>
+    private bool IsOutdated(LeaseHolder holder) =>
+        holder.Version < version || (holder.Version == version && holder.Revision < MachineState.CurrentRevision);
 
     private async Task<bool> TrySetAsync(string value, SetOptions options, CancellationToken cancel)
     {

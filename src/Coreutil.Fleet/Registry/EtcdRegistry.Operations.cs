@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -10,8 +11,11 @@ public sealed partial class EtcdRegistry
 {
     private const int Writers = 16;
 
-    /// <summary>A restart that no engine has admitted in this time must not surprise anybody later.</summary>
+    /// <summary>An operation that no engine has admitted in this time must not surprise anybody later.</summary>
     private static readonly TimeSpan _proposalTtl = TimeSpan.FromMinutes(1);
+
+    /// <summary>Ends a scale that waits for a machine after its client has gone.</summary>
+    private static readonly TimeSpan _openTtl = TimeSpan.FromDays(1);
 
     private static readonly TimeSpan _resultTtl = TimeSpan.FromMinutes(10);
 
@@ -60,7 +64,7 @@ public sealed partial class EtcdRegistry
         return index;
     }
 
-    public async Task<ulong> ChangeExtraAsync(string name, JobVersion? present, StoredUnit? wanted, CancellationToken cancel)
+    public async Task<ulong> ChangeFileAsync(string name, JobVersion? present, StoredUnit? wanted, CancellationToken cancel)
     {
         if (wanted is not null)
         {
@@ -87,18 +91,35 @@ public sealed partial class EtcdRegistry
         return EchoAsync(keys.SetAsync(paths.Drained(machineId), value, new(), cancel), cancel);
     }
 
-    public Task<ulong> HaltDrainAsync(string machineId, Drain present, string reason, CancellationToken cancel) => SwapAsync(
-        paths.Drained(machineId),
-        text => text is not null && OperationJson.ReadDrain(text) == present,
-        JsonSerializer.Serialize(present with { Failure = reason }, OperationJson.Default.Drain),
-        cancel);
+    public Task<ulong> ChangeDrainAsync(string machineId, Drain present, Drain wanted, CancellationToken cancel)
+    {
+        return SwapAsync(paths.Drained(machineId), IsPresent, Write(wanted), cancel);
+
+        bool IsPresent(string? text) => text is not null && Write(OperationJson.ReadDrain(text)) == Write(present);
+
+        static string Write(Drain drain) => JsonSerializer.Serialize(drain, OperationJson.Default.Drain);
+    }
+
+    public async Task BeginOperationAsync(Operation operation, IEnumerable<StoredUnit> files, CancellationToken cancel)
+    {
+        await Waiting.EachAsync(files, Writers, file => StoreUnitAsync(file, cancel));
+        string value = JsonSerializer.Serialize(operation, OperationJson.Default.Operation);
+        await SwapAsync(paths.Operation(operation.Id), text => text is null, value, cancel, _proposalTtl);
+    }
+
+    public Task<ulong> ChangeOperationAsync(Operation changed, CancellationToken cancel) => SwapAsync(
+        paths.Operation(changed.Id),
+        text => OperationJson.ReadOperation(text)?.Revision == changed.Revision,
+        JsonSerializer.Serialize(changed with { Revision = changed.Revision + 1 }, OperationJson.Default.Operation),
+        cancel,
+        changed.IsOpen ? _openTtl : _resultTtl);
 
     public Task<ulong> ChangeRestartAsync(Restart? present, Restart wanted, CancellationToken cancel)
     {
         // A missing key fits a restart that has ended, because its result may have expired a moment ago.
         bool IsPresent(string? text) => OperationJson.ReadRestart(text) is { } found
             ? (found.Id, found.Stage) == (present?.Id, present?.Stage)
-            : wanted.Stage == RestartStage.Proposed;
+            : present is null or { Stage: not RestartStage.Proposed, IsUnderWay: false } || wanted.Stage == RestartStage.Proposed;
 
         TimeSpan? ttl = wanted.Stage switch
         {

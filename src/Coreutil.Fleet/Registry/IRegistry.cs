@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry.Watching;
 
 namespace Coreutil.Fleet.Registry;
@@ -73,8 +74,8 @@ public interface IRegistry : IApplicationRegistry
     /// <returns>The index of the write, or 0 if the job has another file by now.</returns>
     Task<ulong> ChangeVersionAsync(string name, JobVersion? present, JobVersion? wanted, TargetState firstTarget, CancellationToken cancel);
 
-    /// <summary>Does the same for an extra instance of a deployment, whose file is not in the registry yet.</summary>
-    Task<ulong> ChangeExtraAsync(string name, JobVersion? present, StoredUnit? wanted, CancellationToken cancel);
+    /// <summary>Does the same with a file that is not in the registry yet. A new job is launched.</summary>
+    Task<ulong> ChangeFileAsync(string name, JobVersion? present, StoredUnit? wanted, CancellationToken cancel);
 
     /// <summary>Begins, continues or ends a move. Returns the index of the write, or 0 if the registry has another move.</summary>
     Task<ulong> ChangeMoveAsync(Move? present, Move? wanted, CancellationToken cancel);
@@ -83,7 +84,13 @@ public interface IRegistry : IApplicationRegistry
     Task SetDrainAsync(string machineId, Drain? drain, CancellationToken cancel);
 
     /// <summary>Returns the index of the write, or 0 if a user has changed or ended the drain.</summary>
-    Task<ulong> HaltDrainAsync(string machineId, Drain present, string reason, CancellationToken cancel);
+    Task<ulong> ChangeDrainAsync(string machineId, Drain present, Drain wanted, CancellationToken cancel);
+
+    /// <summary>Stores the files and the operation, unless its ID is in use.</summary>
+    Task BeginOperationAsync(Operation operation, IEnumerable<StoredUnit> files, CancellationToken cancel);
+
+    /// <summary>Stores the operation with the next revision. Returns the index of the write, or 0 if it has another one by now.</summary>
+    Task<ulong> ChangeOperationAsync(Operation changed, CancellationToken cancel);
 
     /// <summary>Returns the index of the write, or 0 if the registry has another restart or stage for this instance.</summary>
     Task<ulong> ChangeRestartAsync(Restart? present, Restart wanted, CancellationToken cancel);

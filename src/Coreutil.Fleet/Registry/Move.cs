@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using Coreutil.Fleet.Operations;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -15,6 +16,15 @@ public sealed record Move(
     string? Failure = null, StopLimits? Limits = null, bool IsProposed = false,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool IsRepair = false)
 {
+    /// <summary>The ID of the rebalance that has begun the move.</summary>
+    public string? Operation { get; init; }
+
+    /// <summary>The <see cref="ReasonCode"/> of the failure.</summary>
+    public string? Code { get; init; }
+
+    [JsonIgnore]
+    public OperationReason? Reason => Failure is null ? null : OperationReason.Of(Code, Failure);
+
     /// <summary>Why a unit of the move leaves its machine.</summary>
     [JsonIgnore]
     public string Purpose => this switch

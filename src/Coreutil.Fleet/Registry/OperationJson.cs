@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -11,6 +12,7 @@ namespace Coreutil.Fleet.Registry;
     RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true, UseStringEnumConverter = true)]
 [JsonSerializable(typeof(DeployPlan))]
 [JsonSerializable(typeof(DeployProgress))]
+[JsonSerializable(typeof(Operation))]
 [JsonSerializable(typeof(Move))]
 [JsonSerializable(typeof(Drain))]
 [JsonSerializable(typeof(Restart))]
@@ -24,16 +26,29 @@ internal sealed partial class OperationJson : JsonSerializerContext
     public static Deployment ReadDeployment(int number, string? planText, string? progressText) =>
         TryRead(planText, Default.DeployPlan) is { Pace: { Batch: > 0, MaxUnavailable: > 0, Wait.TotalHours: <= 1 } } plan && ReadProgress(progressText) is { } progress
         && plan.Steps.All(step => step is not null && !step.Healthy.Contains(null!)) && plan.Surge?.Contains(null!) != true
+        && !plan.AllSecrets.Contains(null) && plan.Files?.ContainsValue(null!) != true
         && (uint)progress.Applied <= plan.Steps.Length && (uint)progress.Checked <= plan.Steps.Length
             ? new(number, plan, progress)
             : new(number, new(default, new(1, 1, default, default), []), new(Registry.DeployPhase.Halted, 0, 0, "its record in the registry is damaged"));
 
     public static DeployProgress? ReadProgress(string? text) => text is null ? Registry.DeployProgress.Start : TryRead(text, Default.DeployProgress);
 
-    public static Move? ReadMove(string? text) => TryRead(text, Default.Move) is { } move && !move.Units.Concat(move.Healthy).Contains(null) ? move : null;
+    public static Move? ReadMove(string? text) => TryRead(text, Default.Move) is { Units.IsEmpty: false } move
+        && !move.Units.Concat(move.Healthy).Contains(null) ? move : null;
 
     /// <summary>Any value marks the machine as drained. caacb7b writes <c>true</c>.</summary>
-    public static Drain ReadDrain(string? text) => TryRead(text, Default.Drain) ?? new(Registry.StopLimits.Default);
+    public static Drain ReadDrain(string? text) =>
+        TryRead(text, Default.Drain) is { } drain && AreWhole(drain.Moved ?? []) ? drain : new(Registry.StopLimits.Default);
+
+    public static Operation? ReadOperation(string? text)
+    {
+        if (TryRead(text, Default.Operation) is not { Request: var request } operation)
+        {
+            return null;
+        }
+
+        return AreWhole([.. operation.Finished, .. operation.Pending]) && !request.HasNull ? operation : null;
+    }
 
     public static Restart? ReadRestart(string? text) =>
         TryRead(text, Default.Restart) is { } restart && !restart.Units.Contains(null!) ? restart : null;
@@ -53,4 +68,6 @@ internal sealed partial class OperationJson : JsonSerializerContext
             return null;
         }
     }
+
+    private static bool AreWhole(OperationStep[] steps) => steps.All(step => step is { Units: [_, ..] } && !step.Units.Contains(null!));
 }

@@ -223,9 +223,9 @@ internal static class RegistryJson
             root.TryGetProperty("Version", out var version) ? version.GetInt32() : 0,
             ReadLayout(root))
         {
-            IsOlder = !root.TryGetProperty(RevisionMember, out _),
+            Revision = root.TryGetProperty(RevisionMember, out var revision) ? revision.GetInt32() : null,
         })
-        ?? new(text, 0, RegistryLayout.Original) { IsOlder = true };
+        ?? new(text, 0, RegistryLayout.Original);
 
     public static string WriteAssignment(Assignment assignment) => Write(json =>
     {

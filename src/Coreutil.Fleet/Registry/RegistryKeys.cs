@@ -113,6 +113,10 @@ public sealed class RegistryKeys(string prefix)
 
     public string Move => $"{Root}/x-moves/current";
 
+    public string Operations => $"{Root}/x-operations";
+
+    public string Operation(string id) => $"{Operations}/{id}";
+
     public string Restart(string name) => $"{Root}/x-restarts/{name}";
 
     public string Deployment(int number) => $"{Root}/x-deployments/{number}";

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Operations;
 using Coreutil.Units;
 
 namespace Coreutil.Fleet.Registry;
@@ -44,6 +45,9 @@ public sealed record RegistrySnapshot
 
     /// <summary>The restarts by their <see cref="Restart.Name"/>, including those that have ended recently.</summary>
     public ImmutableSortedDictionary<string, Restart> Restarts { get; init; } = Sorted<Restart>();
+
+    /// <summary>The operations by their IDs, including those that have ended recently.</summary>
+    public ImmutableSortedDictionary<string, Operation> Operations { get; init; } = Sorted<Operation>();
 
     public Move? Move { get; init; }
 

@@ -150,6 +150,7 @@ internal sealed class RegistryView
         var files = _snapshot.UnitFiles.ToBuilder();
         var drains = _snapshot.Drains.ToBuilder();
         var restarts = _snapshot.Restarts.ToBuilder();
+        var operations = _snapshot.Operations.ToBuilder();
         var assignments = _snapshot.Assignments.ToBuilder();
         var secrets = _snapshot.Secrets.ToBuilder();
         var notes = _snapshot.SupplyNotes.ToBuilder();
@@ -199,6 +200,10 @@ internal sealed class RegistryView
                     var restart = OperationJson.ReadRestart(leaves.GetValueOrDefault("").Value);
                     Put(restarts, branch.Name, restart?.Name == branch.Name ? restart : null);
                     break;
+                case "x-operations":
+                    var operation = OperationJson.ReadOperation(leaves.GetValueOrDefault("").Value);
+                    Put(operations, branch.Name, operation?.Id == branch.Name ? operation : null);
+                    break;
                 case "x-secrets":
                     Put(secrets, branch.Name, leaves.Count > 0 ? ReadSecret(branch.Name, leaves) : null);
                     break;
@@ -239,6 +244,7 @@ internal sealed class RegistryView
             Assignments = assignments.ToImmutable(),
             Drains = drains.ToImmutable(),
             Restarts = restarts.ToImmutable(),
+            Operations = operations.ToImmutable(),
             Secrets = secrets.ToImmutable(),
             SupplyNotes = notes.ToImmutable(),
             HasNewerUnits = _branches.GetValueOrDefault(new("x-registry", "newer-units")) is { Count: > 0 },

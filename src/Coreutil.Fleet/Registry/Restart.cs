@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using Coreutil.Fleet.Operations;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -13,6 +14,13 @@ public sealed record Restart(
     string Id, string Unit, string Machine, StopLimits Limits, RestartStage Stage, ImmutableArray<string> Units,
     ImmutableArray<string> Healthy, StoppedState? Stopped = null, string? Reason = null)
 {
+    /// <inheritdoc cref="OperationRequest.Wait"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public TimeSpan Wait { get; init; }
+
+    /// <summary>The reason of a halt with its code.</summary>
+    public OperationReason? Error { get; init; }
+
     /// <summary>True from the engine's admission to the end.</summary>
     [JsonIgnore]
     public bool IsUnderWay => Stage is RestartStage.Stopping or RestartStage.Starting;

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 
@@ -10,6 +11,15 @@ public sealed partial class FleetApiClient : IOperationsApi, ISecretsApi
     public IOperationsApi Operations => this;
 
     public ISecretsApi Secrets => this;
+
+    public Task<OperationStatus> BeginAsync(OperationRequest request, CancellationToken cancel) =>
+        CallAsync<OperationStatus>(HttpMethod.Post, "x-operations", request, cancel);
+
+    public Task<OperationStatus> ReadAsync(string id, CancellationToken cancel) =>
+        CallAsync<OperationStatus>(HttpMethod.Get, $"x-operations/{Uri.EscapeDataString(id)}", null, cancel);
+
+    public Task<OperationStatus> AbortAsync(string id, CancellationToken cancel) =>
+        CallAsync<OperationStatus>(HttpMethod.Post, $"x-operations/{Uri.EscapeDataString(id)}/abort", null, cancel);
 
     public Task<Deployment> DeployAsync(DeployRequest request, CancellationToken cancel) =>
         CallAsync<Deployment>(HttpMethod.Post, "x-deployments", request, cancel);
@@ -52,6 +62,9 @@ public sealed partial class FleetApiClient : IOperationsApi, ISecretsApi
 
     public Task<SecretReceipt> StoreSecretAsync(string name, SecretValue value, CancellationToken cancel) =>
         CallAsync<SecretReceipt>(HttpMethod.Post, $"x-secrets/{Uri.EscapeDataString(name)}", value, cancel);
+
+    public Task<Deployment> SetSecretsAsync(SecretsRequest request, CancellationToken cancel) =>
+        CallAsync<Deployment>(HttpMethod.Post, "x-secrets", request, cancel);
 
     public Task<SecretEntry[]> RemoveSecretAsync(string name, CancellationToken cancel) =>
         CallAsync<SecretEntry[]>(HttpMethod.Delete, $"x-secrets/{Uri.EscapeDataString(name)}", null, cancel);

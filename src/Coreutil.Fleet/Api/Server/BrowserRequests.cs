@@ -1,4 +1,5 @@
 using System.Net;
+using Coreutil.Fleet.Operations;
 using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Fleet.Api.Server;
@@ -33,10 +34,16 @@ internal static class BrowserRequests
             : null;
     }
 
+    /// <summary>Returns why a page may not ask for an operation of this kind, or null. A scale could bring a unit file.</summary>
+    public static string? Refuse(HttpRequest request, OperationKind kind) =>
+        request.Headers.Origin.Count == 0 || kind is OperationKind.Restart or OperationKind.Drain
+            ? null
+            : "a web page can only restart units and drain machines";
+
     public static bool IsBrowser(HttpRequest request) => request.Headers.UserAgent.ToString().StartsWith("Mozilla/", StringComparison.Ordinal);
 
     private static bool IsOwnButton(HttpRequest request) =>
         request.Headers.Origin == $"{request.Scheme}://{request.Host}"
         && request.Path.Value?.Split('/') is ["", "fleet", "v1", .. var resource]
-        && resource is ["x-units", _, "start" or "stop"] or ["x-restarts" or "x-drained", _];
+        && resource is ["x-units", _, "start" or "stop"] or ["x-restarts" or "x-drained", _] or ["x-operations"];
 }

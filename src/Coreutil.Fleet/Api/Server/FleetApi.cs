@@ -115,8 +115,8 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
             ["x-absences"] => PlanAsync(http, () => parts.Placement.ListAbsencesAsync(http)),
             ["x-machines", { Length: > 0 } id] => parts.Placement.ForgetAsync(http, id),
             ["x-availability"] => PlanAsync(http, () => parts.Placement.ListUnavailableAsync(http)),
-            ["x-deployments" or "x-changes" or "x-moves" or "x-drained" or "x-restarts" or "x-runs" or "x-secrets", ..] words =>
-                PlanAsync(http, () => _operations.AnswerAsync(http, words)),
+            ["x-operations" or "x-deployments" or "x-changes" or "x-moves" or "x-drained" or "x-restarts" or "x-runs" or "x-secrets", ..]
+                words => PlanAsync(http, () => _operations.AnswerAsync(http, words)),
             ["x-given", var name, var id] => parts.Given.AnswerAsync(http, new(name, id)),
             ["x-registry", "adopt"] => parts.Placement.AdoptAsync(http),
             _ => ApiReply.RefuseAsync(http, StatusCodes.Status404NotFound),

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -8,10 +9,9 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Coreutil.Fleet.Api.Server;
 
 /// <summary>
-/// Serves <see cref="IOperationsApi"/> below <c>/x-deployments</c>, <c>/x-changes</c>, <c>/x-moves</c>, <c>/x-drained</c>,
-/// <c>/x-restarts</c> and <c>/x-runs</c>, and <see cref="ISecretsApi"/> below <c>/x-secrets</c>. A refusal has the status 409.
+/// Serves <see cref="IOperationsApi"/> and <see cref="ISecretsApi"/>. A refusal has the status 409.
 /// </summary>
-internal sealed class OperationsHandler(IRegistry registry, RegistryOperations operations, ISecretsApi secrets)
+internal sealed class OperationsHandler(IRegistry registry, RegistryOperations operations, RegistrySecrets secrets)
 {
     public async Task AnswerAsync(HttpContext http, string[] path)
     {
@@ -22,6 +22,10 @@ internal sealed class OperationsHandler(IRegistry registry, RegistryOperations o
         {
             object answer = (http.Request.Method, path) switch
             {
+                ("GET", ["x-operations"]) => await operations.ListAsync(cancel),
+                ("POST", ["x-operations"]) => await WithBodyAsync(http, json.OperationRequest, BeginAsync),
+                ("GET", ["x-operations", var id]) => await operations.ReadAsync(id, cancel),
+                ("POST", ["x-operations", var id, "abort"]) => await operations.AbortAsync(id, cancel),
                 ("GET", ["x-deployments"]) => await operations.ListDeploymentsAsync(cancel),
                 ("POST", ["x-deployments"]) => await WithBodyAsync(http, json.DeployRequest, Recorded().DeployAsync),
                 ("GET", ["x-deployments", var number]) => await operations.ReadDeploymentAsync(Number(number), cancel),
@@ -38,6 +42,7 @@ internal sealed class OperationsHandler(IRegistry registry, RegistryOperations o
                 ("GET", ["x-restarts", var unit]) => await operations.ReadRestartAsync(unit, query["machineID"].ToString(), cancel),
                 ("GET", ["x-runs"]) => await operations.ListRunsAsync(query["unitName"].FirstOrDefault(), cancel),
                 ("GET", ["x-secrets"]) => await secrets.ListSecretsAsync(cancel),
+                ("POST", ["x-secrets"]) => await WithBodyAsync(http, json.SecretsRequest, Recorded().SetSecretsAsync),
                 ("POST", ["x-secrets", var name]) =>
                     await WithBodyAsync(http, json.SecretValue, (value, stop) => Recorded().StoreSecretAsync(name, value, stop)),
                 ("DELETE", ["x-secrets", var name]) => await Recorded().RemoveSecretAsync(name, cancel),
@@ -51,6 +56,11 @@ internal sealed class OperationsHandler(IRegistry registry, RegistryOperations o
         {
             await ApiReply.RefuseAsync(http, StatusCodes.Status409Conflict, refused.Message);
         }
+
+        async Task<object> BeginAsync(OperationRequest request, CancellationToken stop) =>
+            BrowserRequests.Refuse(http.Request, request.Kind) is { } reason
+                ? new Refusal(StatusCodes.Status403Forbidden, reason)
+                : await Recorded().BeginAsync(request, stop);
 
         RecordedOperations Recorded() => new(registry, operations, secrets, Caller.Of(http));
     }

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Api.Server;
@@ -7,8 +8,24 @@ namespace Coreutil.Fleet.Api.Server;
 /// Begins operations for one caller, and records those that change something. Dry runs, refusals and the repeated requests of a waiting
 /// client leave no record.
 /// </summary>
-internal sealed class RecordedOperations(IRegistry registry, RegistryOperations operations, ISecretsApi secrets, Caller caller)
+internal sealed class RecordedOperations(IRegistry registry, RegistryOperations operations, RegistrySecrets secrets, Caller caller)
 {
+    public async Task<OperationStatus> BeginAsync(OperationRequest request, CancellationToken cancel)
+    {
+        var (status, planned) = await operations.SubmitAsync(request, cancel);
+        foreach (string id in request is { Kind: OperationKind.Drain, IsDryRun: false } ? request.Machines : [])
+        {
+            caller.Record("drain", machine: id);
+        }
+
+        foreach (var step in planned)
+        {
+            Record(step);
+        }
+
+        return status;
+    }
+
     public async Task<Deployment> DeployAsync(DeployRequest request, CancellationToken cancel)
     {
         var deployment = await operations.DeployAsync(request, caller.Name, cancel);
@@ -23,12 +40,7 @@ internal sealed class RecordedOperations(IRegistry registry, RegistryOperations 
             caller.Record($"rollback of the secret {secret.To.Name}");
         }
 
-        string what = request.Undoes is { } undone ? $"rollback {undone} (deployment {deployment.Number})" : $"deploy {deployment.Number}";
-        foreach (string service in deployment.Plan.Steps.Select(step => Instance.ServiceOf(step.Unit)).Distinct())
-        {
-            caller.Record(what, service);
-        }
-
+        Record(deployment);
         return deployment;
     }
 
@@ -99,10 +111,50 @@ internal sealed class RecordedOperations(IRegistry registry, RegistryOperations 
         return receipt;
     }
 
+    public async Task<Deployment> SetSecretsAsync(SecretsRequest request, CancellationToken cancel)
+    {
+        var deployment = await secrets.SetSecretsAsync(request, caller.Name, cancel);
+        var unchanged = deployment.Plan.AllSecrets.Where(change => change.From == change.To).Select(change => change.To.Name);
+        foreach (string name in request.Values.Keys.Except(unchanged))
+        {
+            caller.Record($"secret set {name}");
+        }
+
+        Record(deployment);
+        return deployment;
+    }
+
     public async Task<SecretEntry[]> RemoveSecretAsync(string name, CancellationToken cancel)
     {
         var others = await secrets.RemoveSecretAsync(name, cancel);
         caller.Record($"secret rm {name}");
         return others;
+    }
+
+    private void Record(Deployment deployment)
+    {
+        var (number, plan, _) = deployment;
+        string what = plan.Undoes is { } undone ? $"rollback {undone} (deployment {number})" : $"deploy {number}";
+        foreach (string service in plan.Steps.Select(step => Instance.ServiceOf(step.Unit)).Distinct())
+        {
+            caller.Record(what, service);
+        }
+    }
+
+    private void Record(OperationStep step)
+    {
+        var (what, machineId) = step.Action switch
+        {
+            StepAction.Create => ("submit", null),
+            StepAction.Launch => ("start", null),
+            StepAction.Destroy => ("destroy", null),
+            StepAction.Move => ("rebalance", step.From),
+            StepAction.Stop => ("restart", step.Machine ?? registry.Snapshot.Jobs.GetValueOrDefault(step.Unit)?.TargetMachine),
+            _ => (null, null),
+        };
+        if (what is not null)
+        {
+            caller.Record(what, step.Unit, machineId ?? "");
+        }
     }
 }

@@ -1,7 +1,8 @@
+using Coreutil.Applets.Fleetctl.Older;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Output;
 
@@ -23,17 +24,19 @@ internal sealed class DeployRun(IOperationsApi operations, AppletContext context
         var deployment = request.IsSurge
             ? await SurgeRun.BeginAsync(operations.DeployAsync, request, cancel)
             : await operations.DeployAsync(request, cancel);
+        return await ShowAsync(deployment, request, cancel);
+    }
+
+    /// <summary>Prints the answer to a request, follows the deployment, and returns the exit code.</summary>
+    public async Task<int> ShowAsync(Deployment deployment, DeployRequest request, CancellationToken cancel)
+    {
         if (deployment.Plan.Steps.IsEmpty)
         {
             await context.Out.WriteAsync(IsQuietIfIdle ? "" : "Nothing to do: all units have these files.\n");
             return ExitCode.Success;
         }
 
-        string[][] rows =
-        [
-            ["UNIT", "CHANGE", "FROM", "TO"],
-            .. deployment.Plan.Steps.Select(step => (string[])[NameOf(step), step.From is null ? "create" : "replace", ShortHash(step.From), ShortHash(step.To)]),
-        ];
+        string[][] rows = [["UNIT", "CHANGE", "FROM", "TO"], .. deployment.Plan.Steps.Select(RowOf)];
         string table = context.OutTerminal?.Table(rows, hasHeading: true) ?? ColumnWriter.Format(rows);
         await context.Out.WritePaintedAsync(table, CancellationToken.None);
         await SurgeRun.TellAsync(deployment.Plan, context);
@@ -42,14 +45,9 @@ internal sealed class DeployRun(IOperationsApi operations, AppletContext context
             return ExitCode.Success;
         }
 
-        if (await FollowAsync(deployment, cancel) != DeployPhase.Done)
+        if (await FollowAsync(deployment, request, cancel) != DeployPhase.Done)
         {
             return ExitCode.Failure;
-        }
-
-        if ((await operations.DeployAsync(request with { IsDryRun = true, IsSurge = false }, cancel)).Plan.Steps is [var missed, ..])
-        {
-            throw new FleetApiException($"{missed.Unit} was created, changed or destroyed meanwhile, and does not have the new file: deploy again");
         }
 
         await context.Out.WriteLineAsync($"Deployment {deployment.Number} is done.");
@@ -57,51 +55,62 @@ internal sealed class DeployRun(IOperationsApi operations, AppletContext context
     }
 
     /// <summary>Returns the last phase.</summary>
-    public async Task<DeployPhase> FollowAsync(Deployment deployment, CancellationToken cancel)
+    /// <exception cref="FleetApiException">All steps are done, but the wanted state does not hold.</exception>
+    public async Task<DeployPhase> FollowAsync(Deployment deployment, DeployRequest? request, CancellationToken cancel)
     {
-        var (number, plan, seen) = deployment;
-        var watch = new OperationWatch(context, $"Deployment {number} continues in the cluster: see 'fleetctl history', or abort it with 'fleetctl rollback'.");
-        while (!seen.IsOver)
+        var (number, plan, progress) = deployment;
+        bool hasFailed = progress.Failure is not null;
+        string advice = $"Deployment {number} continues in the cluster: see 'fleetctl history', or abort it with 'fleetctl rollback'.";
+        var follower = new OperationFollower(context, advice, plan.Pace.Timeout + plan.Pace.Wait + _margin)
         {
-            var status = await watch.UntilAsync(
-                limit => operations.ReadDeploymentAsync(number, limit),
-                status => status.Progress != seen ? null : status.Waiting ?? "the engine observes the present batch",
-                plan.Pace.Timeout + plan.Pace.Wait + _margin,
-                cancel);
-            if (status.Revision != plan.Revision)
-            {
-                plan = Array.Find(await operations.ListDeploymentsAsync(cancel), one => one.Number == number)?.Plan ?? plan;
-            }
-
-            var now = status.Progress;
-            foreach (var step in now.Failure is null ? plan.Steps.Take(now.Checked).Skip(seen.Checked) : [])
-            {
-                string note = step.Target == TargetState.Loaded ? " (only loaded, so not tested)" : "";
-                await context.Out.WriteLineAsync($"{(step.From is null ? "Created" : "Replaced")} {NameOf(step)}{note}");
-            }
-
-            if (seen.Failure is null && now.Failure is not null)
-            {
-                await context.Error.WriteLineAsync($"Deployment {number} failed: {now.Failure}. Restoring the old version.");
-            }
-
-            seen = now;
+            OnStatus = TellFailureAsync,
+            OnStep = step => hasFailed ? Task.CompletedTask : context.Out.WriteLineAsync(Describe(step)),
+        };
+        var read = deployment.Operation is { } id
+            ? limit => operations.ReadAsync(id, limit)
+            : OlderOperations.Follow(operations, deployment, request);
+        var end = await follower.FollowAsync(read, cancel);
+        if (hasFailed)
+        {
+            await TellRestoreAsync(deployment, end);
         }
 
-        if (seen.Phase != DeployPhase.Done)
-        {
-            await context.Error.WriteLineAsync(seen.Phase == DeployPhase.Restored
-                ? "The old version is restored. 'fleetctl logs UNIT' shows the output of the new one."
-                : $"Deployment {number} is halted: {seen.Failure}.\nThe units may have different versions. Remove the cause, then deploy again or run 'fleetctl rollback'.");
-        }
+        return hasFailed || end.Reason is null ? end.Phase : throw new FleetApiException(end.Reason.Text);
 
-        foreach (var step in plan.Steps.Where(step => step is { RunsOnce: true, Machine: null } && seen.Failure is not null))
+        async Task TellFailureAsync(OperationStatus status)
+        {
+            if (!hasFailed && status.Reason is { Code: not ReasonCode.Incomplete } reason)
+            {
+                hasFailed = true;
+                await context.Error.WriteLineAsync($"Deployment {number} failed: {reason.Text}. Restoring the old version.");
+            }
+        }
+    }
+
+    private async Task TellRestoreAsync(Deployment deployment, OperationStatus end)
+    {
+        await context.Error.WriteLineAsync(end.Phase == DeployPhase.Restored
+            ? "The old version is restored. 'fleetctl logs UNIT' shows the output of the new one."
+            : $"Deployment {deployment.Number} is halted: {end.Reason?.Text}.\n"
+                + "The units may have different versions. Remove the cause, then deploy again or run 'fleetctl rollback'.");
+        foreach (var step in deployment.Plan.Steps.Where(step => step is { RunsOnce: true, Machine: null }))
         {
             await context.Error.WriteLineAsync($"{step.Unit} is a oneshot command. If it has got its new file, it keeps it.");
         }
-
-        return seen.Phase;
     }
 
-    private static string NameOf(DeployStep step) => step.Machine is null ? step.Unit : $"{step.Unit}/{MachineLegend.ShortId(step.Machine, isFull: false)}";
+    private static string[] RowOf(DeployStep planned)
+    {
+        var step = DeploymentStatus.StepOf(planned);
+        return [NameOf(step), step.Action, ShortHash(planned.From), ShortHash(planned.To)];
+    }
+
+    private static string Describe(OperationStep step)
+    {
+        string verb = step.Action == StepAction.Create ? "Created" : "Replaced";
+        return step.Note is null ? $"{verb} {NameOf(step)}" : $"{verb} {NameOf(step)} ({step.Note})";
+    }
+
+    private static string NameOf(OperationStep step) =>
+        step.Machine is null ? step.Unit : $"{step.Unit}/{MachineLegend.ShortId(step.Machine, isFull: false)}";
 }

@@ -58,6 +58,30 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context)
         return (names.ToImmutable(), created.ToImmutable());
     }
 
+    /// <summary>Warns as <see cref="CreateAsync"/> does, and returns the local files that the missing units would be made from.</summary>
+    public async Task<DeployFile[]> ReadFilesAsync(IEnumerable<string> paths, CancellationToken cancel)
+    {
+        var files = new HashSet<DeployFile>();
+        foreach (string path in paths)
+        {
+            string name = Path.GetFileName(path);
+            if (await api.FindUnitAsync(name, cancel) is { } present)
+            {
+                await ReplaceAsync(present, path, isReplacing: false, [], cancel);
+                continue;
+            }
+
+            var source = await FindFileAsync(name, path, cancel);
+            await _warnings.TellAsync(name, source, cancel);
+            if (source.Path.Length > 0)
+            {
+                files.Add(new(Path.GetFileName(source.Path), source.File.Serialise()));
+            }
+        }
+
+        return [.. files];
+    }
+
     /// <exception cref="UnitCreationException">There is neither a local file nor a template.</exception>
     public async Task<Source> FindFileAsync(string name, string path, CancellationToken cancel)
     {

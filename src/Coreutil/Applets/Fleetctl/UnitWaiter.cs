@@ -125,7 +125,8 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
                 case StartAnswer.Succeeded:
                     return;
                 case StartAnswer.Failed failed:
-                    throw new UnitWaitException(await DescribeFailureAsync(unit.Name, machineId, failed, cancel));
+                    string failure = $"{unit.Name} {failed.What}";
+                    throw new UnitWaitException(await DescribeFailureAsync(unit.Name, machineId, failure, failed.HasBegun, cancel));
                 default:
                     break;
             }
@@ -173,7 +174,7 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
         MachineLegend.Of(id, await _turns.RunAsync(() => api.ListMachinesAsync(cancel)), isFull: false);
 
     /// <summary>The result may be that of an earlier run, because a start does not repeat a job.</summary>
-    private async Task WaitForJobAsync(string name, WaitPolicy policy, CancellationToken cancel)
+    public async Task WaitForJobAsync(string name, WaitPolicy policy, CancellationToken cancel)
     {
         using var step = context.Progress?.Begin(() => $"Waiting for {name} to end");
         string advice = $"{name} continues in the cluster: see 'fleetctl why {name}'.";
@@ -254,16 +255,17 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
         return text;
     }
 
-    private async Task<string> DescribeFailureAsync(string name, string machineId, StartAnswer.Failed failed, CancellationToken cancel)
+    /// <summary>Adds the machine and the last lines of the journal to a failure that begins with the name of its unit.</summary>
+    public async Task<string> DescribeFailureAsync(string name, string machineId, string failure, bool hasBegun, CancellationToken cancel)
     {
-        string what = $"Unit {name} {failed.What} on {await NameMachineAsync(machineId, cancel)}";
-        return what + await _turns.RunAsync(() => ReadCauseAsync(name, machineId, failed, cancel));
+        string what = $"Unit {failure} on {await NameMachineAsync(machineId, cancel)}";
+        return what + await _turns.RunAsync(() => ReadCauseAsync(name, machineId, hasBegun, cancel));
     }
 
-    private async Task<string> ReadCauseAsync(string name, string machineId, StartAnswer.Failed failed, CancellationToken cancel)
+    private async Task<string> ReadCauseAsync(string name, string machineId, bool hasBegun, CancellationToken cancel)
     {
         var text = new StringBuilder();
-        if (!failed.HasBegun && (await api.ExplainAsync(name, cancel))?.Failure is { } reason)
+        if (!hasBegun && (await api.ExplainAsync(name, cancel))?.Failure is { } reason)
         {
             text.Append(": ").Append(reason);
         }

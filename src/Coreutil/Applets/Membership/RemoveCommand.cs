@@ -6,6 +6,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Applets.Membership;
@@ -99,11 +100,10 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
     {
         try
         {
-            await fleet.Operations.DrainAsync(machine.Id, _limits, cancel);
-            var report = await new MoveRun(fleet, context, await fleet.ListMachinesAsync(cancel), _limits, cancel).DrainAsync([machine.Id]);
-            foreach (var stay in report.Stays)
+            var status = await new MoveRun(fleet, context, await fleet.ListMachinesAsync(cancel), _limits, cancel).DrainAsync([machine.Id]);
+            foreach (var stay in status.Steps.Where(step => step.Action == StepAction.Skip))
             {
-                Report($"warning: {stay.Unit} does not move, and stops with the machine: {stay.Reason}");
+                Report($"warning: {stay.Unit} does not move, and stops with the machine: {stay.Note}");
             }
         }
         catch (FleetApiException halted) when (isForced)

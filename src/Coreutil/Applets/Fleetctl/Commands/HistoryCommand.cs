@@ -40,7 +40,7 @@ internal static class HistoryCommand
             ["from"] = row => Hash(row.Step.From),
             ["to"] = row => Hash(row.Step.To),
             ["state"] = row => row.Deployment.Progress.Phase.ToString().ToLowerInvariant(),
-            ["note"] = row => row.Deployment.Progress.Failure ?? NoteOf(row.Deployment.Plan),
+            ["note"] = row => row.Deployment.Progress.Failure ?? row.Deployment.Progress.Error?.Text ?? NoteOf(row.Deployment.Plan),
             ["by"] = row => ListCommand.OrDash(row.Deployment.Plan.By),
         };
         request = request with { TerminalColumn = ("by", "time") };
@@ -77,7 +77,7 @@ internal static class HistoryCommand
     private static string NoteOf(DeployPlan plan) => plan switch
     {
         { Undoes: { } number } => $"undoes {number}",
-        { Secret: { } secret } => $"secret {secret.To.Name}",
+        { Secret: not null } => $"secret {string.Join(',', plan.AllSecrets.Select(secret => secret.To.Name))}",
         _ => "-",
     };
 

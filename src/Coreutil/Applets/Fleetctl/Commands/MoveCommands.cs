@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
@@ -55,47 +56,42 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
     private async Task<int> DrainAsync(string[] words, bool isDryRun, StopLimits limits)
     {
         string[] ids = await FindMachinesAsync(words, machine => machine.Presence == Presence.Present);
-        foreach (string id in isDryRun ? [] : ids)
+        if (isDryRun)
         {
-            await api.Operations.DrainAsync(id, limits, cancel);
+            var report = await api.Operations.PlanMovesAsync(ids, int.MaxValue, limits.MaxUnavailable, cancel);
+            await TellPlanAsync(report);
+            await TellStaysAsync(report.Stays.Select(stay => OperationStep.Skip(stay.Unit, stay.Reason)));
+            return MoveStatus.WhyNotEmpty(report) is { } left ? throw new FleetApiException(left.Text) : ExitCode.Success;
         }
 
-        var report = isDryRun
-            ? await api.Operations.PlanMovesAsync(ids, int.MaxValue, limits.MaxUnavailable, cancel)
-            : await Follow(limits).DrainAsync(ids);
-        await TellPlanAsync(report);
-        foreach (var stay in report.Stays)
+        var status = await Follow(limits).DrainAsync(ids);
+        await TellStaysAsync(status.Steps);
+        if (status.Reason is { Code: ReasonCode.MachineLost, Machine: { } lost })
         {
-            await context.Error.WriteLineAsync($"{stay.Unit} stays: {stay.Reason}");
-        }
-
-        if (report.Stays.FirstOrDefault(stay => !stay.IsMeant) is { } left)
-        {
-            throw new FleetApiException($"not all units can move: see 'fleetctl why {left.Unit}'")
+            throw new FleetApiException($"{Legend(lost)} {MoveStatus.LostText}")
             {
-                Advice = isDryRun ? null : "They move as soon as they can. 'fleetctl undrain' ends the drain.",
+                Advice = "Switch the machine off, or drain it again when it is back.",
             };
         }
 
-        foreach (string id in isDryRun ? [] : ids)
+        if (status.Reason is { } reason)
         {
-            await ThrowIfLostAsync(id);
+            throw new FleetApiException(reason.Text) { Advice = "They move as soon as they can. 'fleetctl undrain' ends the drain." };
+        }
+
+        foreach (string id in ids)
+        {
             await context.Out.WriteLineAsync($"Drained {Legend(id)}");
         }
 
         return ExitCode.Success;
     }
 
-    /// <summary>The units of a lost machine move without a stop, so an empty schedule does not show that they have ended.</summary>
-    private async Task ThrowIfLostAsync(string id)
+    private async Task TellStaysAsync(IEnumerable<OperationStep> steps)
     {
-        bool wasRegistered = machines.Any(machine => machine.Id == id);
-        if (wasRegistered && !(await api.ListMachinesAsync(cancel)).Any(machine => machine.Id == id))
+        foreach (var stay in steps.Where(step => step.Action == StepAction.Skip))
         {
-            throw new FleetApiException($"{Legend(id)} has stopped answering, so its units may still run there")
-            {
-                Advice = "Switch the machine off, or drain it again when it is back.",
-            };
+            await context.Error.WriteLineAsync($"{stay.Unit} stays: {stay.Note}");
         }
     }
 
@@ -151,7 +147,7 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
     {
         foreach (var move in report.Planned)
         {
-            await context.Out.WriteLineAsync($"Would move {MoveRun.Describe(move, machines)}");
+            await context.Out.WriteLineAsync($"Would move {MoveRun.Describe(OperationStep.Of(move), machines)}");
         }
 
         if (report is { Planned.IsEmpty: false, Waiting: { } reason })

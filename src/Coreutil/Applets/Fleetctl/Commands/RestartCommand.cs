@@ -1,14 +1,16 @@
 using System.CommandLine;
+using Coreutil.Applets.Fleetctl.Older;
 using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
 
 /// <summary>
-/// Restarts units one after the other, and a global unit on one machine after the other. The engine decides when each one may stop, and
-/// starts it again. In a cluster with an upstream or an older fleetd, this command stops and starts the unit itself.
+/// Asks the engine to restart units one after the other. In a cluster with an upstream or an older fleetd, and for a global unit that fleet
+/// has not launched, this command takes the steps itself.
 /// </summary>
 internal static class RestartCommand
 {
@@ -61,15 +63,17 @@ internal static class RestartCommand
         {
             var (names, _) = await new UnitArguments(api, context).CreateAsync(request.Units, isReplacing: false, [], cancel);
             var availability = await api.ReadAvailabilityAsync(cancel);
-            var down = (availability?.Unavailable ?? []).ToLookup(instance => instance.Unit, instance => instance.Machine);
-            var engine = availability?.HasRestarts == true ? new RestartRun(api, context, request.Limits, request.Policy) : null;
-            var restarts = new UnitRestarts(api, context, request.Policy, request.Limits, restartOn, engine);
-            foreach (string name in names.OrderBy(name => !down.Contains(name)))
+            if (availability is not { HasOperations: true } || await HasIdleGlobalAsync(api, names, cancel))
             {
-                if (await restarts.RunAsync(name, down[name], cancel) is var code and not 0)
-                {
-                    return code;
-                }
+                var engine = availability?.HasRestarts == true ? new InstanceRestart(api, context, request.Limits, request.Policy) : null;
+                var restarts = new UnitRestarts(api, context, request.Policy, request.Limits, restartOn, engine);
+                return await restarts.RunAsync(names, availability, cancel);
+            }
+
+            var run = new StartRun(api, context, request.Policy, cancel);
+            foreach (string[] units in names.Chunk(OperationRequest.MaxUnits))
+            {
+                await run.RunAsync(new(OperationKind.Restart) { Units = units, Limits = request.Limits });
             }
 
             return ExitCode.Success;
@@ -84,5 +88,18 @@ internal static class RestartCommand
         }
 
         return ExitCode.Failure;
+    }
+
+    private static async Task<bool> HasIdleGlobalAsync(IFleetApi api, IEnumerable<string> names, CancellationToken cancel)
+    {
+        foreach (string name in names)
+        {
+            if (await api.FindUnitAsync(name, cancel) is { DesiredState: not "launched" } unit && UnitWaiter.IsGlobal(unit))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units.Files;
 
@@ -53,7 +54,7 @@ internal static class RollbackCommand
                 await context.Error.WriteLineAsync($"Deployment {deployment.Number} began without --surge, and is restored without it.");
             }
 
-            return await AbortAsync(api.Operations, context, deployment, request.IsDryRun, cancel);
+            return await AbortAsync(api, context, deployment, request.IsDryRun, cancel);
         }
 
         // "deploy || rollback" must not go back by two versions.
@@ -86,7 +87,8 @@ internal static class RollbackCommand
             : throw new FleetApiException($"no unit of deployment {deployment.Number} can go back");
     }
 
-    private static async Task<int> AbortAsync(IOperationsApi operations, AppletContext context, Deployment deployment, bool isDryRun, CancellationToken cancel)
+    private static async Task<int> AbortAsync(
+        IFleetApi api, AppletContext context, Deployment deployment, bool isDryRun, CancellationToken cancel)
     {
         if (isDryRun)
         {
@@ -94,7 +96,9 @@ internal static class RollbackCommand
             return ExitCode.Success;
         }
 
-        await operations.AbortDeploymentAsync(deployment.Number, cancel);
-        return await new DeployRun(operations, context).FollowAsync(deployment, cancel) == DeployPhase.Restored ? ExitCode.Success : ExitCode.Failure;
+        string? id = await OperationFollower.IsOfferedAsync(api, cancel) ? DeploymentStatus.IdOf(deployment.Number) : null;
+        await api.Operations.AbortDeploymentAsync(deployment.Number, cancel);
+        var phase = await new DeployRun(api.Operations, context).FollowAsync(deployment with { Operation = id }, request: null, cancel);
+        return phase == DeployPhase.Restored ? ExitCode.Success : ExitCode.Failure;
     }
 }

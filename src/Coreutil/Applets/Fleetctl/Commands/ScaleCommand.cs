@@ -1,8 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
+using Coreutil.Applets.Fleetctl.Older;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
@@ -10,7 +11,7 @@ namespace Coreutil.Applets.Fleetctl.Commands;
 /// <summary>Starts and destroys numbered instances of a template. This command is an addition of coreutil.</summary>
 internal static class ScaleCommand
 {
-    private const int MostInstances = 1000;
+    private const int MostInstances = OperationRequest.MaxUnits;
 
     internal sealed record Request(IReadOnlyList<string> Words, WaitPolicy Policy, bool IsDryRun);
 
@@ -40,51 +41,76 @@ internal static class ScaleCommand
             return ExitCode.Usage;
         }
 
-        string directory = Path.GetDirectoryName(path) ?? "";
-        var units = (await api.ListUnitsAsync(cancel)).DistinctBy(unit => unit.Name).ToDictionary(unit => unit.Name, StringComparer.Ordinal);
-        var alive = (await api.ListMachinesAsync(cancel)).Select(machine => machine.Id).ToHashSet(StringComparer.Ordinal);
-        var states = (await api.ListStatesAsync(cancel)).Where(state => alive.Contains(state.MachineId));
-        var unavailable = (await api.ReadAvailabilityAsync(cancel))?.Unavailable ?? [];
-        var plan = ScalePlan.For(template, count, units.Values, states, unavailable.Select(instance => instance.Unit).ToHashSet());
-
-        // The last instance may hold the only copy of the unit file, so a count of 0 needs the template too.
-        if ((count == 0 || !plan.Wanted.All(units.ContainsKey)) && !units.ContainsKey(template) && !File.Exists(Path.Combine(directory, template)))
+        try
         {
-            throw new FleetApiException($"the template {template} is neither in the cluster nor a local file") { Advice = $"Store it with 'fleetctl submit {template}'." };
+            return await ScaleAsync(api, context, request, Path.Combine(Path.GetDirectoryName(path) ?? "", template), count, cancel);
+        }
+        catch (UnitCreationException failure)
+        {
+            await context.Error.WriteLineAsync($"Error creating units: {failure.Message}".AsMemory(), cancel);
+        }
+        catch (UnitWaitException failure)
+        {
+            await context.Error.WriteLineAsync($"Error waiting for units: {failure.Message}".AsMemory(), cancel);
         }
 
-        if (plan.Surplus.FirstOrDefault(name => XFleetRequirements.Read(name, units[name].File).IsSticky) is { } sticky)
-        {
-            throw new FleetApiException($"{sticky} has Sticky=true, and would lose its machine") { Advice = "Choose the instances yourself with 'fleetctl destroy'." };
-        }
+        return ExitCode.Failure;
+    }
 
-        if (!plan.Others.IsEmpty)
+    /// <param name="path">The place where the template may be a local file.</param>
+    private static async Task<int> ScaleAsync(
+        IFleetApi api, AppletContext context, Request request, string path, int count, CancellationToken cancel)
+    {
+        string template = Path.GetFileName(path);
+        var local = await api.FindUnitAsync(template, cancel) is null ? UnitArguments.ReadLocal(template, path) : null;
+        var scale = new OperationRequest(OperationKind.Scale)
         {
-            await context.Error.WriteLineAsync($"Instances without a plain number stay and do not count: {string.Join(' ', plan.Others)}".AsMemory(), cancel);
-        }
-
-        string[] changes =
-        [
-            .. plan.Surplus.Select(name => $"Would destroy {name}"),
-            .. plan.Wanted.Where(name => units.GetValueOrDefault(name)?.DesiredState != "launched").Select(name => $"Would start {name}"),
-        ];
-        if (request.IsDryRun || changes.Length == 0)
-        {
-            await context.Out.WriteLineAsync(string.Join('\n', changes.DefaultIfEmpty($"{template} is already scaled to {count}")).AsMemory(), cancel);
-        }
-
+            Units = [template],
+            Count = count,
+            Files = local is null ? [] : [new(template, local.File.Serialise())],
+            IsImmediate = request.Policy.IsNotWaiting,
+        };
+        bool hasEngine = await OperationFollower.IsOfferedAsync(api, cancel);
+        var steps = hasEngine
+            ? (await api.Operations.BeginAsync(scale with { IsDryRun = true }, cancel)).Steps
+            : await OlderScale.PlanAsync(api, template, count, hasFile: local is not null, cancel);
+        var units = steps.ToLookup(step => step.Action, step => step.Unit);
+        await TellPlanAsync(context, units, $"{template} is already scaled to {count}", request.IsDryRun);
         if (request.IsDryRun)
         {
             return ExitCode.Success;
         }
 
-        // The surplus goes first. It may occupy the machines that wanted instances wait for.
-        int code = plan.Surplus.IsEmpty
-            ? ExitCode.Success
-            : await DestroyCommand.RunAsync(api, context, plan.Surplus, atOnce: 1, cancel);
-        string[] paths = [.. plan.Wanted.Select(name => Path.Combine(directory, name))];
-        var start = new TargetCommand.Request("start", "launched", paths, IsReplacing: false, request.Policy) { OffersReplace = false };
-        return code != ExitCode.Success || count == 0 ? code : await TargetCommand.RunAsync(api, context, start, cancel);
+        var wanted = units[StepAction.Check].Concat(units[StepAction.Start]);
+        string[] paths = [.. wanted.Select(name => Path.Combine(Path.GetDirectoryName(path) ?? "", name))];
+        if (!hasEngine)
+        {
+            return await OlderScale.RunAsync(api, context, [.. units[StepAction.Destroy]], paths, request.Policy, cancel);
+        }
+
+        var files = await new UnitArguments(api, context).ReadFilesAsync(paths, cancel);
+        await new StartRun(api, context, request.Policy, cancel).RunAsync(scale with { Files = [.. scale.Files.Union(files)] });
+        return ExitCode.Success;
+    }
+
+    /// <param name="units">The units by their <see cref="StepAction"/>.</param>
+    private static async Task TellPlanAsync(AppletContext context, ILookup<string, string> units, string noChange, bool isDryRun)
+    {
+        if (units.Contains(StepAction.Skip))
+        {
+            string names = string.Join(' ', units[StepAction.Skip]);
+            await context.Error.WriteLineAsync($"Instances without a plain number stay and do not count: {names}");
+        }
+
+        string[] changes =
+        [
+            .. units[StepAction.Destroy].Select(name => $"Would destroy {name}"),
+            .. units[StepAction.Start].Select(name => $"Would start {name}"),
+        ];
+        if (isDryRun || changes.Length == 0)
+        {
+            await context.Out.WriteLineAsync(string.Join('\n', changes.DefaultIfEmpty(noChange)));
+        }
     }
 
     /// <summary>Returns null for an instance or an invalid name.</summary>

@@ -22,9 +22,9 @@ internal static class SecretCommand
 
     private static Command CreateSet(FleetctlSession session)
     {
-        var words = new Argument<string[]>("NAME [FILE]") { Arity = ArgumentArity.ZeroOrMore };
+        var words = new Argument<string[]>("NAME [FILE] [NAME FILE]...") { Arity = ArgumentArity.ZeroOrMore };
         var options = new DeployOptions();
-        var command = new Command("set", "Set a secret from a file or standard input, and deploy it to its units") { words };
+        var command = new Command("set", "Set secrets from files or standard input, and deploy them to their units") { words };
         options.AddTo(command);
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed,
@@ -49,35 +49,85 @@ internal static class SecretCommand
     private static async Task<int> SetAsync(
         IFleetApi api, AppletContext context, string[] words, DeployRequest request, CancellationToken cancel)
     {
-        // The messages do not repeat a wrong word, because it may be the value.
-        if (words is not ([_] or [_, _]) || !SecretVersion.IsName(words[0]))
+        string[][] pairs = words is [var only] ? [[only, "-"]] : [.. words.Chunk(2)];
+        if (WhyBadWords(pairs) is { } usage)
         {
-            await context.Error.WriteLineAsync($"Give {SecretVersion.FormOfName}, and a file unless the value is on standard input");
+            await context.Error.WriteLineAsync(usage);
             return ExitCode.Usage;
         }
 
-        string name = words[0];
-        byte[] value = await ReadValueAsync(context, words.ElementAtOrDefault(1) ?? "-", cancel);
+        var values = new Dictionary<string, byte[]>(StringComparer.Ordinal);
+        foreach (string[] pair in pairs)
+        {
+            string place = values.Count == 0 ? "the second argument" : $"argument {2 * (values.Count + 1)}";
+            values[pair[0]] = await ReadValueAsync(context, pair[1], place, cancel);
+        }
+
         if (request.IsDryRun)
         {
-            var users = Array.Find(await api.Secrets.ListSecretsAsync(cancel), secret => secret.Name == name)?.Units ?? [];
-            await context.Out.WriteLineAsync($"A new value of {name} would reach: {(users.IsEmpty ? "no unit" : string.Join(' ', users))}");
+            await TellUsersAsync(context, values.Keys, await api.Secrets.ListSecretsAsync(cancel));
             return ExitCode.Success;
         }
 
-        var receipt = await api.Secrets.StoreSecretAsync(name, new(value), cancel);
-        var run = new DeployRun(api.Operations, context) { IsQuietIfIdle = true };
-        if (!receipt.IsFirst && await run.RunAsync(request with { Secret = receipt.Version }, cancel) is not ExitCode.Success and var code)
+        string[] failed = await DeployAsync(api, new(api.Operations, context) { IsQuietIfIdle = true }, values, request, cancel);
+        foreach (string name in values.Keys)
         {
-            await context.Error.WriteLineAsync($"Secret {name} keeps its old value.");
-            return code;
+            await (failed.Contains(name)
+                ? context.Error.WriteLineAsync($"Secret {name} keeps its old value.")
+                : context.Out.WriteLineAsync($"Secret {name} is set."));
         }
 
-        await context.Out.WriteLineAsync($"Secret {name} is set.");
-        return ExitCode.Success;
+        return failed.Length == 0 ? ExitCode.Success : ExitCode.Failure;
     }
 
-    private static async Task<byte[]> ReadValueAsync(AppletContext context, string path, CancellationToken cancel)
+    /// <summary>The messages do not repeat a wrong word, because it may be the value.</summary>
+    private static string? WhyBadWords(string[][] pairs)
+    {
+        if (pairs.Length == 0 || !pairs.All(pair => pair.Length == 2 && SecretVersion.IsName(pair[0])))
+        {
+            return $"Give {SecretVersion.FormOfName}, and a file unless the value is on standard input\n"
+                + "For several secrets, give a file after each name";
+        }
+
+        if (pairs.DistinctBy(pair => pair[0]).Count() < pairs.Length)
+        {
+            return "Give each secret only once";
+        }
+
+        return pairs.Count(pair => pair[1] == "-") > 1 ? "Only one value can come from standard input" : null;
+    }
+
+    private static async Task TellUsersAsync(AppletContext context, IEnumerable<string> names, SecretEntry[] secrets)
+    {
+        foreach (string name in names)
+        {
+            var users = Array.Find(secrets, secret => secret.Name == name)?.Units ?? [];
+            await context.Out.WriteLineAsync($"A new value of {name} would reach: {(users.IsEmpty ? "no unit" : string.Join(' ', users))}");
+        }
+    }
+
+    /// <summary>Returns the names of the secrets that keep their old values, because their deployment has failed.</summary>
+    private static async Task<string[]> DeployAsync(
+        IFleetApi api, DeployRun run, Dictionary<string, byte[]> values, DeployRequest request, CancellationToken cancel)
+    {
+        if (await OperationFollower.IsOfferedAsync(api, cancel))
+        {
+            var deployment = await api.Secrets.SetSecretsAsync(new(values, request.Pace, request.IsSurge), cancel);
+            bool isDone = await run.ShowAsync(deployment, request, cancel) == ExitCode.Success;
+            return isDone ? [] : [.. deployment.Plan.AllSecrets.Select(secret => secret.To.Name)];
+        }
+
+        if (values.ToArray() is not [var (name, value)])
+        {
+            throw new FleetApiException("a fleetd of the cluster is too old for several values: upgrade it, or set one at a time");
+        }
+
+        var receipt = await api.Secrets.StoreSecretAsync(name, new(value), cancel);
+        return receipt.IsFirst || await run.RunAsync(request with { Secret = receipt.Version }, cancel) == ExitCode.Success ? [] : [name];
+    }
+
+    /// <param name="place">Names the path in a message.</param>
+    private static async Task<byte[]> ReadValueAsync(AppletContext context, string path, string place, CancellationToken cancel)
     {
         if (path == "-" && context.IsInputTerminal)
         {
@@ -93,7 +143,7 @@ internal static class SecretCommand
         }
         catch (Exception missing) when (missing is FileNotFoundException or DirectoryNotFoundException)
         {
-            throw new FleetApiException("the second argument is no file", missing) { Advice = "Give a value on standard input." };
+            throw new FleetApiException($"{place} is no file", missing) { Advice = "Give a value on standard input." };
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {

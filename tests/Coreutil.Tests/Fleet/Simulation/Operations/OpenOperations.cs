@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Tests.Fleet.Simulation.Operations;
@@ -25,6 +26,12 @@ internal static class OpenOperations
         if (registry.Move is { } move)
         {
             return $"the move of {move.Units[0]} is open";
+        }
+
+        // A scale waits for a machine as long as a start does.
+        if (registry.Operations.Values.FirstOrDefault(one => one is { IsOpen: true, Request.Kind: not OperationKind.Scale }) is { } open)
+        {
+            return $"a {open.Request.Kind} is open";
         }
 
         return RestartsOf(registry).FirstOrDefault() is { } restart ? $"the restart of {restart.Unit} is {restart.Stage}" : null;

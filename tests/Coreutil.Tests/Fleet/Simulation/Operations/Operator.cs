@@ -17,7 +17,8 @@ internal sealed class Operator(SimulatedCluster cluster)
 
     /// <summary>True while a command runs that may destroy any instance of the service, whatever the health of the others.</summary>
     public bool MayDestroyAll(string service) => _commands.Where(command => !command.Ended.IsCompleted).Select(command => command.Line)
-        .Any(line => line.StartsWith("destroy ", StringComparison.Ordinal) || line.EndsWith($"{service} 0", StringComparison.Ordinal));
+        .Any(line => line.StartsWith("destroy ", StringComparison.Ordinal) || line.EndsWith($"{service} 0", StringComparison.Ordinal))
+        || cluster.Registry.Operations.Values.Any(one => one is { IsOpen: true, Request.Count: 0 } && one.Request.Units.Contains(service));
 
     /// <summary>Starts the first version of each service.</summary>
     public async Task SetUpAsync()

@@ -89,13 +89,13 @@ internal sealed partial class SimulatedCluster
         bool isNews = name is null ? IsNewAnnouncement(happened) : Apply(name, happened);
         if (isNews && IsTraced && name?.Split('/')[0] is not ("lease" or "unit" or "x-events" or "x-assigned"))
         {
-            Note($"  {happened.Action} {name ?? happened.Node.Key} {Shorten(happened.Node.Value ?? "")}");
+            Note($"  {happened.Action} {Shorten(name ?? happened.Node.Key)} {Shorten(happened.Node.Value ?? "")}");
         }
 
         KeyChanged?.Invoke(happened);
     }
 
-    /// <summary>Cuts hashes short. It leaves out the ID of a restart, because that is the only value that differs in a replay.</summary>
+    /// <summary>Cuts hashes short. It leaves out the ID of an operation, because that is the only value that differs in a replay.</summary>
     private static string Shorten(string value) =>
         Hexadecimal().Replace(value.Replace("\"", "", StringComparison.Ordinal), found => found.Length == 40 ? found.Value[..7] : "…");
 

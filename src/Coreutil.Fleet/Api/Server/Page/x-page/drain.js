@@ -1,11 +1,16 @@
-// Reads the plan of a drain, and puts it into words. The conditions are those of "fleetctl drain".
+// Reads the plan and the status of a drain, and puts them into words.
 import { path, read } from './api.js';
 import { machineName, withNames } from './cluster.js';
 import { count, firstLines } from './format.js';
 
 const allMoves = 2 ** 31 - 1;
+const failures = {
+  'machine-lost': 'The machine is drained, but it does not answer, so units may still run there.',
+  'units-stay': 'Not all units can move. They move as soon as they can.',
+};
 
 export const readPlan = id => read(path`x-moves?machineID=${id}&max=${allMoves}`);
+export const readStatus = id => read(path`x-operations/drain-${id}`);
 export const findHalt = (report, id) => report.halted.find(halt => halt.machine === id);
 export const describeMove = move => `${move.units.join(', ')} to ${machineName(move.to)}`;
 
@@ -27,17 +32,12 @@ export function describeEffect(report, id) {
 }
 
 // Returns the text and its tone.
-export function describeProgress(report, machine) {
-  const { current, planned, stays, stopping, waiting } = report;
-  const halt = findHalt(report, machine.id);
-  if (halt) return [`The drain is halted: ${withNames(halt.reason)}. Remove the cause, then drain again.`, 'bad'];
-  if (machine.state === 'lost') return ['The machine is drained, but it does not answer, so units may still run there.', 'bad'];
+export function describeProgress({ phase, reason, current, waiting }, report) {
+  if (phase === 'Done') return ['The drain is complete.', 'good'];
+  if (failures[reason?.code]) return [failures[reason.code], 'bad'];
+  if (reason) return [`The drain is halted: ${withNames(reason.text)}. Remove the cause, then drain again.`, 'bad'];
 
-  const left = planned.length ? ` ${count(countMoving(report), 'unit')} still to move.` : '';
-  const reason = waiting ? ` Waiting: ${withNames(waiting)}.` : '';
-  if (current && [current.from, current.to].includes(machine.id)) return [`Moving ${describeMove(current)}.${left}${reason}`, 'busy'];
-  if (planned.length) return [`Draining.${left}${reason}`, 'busy'];
-  if (stopping) return [`${stopping} is still stopping.`, 'busy'];
-  if (stays.some(stay => !stay.isMeant)) return ['Not all units can move. They move as soon as they can.', 'bad'];
-  return ['The drain is complete.', 'good'];
+  const step = current ? `Moving ${describeMove({ units: current.units, to: current.machine })}.` : 'Draining.';
+  const left = report.planned.length ? ` ${count(countMoving(report), 'unit')} still to move.` : '';
+  return [`${step}${left} Waiting: ${withNames(waiting)}.`, 'busy'];
 }

@@ -2,14 +2,14 @@
 import { paced, path, send } from './api.js';
 import { cluster, findMachine, machineName, withNames } from './cluster.js';
 import { $, offer, write, writeList } from './dom.js';
-import { describeEffect, describeProgress, findHalt, listPlan, readPlan } from './drain.js';
+import { describeEffect, describeProgress, findHalt, listPlan, readPlan, readStatus } from './drain.js';
 import { count, stateCell, time } from './format.js';
 import { ask } from './question.js';
 import { setFilter } from './table.js';
 
 const dialog = $('machine');
 
-// The machine's ID, and the last plan of its drain. Null while the dialog is closed.
+// The machine's ID, and the last plan and status of its drain. Null while the dialog is closed.
 let opened = null;
 
 function drawDrain(view, machine) {
@@ -21,7 +21,7 @@ function drawDrain(view, machine) {
   offer($('drain'), cluster.canWrite && (canBegin || canContinue));
   offer($('undrain'), cluster.canWrite && isDrained);
   write($('drain'), isHalted ? 'Drain again' : 'Drain');
-  write($('drain-progress'), ...(isDrained ? describeProgress(plan, machine) : ['']));
+  write($('drain-progress'), ...(isDrained ? describeProgress(view.status, plan) : ['']));
   writeList($('drain-plan'), isDrained ? listPlan(plan, view.id) : []);
 }
 
@@ -38,7 +38,9 @@ function draw(view) {
 
 async function updatePlan(view) {
   try {
-    view.plan = await readPlan(view.id);
+    const plan = await readPlan(view.id);
+    const status = plan.drained.includes(view.id) ? await readStatus(view.id) : null;
+    Object.assign(view, { plan, status });
     if (view === opened) draw(view);
   } catch (failure) {
     if (view === opened) write($('drain-progress'), `The drain cannot be read: ${failure.message}`, 'bad');
@@ -54,7 +56,7 @@ export function drawOpenMachine() {
 }
 
 export function openMachine(id) {
-  opened = { id, plan: null };
+  opened = { id, plan: null, status: null };
   write($('machine-title'), machineName(id));
   write($('machine-id'), id);
   write($('machine-refusal'), '');
@@ -71,7 +73,7 @@ async function drain(view) {
     lines: listPlan(plan, view.id),
     verb: 'Drain',
   };
-  if (view === opened && await ask(question)) await send('PUT', path`x-drained/${view.id}`);
+  if (view === opened && await ask(question)) await send('POST', 'x-operations', { kind: 'Drain', machines: [view.id] });
 }
 
 async function act(verb, action) {

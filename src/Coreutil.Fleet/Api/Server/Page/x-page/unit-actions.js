@@ -4,7 +4,7 @@ import { cluster, copiesOf, machineName, withNames } from './cluster.js';
 import { $, offer, write } from './dom.js';
 import { count, firstLines, firstNames } from './format.js';
 import { ask } from './question.js';
-import { restartOn } from './restart.js';
+import { followRestart } from './restart.js';
 
 // The last action that the user has confirmed. A later one ends it, and so does the closing of the dialog.
 let action = new AbortController();
@@ -58,7 +58,14 @@ async function stop(name, isOpen) {
 function describeRestart(machines, isJob) {
   if (isJob) return 'This job will run again, whatever its last result was:';
   if (machines.length === 1) return 'The following will stop and start again, unless another instance of the service is down:';
-  return 'Keep the dialog open until the end. The following will stop and start again, on one machine after the other:';
+  return 'The following will stop and start again, on one machine after the other:';
+}
+
+function describeStep({ steps, current }, machines) {
+  const stages = { stop: 'stopping', start: 'starting, and waiting until it is healthy' };
+  const number = steps.filter(step => step.action === 'start').length + 1;
+  const place = machines.length > 1 && current ? `${where([current.machine])} (${number} of ${machines.length})` : '';
+  return `Restart${place}: ${stages[current?.action] ?? 'waiting for the engine'}`;
 }
 
 async function restart(name, isOpen) {
@@ -70,17 +77,12 @@ async function restart(name, isOpen) {
   const tell = (message, tone) => {
     if (!signal.aborted) write($('progress'), message, tone);
   };
-  for (const [index, machine] of machines.entries()) {
-    const place = machines.length > 1 ? `${where([machine])} (${index + 1} of ${machines.length})` : '';
-    try {
-      await restartOn(name, machine, stage => tell(`Restart${place}: ${stage}`, 'busy'), signal);
-    } catch (failure) {
-      if (signal.aborted) return;
-      tell('');
-      throw new Error(place ? `${place.trim()}, ${failure.message}` : failure.message, { cause: failure });
-    }
-
+  try {
+    await followRestart(name, status => tell(describeStep(status, machines), 'busy'), signal);
+  } catch (failure) {
     if (signal.aborted) return;
+    tell('');
+    throw failure;
   }
 
   tell(`Restarted${where(machines)}.`, 'good');

@@ -2,10 +2,10 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Registry;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Applets.Fleetctl.Older;
 
 /// <summary>Asks the engine for the restart of one instance, and follows it until the instance has stopped.</summary>
-internal sealed class RestartRun(IFleetApi api, AppletContext context, StopLimits limits, WaitPolicy policy)
+internal sealed class InstanceRestart(IFleetApi api, AppletContext context, StopLimits limits, WaitPolicy policy)
 {
     /// <summary>Returns the unit's state after its stop, which is no result of the next start.</summary>
     /// <exception cref="FleetApiException">The instance may not stop within the timeout, or the engine has halted the restart.</exception>

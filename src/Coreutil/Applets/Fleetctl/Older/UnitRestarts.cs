@@ -5,7 +5,7 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Applets.Fleetctl.Older;
 
 /// <summary>Restarts a unit on a machine like upstream fleetctl does, and returns the exit code.</summary>
 internal delegate Task<int> RestartOn(string machineId, string unit, CancellationToken cancel);
@@ -16,13 +16,27 @@ internal delegate Task<int> RestartOn(string machineId, string unit, Cancellatio
 /// </summary>
 /// <param name="engine">Null if the cluster's engine cannot restart units.</param>
 internal sealed class UnitRestarts(
-    IFleetApi api, AppletContext context, WaitPolicy policy, StopLimits limits, RestartOn restartOn, RestartRun? engine)
+    IFleetApi api, AppletContext context, WaitPolicy policy, StopLimits limits, RestartOn restartOn, InstanceRestart? engine)
 {
     private readonly UnitWaiter _waiter = new(api, context);
 
-    /// <summary>Returns the exit code.</summary>
+    /// <summary>Begins with the units that are down, and ends at the first failure. Returns the exit code.</summary>
+    public async Task<int> RunAsync(IEnumerable<string> names, Availability? availability, CancellationToken cancel)
+    {
+        var down = (availability?.Unavailable ?? []).ToLookup(instance => instance.Unit, instance => instance.Machine);
+        foreach (string name in names.OrderBy(name => !down.Contains(name)))
+        {
+            if (await RunAsync(name, down[name], cancel) is var code and not 0)
+            {
+                return code;
+            }
+        }
+
+        return ExitCode.Success;
+    }
+
     /// <param name="downOn">The machines where a global unit is unavailable. They go first.</param>
-    public async Task<int> RunAsync(string name, IEnumerable<string?> downOn, CancellationToken cancel)
+    private async Task<int> RunAsync(string name, IEnumerable<string?> downOn, CancellationToken cancel)
     {
         var unit = await api.FindUnitAsync(name, cancel) ?? throw new UnitWaitException($"Unit {name} not found");
         if (UnitWaiter.IsGlobal(unit))
@@ -33,7 +47,7 @@ internal sealed class UnitRestarts(
         if (unit.CurrentState is null or "inactive")
         {
             await context.Error.WriteLineAsync($"Unable to restart unit {name} in state inactive".AsMemory(), cancel);
-            return ExitCode.Success;
+            return unit.DesiredState == "launched" ? ExitCode.Failure : ExitCode.Success;
         }
 
         if (UnitWaiter.IsJob(unit))

@@ -1,0 +1,162 @@
+using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Registry;
+using Coreutil.Units.Files;
+
+using static Coreutil.Fleet.Api.FleetApiException;
+
+namespace Coreutil.Fleet.Api;
+
+// Plans, begins and aborts deployments.
+internal sealed partial class RegistryOperations
+{
+    public Task<Deployment> DeployAsync(DeployRequest request, CancellationToken cancel) => DeployAsync(request, by: null, cancel);
+
+    /// <param name="by">The caller, as fleetd has found it out.</param>
+    public async Task<Deployment> DeployAsync(DeployRequest request, string? by, CancellationToken cancel)
+    {
+        if (request.Secret is not { } secret)
+        {
+            return await DeployAsync(request, secrets: [], by, cancel);
+        }
+
+        // Secrets that have changed together go back together.
+        var undone = (await read(cancel)).Deployments.GetValueOrDefault(request.Undoes ?? 0)?.Plan.AllSecrets ?? [];
+        var others = undone.Select(change => change.From).Where(other => other.Name != secret.Name);
+        return await DeployAsync(request, [secret, .. others], by, cancel);
+    }
+
+    /// <param name="secrets">Stored values that the deployment brings in place of files.</param>
+    public async Task<Deployment> DeployAsync(DeployRequest request, SecretVersion[] secrets, string? by, CancellationToken cancel)
+    {
+        ThrowIfRefused(OperationRules.WhyBadPace(request.Pace));
+        ThrowIfRefused(OperationRules.WhyTooMany(request.Files.Length));
+        ThrowIfRefused(request.Files.IsEmpty || secrets.Length == 0 ? null : "a deployment changes either files or a secret");
+        var given = await ReadFilesAsync(request.Files, cancel);
+        var snapshot = await ReadNativeAsync(cancel);
+        bool hasOperations = OperationRules.HasOperations(snapshot);
+        ThrowIfRefused(secrets.Length > 1 && !hasOperations ? OperationRules.TooOld : null);
+        var files = secrets.Length == 0 ? DeployFiles.Pin(given, snapshot) : DeployFiles.WithSecrets(secrets, snapshot);
+        var plan = Plan(request, [.. secrets.Select(secret => ChangeOf(secret, snapshot))], files, snapshot) with { By = by };
+        var deployment = new Deployment(snapshot.Deployments.Keys.LastOrDefault() + 1, plan, DeployProgress.Start);
+        if (request.IsDryRun)
+        {
+            return deployment;
+        }
+
+        if (plan.Steps.IsEmpty)
+        {
+            await RegistryCall.RunAsync(() => Task.WhenAll(secrets.Select(secret => registry.SetCurrentSecretAsync(secret, cancel))));
+            return deployment;
+        }
+
+        bool hasBegun = await RegistryCall.RunAsync(registry.BeginDeploymentAsync(deployment, files.Values.Distinct(), cancel));
+        ThrowIfRefused(hasBegun ? null : "another deployment has just begun: see 'fleetctl history'");
+        return deployment with { Operation = hasOperations ? DeploymentStatus.IdOf(deployment.Number) : null };
+    }
+
+    public async Task<Deployment[]> ListDeploymentsAsync(CancellationToken cancel) => [.. (await read(cancel)).Deployments.Values];
+
+    public async Task<DeployStatus> ReadDeploymentAsync(int number, CancellationToken cancel)
+    {
+        var snapshot = await read(cancel);
+        var deployment = Find(snapshot, number);
+        return new(deployment.Progress, OperationRules.WhyWaiting(snapshot, deployment), deployment.Plan.Revision);
+    }
+
+    public async Task<DeployStatus> AbortDeploymentAsync(int number, CancellationToken cancel)
+    {
+        // The engine advances several times in the first moments of a deployment, and each of its writes can come between.
+        for (int attempt = 0; attempt < AbortAttempts; attempt++)
+        {
+            var deployment = Find(await read(cancel), number);
+            if (deployment.Progress.Failure is not null)
+            {
+                return new(deployment.Progress, Revision: deployment.Plan.Revision);
+            }
+
+            if (deployment.Progress.IsOver)
+            {
+                throw new FleetApiException($"deployment {number} is done: undo it with 'fleetctl rollback {number}'");
+            }
+
+            var next = deployment.Progress.Fail(OperationReason.Aborted);
+            if (await RegistryCall.RunAsync(registry.AdvanceDeploymentAsync(deployment, next, cancel)) > 0)
+            {
+                return new(next, Revision: deployment.Plan.Revision);
+            }
+
+            await Task.Delay(_abortPause, time, cancel);
+        }
+
+        throw new FleetApiException($"deployment {number} has continued meanwhile: run the command again");
+    }
+
+    private DeployPlan Plan(DeployRequest request, SecretChange[] secrets, Dictionary<string, StoredUnit> files, RegistrySnapshot snapshot)
+    {
+        ulong knownIndex = snapshot.Jobs.Values.Select(job => job.CreatedIndex).DefaultIfEmpty().Max();
+        var plan = new DeployPlan(time.GetUtcNow(), request.Pace, Steps: [], request.Undoes, knownIndex)
+        {
+            Secret = secrets.FirstOrDefault(),
+            OtherSecrets = secrets.Length > 1 ? secrets[1..] : null,
+            Files = files.ToDictionary(file => file.Key, file => file.Value.Hash),
+        };
+        var (steps, refusal) = OperationRules.PlanDeployment(
+            snapshot, files, isRollback: !plan.IsOfGivenFiles, request.IsDryRun, request.Pace.MaxUnavailable);
+        ThrowIfRefused(refusal);
+        if (!request.IsSurge)
+        {
+            return plan with { Steps = steps };
+        }
+
+        var (extras, obstacle) = SurgePlan.Plan(snapshot, steps, files, request.Pace);
+        ThrowIfRefused(obstacle);
+        return plan with { Steps = steps, Surge = extras };
+    }
+
+    private static SecretChange ChangeOf(SecretVersion wanted, RegistrySnapshot snapshot) =>
+        snapshot.Secrets.GetValueOrDefault(wanted.Name) is { Current: { } current } stored && stored.Times.ContainsKey(wanted.Id)
+            ? new(current, wanted)
+            : throw new FleetApiException($"this value of {wanted.Name} is not in the registry any more: use 'fleetctl secret set'");
+
+    private async Task<Dictionary<string, StoredUnit>> ReadFilesAsync(IEnumerable<DeployFile> given, CancellationToken cancel)
+    {
+        var files = new Dictionary<string, StoredUnit>(StringComparer.Ordinal);
+        var texts = new Dictionary<string, string?>(StringComparer.Ordinal);
+        foreach (var file in given)
+        {
+            var unit = await ReadFileAsync(file ?? throw new FleetApiException("a file is null"), texts, cancel);
+            if (!files.TryAdd(file.Name, unit) && files[file.Name] != unit)
+            {
+                throw new FleetApiException($"{file.Name} is given twice, with different contents");
+            }
+        }
+
+        return files;
+    }
+
+    /// <param name="texts">The files that were read already, by hash. The instances of a rollback share one.</param>
+    private async Task<StoredUnit> ReadFileAsync(DeployFile file, Dictionary<string, string?> texts, CancellationToken cancel)
+    {
+        ThrowIfRefused(UnitName.Refusal(file.Name));
+        string? text = file.Text;
+        if (text is null && file.Hash is { Length: 40 } hash && hash.All(char.IsAsciiHexDigit) && !texts.TryGetValue(hash, out text))
+        {
+            texts[hash] = text = await RegistryCall.RunAsync(registry.ReadUnitAsync(hash, cancel));
+        }
+
+        if (text is null)
+        {
+            throw new FleetApiException($"{file.Name}: this version is not in the registry any more: deploy its file");
+        }
+
+        var options = UnitText.Read(text);
+        var (unit, refusal) = options.IsEmpty ? (null, "the file has no settings") : UnitText.FromOptions(file.Name, options);
+        return unit ?? throw new FleetApiException($"{file.Name}: {refusal}");
+    }
+
+    private static Deployment Find(RegistrySnapshot snapshot, int number) =>
+        snapshot.Deployments.GetValueOrDefault(number)
+        ?? throw new FleetApiException($"deployment {number} is not in the registry: see 'fleetctl history'");
+}

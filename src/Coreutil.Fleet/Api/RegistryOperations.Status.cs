@@ -1,0 +1,182 @@
+using System.Collections.Immutable;
+using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
+using Coreutil.Units.Files;
+
+using static Coreutil.Fleet.Api.FleetApiException;
+
+namespace Coreutil.Fleet.Api;
+
+// The one way to begin, read and abort operations.
+internal sealed partial class RegistryOperations
+{
+    private const int LongestId = 64;
+
+    public async Task<OperationStatus> BeginAsync(OperationRequest request, CancellationToken cancel) =>
+        (await SubmitAsync(request, cancel)).Status;
+
+    /// <summary>Returns the status, and the steps that the engine will probably take. A repeated request has none.</summary>
+    public async Task<(OperationStatus Status, ImmutableArray<OperationStep> Planned)> SubmitAsync(
+        OperationRequest request, CancellationToken cancel)
+    {
+        ThrowIfRefused(WhyMalformed(request) ?? OperationRules.WhyBadLimits(request.Limits));
+        var snapshot = await ReadNativeAsync(cancel);
+        var state = ClusterState.Of(snapshot);
+        if (request.Kind == OperationKind.Drain)
+        {
+            return (await BeginDrainAsync(request, snapshot, state, cancel), []);
+        }
+
+        ThrowIfRefused(OperationRules.HasOperations(snapshot) ? null : OperationRules.TooOld);
+        string id = $"{request.Kind.ToString().ToLowerInvariant()}-{request.Id ?? Guid.NewGuid().ToString("N")}";
+        if (snapshot.Operations.TryGetValue(id, out var known))
+        {
+            return (StatusOf(known, snapshot), []);
+        }
+
+        var files = await ReadFilesAsync(request.Files, cancel);
+        var planned = Foresee(request, state);
+        if (request.IsDryRun)
+        {
+            return (new(id, request.Kind, DeployPhase.Done, planned), []);
+        }
+
+        var stored = request with { Files = [.. files.Select(file => new DeployFile(file.Key, Hash: file.Value.Hash))] };
+        var operation = new Operation(id, stored, DeployPhase.Running, Finished: [], Pending: [], time.GetUtcNow());
+        await RegistryCall.RunAsync(() => registry.BeginOperationAsync(operation, files.Values.Distinct(), cancel));
+        return (StatusOf(operation, snapshot), planned);
+    }
+
+    public async Task<OperationStatus[]> ListAsync(CancellationToken cancel)
+    {
+        var snapshot = await read(cancel);
+        return
+        [
+            .. snapshot.Deployments.Values.TakeLast(1).Select(deployment => StatusOf(deployment, snapshot)),
+            .. snapshot.Drained.Select(id => StatusOfDrain([id], snapshot)),
+            .. snapshot.Operations.Values.OrderBy(operation => operation.Time).Select(operation => StatusOf(operation, snapshot)),
+        ];
+    }
+
+    public async Task<OperationStatus> ReadAsync(string id, CancellationToken cancel)
+    {
+        var snapshot = await read(cancel);
+        if (id.StartsWith(MoveStatus.DrainPrefix, StringComparison.Ordinal))
+        {
+            return StatusOfDrain(id[MoveStatus.DrainPrefix.Length..].Split(','), snapshot);
+        }
+
+        if (snapshot.Deployments.Values.FirstOrDefault(one => DeploymentStatus.IdOf(one.Number) == id) is { } deployment)
+        {
+            return StatusOf(deployment, snapshot);
+        }
+
+        return snapshot.Operations.TryGetValue(id, out var operation)
+            ? StatusOf(operation, snapshot)
+            : throw new FleetApiException($"the registry has no operation {id}: it has ended long ago, or no engine has begun it");
+    }
+
+    public async Task<OperationStatus> AbortAsync(string id, CancellationToken cancel)
+    {
+        for (int attempt = 0; attempt < AbortAttempts; attempt++)
+        {
+            var snapshot = await read(cancel);
+            var operation = snapshot.Operations.GetValueOrDefault(id)
+                ?? throw new FleetApiException($"the registry has no restart, scale or rebalance with the ID {id}");
+            if (!operation.IsOpen)
+            {
+                return StatusOf(operation, snapshot);
+            }
+
+            var aborted = operation.Halt(OperationReason.Aborted);
+            if (await RegistryCall.RunAsync(registry.ChangeOperationAsync(aborted, cancel)) > 0)
+            {
+                return StatusOf(aborted, snapshot);
+            }
+
+            await Task.Delay(_abortPause, time, cancel);
+        }
+
+        throw new FleetApiException($"{id} has continued meanwhile: try again");
+    }
+
+    private static string? WhyMalformed(OperationRequest request) => request switch
+    {
+        { HasNull: true } => "a list of the request has null in it",
+        { Id: { } id } when id.Length is 0 or > LongestId || !id.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '-') =>
+            $"an id has 1 to {LongestId} letters, digits and dashes",
+        { Kind: OperationKind.Restart, Units.Length: 0 or > OperationRequest.MaxUnits } =>
+            $"a restart needs 1 to {OperationRequest.MaxUnits} units",
+        { Kind: OperationKind.Drain, Machines: [] } => "a drain needs machines",
+        { Kind: OperationKind.Rebalance, Count: < 1 } => "the count of a rebalance must be at least 1",
+        { Kind: OperationKind.Restart or OperationKind.Scale or OperationKind.Rebalance or OperationKind.Drain } =>
+            request.Units.Select(UnitName.Refusal).FirstOrDefault(reason => reason is not null),
+        _ => "the kind must be Restart, Scale, Rebalance or Drain: a deployment begins at x-deployments",
+    };
+
+    private static ImmutableArray<OperationStep> Foresee(OperationRequest request, ClusterState state)
+    {
+        if (request.Kind == OperationKind.Rebalance)
+        {
+            ThrowIfRefused(OperationRules.WhyBusy(state));
+            int most = Math.Min(request.Count ?? MaxListedMoves, MaxListedMoves);
+            return [.. new Rebalancer(state, request.Limits, moved: []).Plan().Take(most).Select(OperationStep.Of)];
+        }
+
+        var (steps, refusal) = OperationStages.Plan(request, state);
+        ThrowIfRefused(refusal);
+        return steps;
+    }
+
+    private async Task<OperationStatus> BeginDrainAsync(
+        OperationRequest request, RegistrySnapshot snapshot, ClusterState state, CancellationToken cancel)
+    {
+        string[] ids = [.. request.Machines.Distinct()];
+        Array.ForEach(ids, id => ThrowIfRefused(OperationRules.WhyUnknown(snapshot, id)));
+        if (request.IsDryRun)
+        {
+            var moves = PlanDrain(state, ids, int.MaxValue, request.Limits).Planned;
+            return new(MoveStatus.IdOfDrain(ids), OperationKind.Drain, DeployPhase.Done, [.. moves.Select(OperationStep.Of)]);
+        }
+
+        foreach (string id in ids)
+        {
+            await SetDrainAsync(id, new(request.Limits), cancel);
+        }
+
+        return StatusOfDrain(ids, await read(cancel));
+    }
+
+    private static OperationStatus StatusOfDrain(string[] ids, RegistrySnapshot snapshot)
+    {
+        var report = PlanDrain(ClusterState.Of(snapshot), ids, most: 1, StopLimits.Default);
+        var drains = snapshot.Drains.Where(drain => ids.Contains(drain.Key)).ToArray();
+        var lost = drains.Where(drain => !drain.Value.WasAway).Select(drain => drain.Key).Except(snapshot.Machines.Keys)
+            .Where(id => snapshot.Absent.GetValueOrDefault(id) is not { IsGone: true });
+        return MoveStatus.OfDrain(ids, report, [.. drains.SelectMany(drain => drain.Value.Moved ?? [])], lost.FirstOrDefault());
+    }
+
+    private static OperationStatus StatusOf(Deployment deployment, RegistrySnapshot snapshot) =>
+        DeploymentStatus.Of(deployment, OperationRules.WhyWaiting(snapshot, deployment));
+
+    private static OperationStatus StatusOf(Operation operation, RegistrySnapshot snapshot)
+    {
+        var state = ClusterState.Of(snapshot);
+        var status = new OperationStatus(operation.Id, operation.Request.Kind, operation.Phase, operation.Finished, operation.Reason);
+        if (state.Move is { } move && move.Operation == operation.Id)
+        {
+            return MoveStatus.With(status, move, MoveStages.WhyOpen(move, state));
+        }
+
+        status = status with { Current = operation.Phase == DeployPhase.Done ? null : operation.Pending.FirstOrDefault() };
+        if (!operation.IsOpen)
+        {
+            return status;
+        }
+
+        var wait = operation.IsPlanned ? OperationStages.Next(operation, snapshot, state) as OperationAction.Wait : null;
+        return status with { Waiting = wait?.Reason.Text ?? "the engine has not taken the next step yet" };
+    }
+}

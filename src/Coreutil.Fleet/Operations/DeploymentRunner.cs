@@ -1,0 +1,99 @@
+using Coreutil.Core.Tasks;
+using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Registry;
+using Microsoft.Extensions.Logging;
+
+namespace Coreutil.Fleet.Operations;
+
+/// <summary>Writes the decisions of <see cref="Rollout"/>, and enforces the timeout of a deployment.</summary>
+internal sealed class DeploymentRunner(IRegistry registry, ILogger log)
+{
+    private const int Writers = 16;
+
+    public void Continue(OperationPass pass)
+    {
+        if (Surge.RemoveLeftover(pass.State, pass.Index.Extras) is { } leftover)
+        {
+            pass.Add(cancel => ChangeExtraAsync(leftover, cancel));
+        }
+
+        if (pass.State.Deployment is not { } deployment)
+        {
+            return;
+        }
+
+        pass.IsBusy = true;
+        var rollout = new Rollout(deployment, pass.State);
+        if (ApplyTimes(rollout.Next(), deployment, pass) is { } action)
+        {
+            pass.Add(cancel => CarryOutAsync(action, deployment, cancel));
+        }
+    }
+
+    /// <summary>Returns the action, a failure if it takes too long, or null if there is nothing to do yet.</summary>
+    private static RolloutAction? ApplyTimes(RolloutAction action, Deployment deployment, OperationPass pass)
+    {
+        var timeout = deployment.Plan.Pace.Timeout;
+        bool isWaitingForMove = action is RolloutAction.WaitForMove;
+        var inStage = pass.Measure("progress", (deployment.Number, deployment.Progress, isWaitingForMove));
+        bool isLate = inStage >= timeout && !isWaitingForMove;
+        var steady = pass.Measure("action", (deployment.Number, action));
+        return action switch
+        {
+            RolloutAction.Advance advance when steady < advance.After => null,
+            RolloutAction.Wait wait => isLate ? Fail(new OperationReason(wait.Code, wait.Reason).After(timeout)) : null,
+            RolloutAction.Change stuck when isLate => FailToWrite(stuck.Units[0].Unit),
+            RolloutAction.ChangeExtra stuck when steady >= timeout => FailToWrite(stuck.Unit),
+            _ => action,
+        };
+
+        RolloutAction FailToWrite(string unit) => Fail(new(ReasonCode.RegistryError, $"{unit} cannot be written to the registry"));
+
+        RolloutAction Fail(OperationReason reason) => new RolloutAction.Advance(deployment.Progress.Fail(reason));
+    }
+
+    private Task<ulong> CarryOutAsync(RolloutAction action, Deployment deployment, CancellationToken cancel) => action switch
+    {
+        RolloutAction.Advance advance => AdvanceAsync(deployment, advance.Progress, cancel),
+        RolloutAction.Change change => ChangeVersionsAsync(change, cancel),
+        RolloutAction.ChangeExtra change => ChangeExtraAsync(change, cancel),
+        RolloutAction.Replan replan => registry.ReplanDeploymentAsync(deployment, replan.Steps, cancel),
+        _ => throw new InvalidOperationException("unknown action"),
+    };
+
+    private async Task<ulong> AdvanceAsync(Deployment deployment, DeployProgress next, CancellationToken cancel)
+    {
+        if (next.IsOver)
+        {
+            // This comes first, because no engine looks at a deployment that is over. After an abort in between, it is written again.
+            await ConcludeAsync(deployment.Plan, next.Phase, cancel);
+        }
+
+        ulong index = await registry.AdvanceDeploymentAsync(deployment, next, cancel);
+        if (index > 0 && next.Phase != deployment.Progress.Phase)
+        {
+            log.DeploymentChanged(deployment.Number, next.Phase, next.Failure ?? next.Error?.Text ?? "all units are healthy");
+        }
+
+        return index;
+    }
+
+    private async Task ConcludeAsync(DeployPlan plan, DeployPhase phase, CancellationToken cancel)
+    {
+        foreach (var secret in plan.AllSecrets)
+        {
+            await registry.SetCurrentSecretAsync(phase == DeployPhase.Done ? secret.To : secret.From, cancel);
+        }
+    }
+
+    /// <summary>Returns 0, because the batch has claimed these units already.</summary>
+    private async Task<ulong> ChangeVersionsAsync(RolloutAction.Change change, CancellationToken cancel)
+    {
+        await Waiting.EachAsync(
+            change.Units, Writers, unit => registry.ChangeVersionAsync(unit.Unit, unit.Present, unit.Next, unit.FirstTarget, cancel));
+        return 0;
+    }
+
+    private Task<ulong> ChangeExtraAsync(RolloutAction.ChangeExtra change, CancellationToken cancel) =>
+        registry.ChangeFileAsync(change.Unit, change.Present, change.Next, cancel);
+}

@@ -1,0 +1,32 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Fleet.Operations;
+
+/// <summary>What every client sees of a deployment, a restart, a scale, a rebalance or a drain.</summary>
+/// <param name="Steps">The finished steps. A dry run has the planned ones.</param>
+/// <param name="Reason">Why the operation has failed. It is set in every phase but Running and Done.</param>
+public sealed record OperationStatus(
+    string Id, OperationKind Kind, DeployPhase Phase, ImmutableArray<OperationStep> Steps, OperationReason? Reason = null)
+{
+    /// <summary>The step that is under way, or at which the operation has halted.</summary>
+    public OperationStep? Current { get; init; }
+
+    /// <summary>Why the operation does not continue at present.</summary>
+    public string? Waiting { get; init; }
+
+    [JsonIgnore]
+    public bool IsOver => Phase is not (DeployPhase.Running or DeployPhase.Restoring);
+
+    public OperationStatus Halt(OperationReason reason) => this with { Phase = DeployPhase.Halted, Reason = reason, Waiting = null };
+}
+
+public enum OperationKind
+{
+    Deploy,
+    Restart,
+    Scale,
+    Rebalance,
+    Drain,
+}

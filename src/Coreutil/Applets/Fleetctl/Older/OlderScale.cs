@@ -1,0 +1,45 @@
+using System.Collections.Immutable;
+using Coreutil.Applets.Fleetctl.Commands;
+using Coreutil.Core.CommandLine;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Health;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
+using Coreutil.Units;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Applets.Fleetctl.Older;
+
+/// <summary>Scales a template with the requests of upstream's API.</summary>
+internal static class OlderScale
+{
+    public static async Task<ImmutableArray<OperationStep>> PlanAsync(
+        IFleetApi api, string template, int count, bool hasFile, CancellationToken cancel)
+    {
+        var units = (await api.ListUnitsAsync(cancel)).DistinctBy(unit => unit.Name).ToList();
+        var alive = (await api.ListMachinesAsync(cancel)).Select(machine => machine.Id).ToHashSet();
+        var working = (await api.ListStatesAsync(cancel)).Where(IsWorking).Select(state => state.Name).ToHashSet();
+        var unavailable = ((await api.ReadAvailabilityAsync(cancel))?.Unavailable ?? []).Select(instance => instance.Unit).ToHashSet();
+        var instances = units.Where(unit => UnitName.Template(unit.Name) == template).Select(Describe);
+        var (steps, refusal) = ScalePlan.For(template, count, [.. instances], hasFile || units.Exists(unit => unit.Name == template));
+        return refusal is null ? steps : throw new FleetApiException(refusal);
+
+        bool IsWorking(UnitStateEntry state) =>
+            alive.Contains(state.MachineId) && state is { Activity: Activity.Active, Trouble: null or HttpChecks.Unanswered };
+
+        ScaledInstance Describe(UnitEntry unit) => new(
+            unit.Name,
+            XFleetRequirements.Read(unit.Name, unit.File),
+            IsLaunched: unit.DesiredState == "launched",
+            IsWorking: working.Contains(unit.Name),
+            IsUnavailable: unavailable.Contains(unit.Name));
+    }
+
+    public static async Task<int> RunAsync(
+        IFleetApi api, AppletContext context, string[] surplus, string[] wanted, WaitPolicy policy, CancellationToken cancel)
+    {
+        int code = surplus.Length == 0 ? ExitCode.Success : await DestroyCommand.RunAsync(api, context, surplus, atOnce: 1, cancel);
+        var start = new TargetCommand.Request("start", "launched", wanted, IsReplacing: false, policy) { OffersReplace = false };
+        return code != ExitCode.Success || wanted.Length == 0 ? code : await TargetCommand.RunAsync(api, context, start, cancel);
+    }
+}

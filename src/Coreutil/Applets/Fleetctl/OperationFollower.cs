@@ -1,0 +1,81 @@
+using Coreutil.Core.CommandLine;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Operations;
+
+namespace Coreutil.Applets.Fleetctl;
+
+internal delegate Task<OperationStatus> StatusReader(CancellationToken cancel);
+
+/// <summary>Follows an operation of any kind to its end. It decides nothing: the result is that of the engine.</summary>
+/// <param name="advice">Tells the user how the operation goes on if fleetctl ends early.</param>
+/// <param name="timeout">fleetctl gives up if the operation makes no progress for this time.</param>
+internal sealed class OperationFollower(AppletContext context, string advice, TimeSpan timeout)
+{
+    private static readonly TimeSpan _abortTimeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>Called once for each finished step.</summary>
+    public required Func<OperationStep, Task> OnStep { get; init; }
+
+    /// <summary>Called for each new status, before its steps.</summary>
+    public Func<OperationStatus, Task> OnStatus { get; init; } = _ => Task.CompletedTask;
+
+    /// <summary>True if <see cref="OnStep"/> gets a step as soon as it begins.</summary>
+    public bool IncludesCurrent { get; init; }
+
+    /// <summary>True if the cluster has an engine for all operations. The folder Older has the ways for other clusters.</summary>
+    public static async Task<bool> IsOfferedAsync(IFleetApi api, CancellationToken cancel) =>
+        await api.ReadAvailabilityAsync(cancel) is { HasOperations: true };
+
+    /// <summary>Begins an operation and follows it. If fleetctl is interrupted or gives up, it ends with its present step.</summary>
+    public async Task<OperationStatus> RunAsync(IOperationsApi operations, OperationRequest request, CancellationToken cancel)
+    {
+        string id = (await operations.BeginAsync(request with { Id = Guid.NewGuid().ToString("N") }, cancel)).Id;
+        try
+        {
+            return await FollowAsync(limit => operations.ReadAsync(id, limit), cancel);
+        }
+        catch (Exception ended) when (ended is OperationCanceledException or FleetApiException)
+        {
+            await AbortAsync(operations, id);
+            throw;
+        }
+    }
+
+    /// <summary>Returns the last status.</summary>
+    /// <exception cref="FleetApiException">The time is over, or fleetd does not answer any more.</exception>
+    public async Task<OperationStatus> FollowAsync(StatusReader read, CancellationToken cancel)
+    {
+        var watch = new OperationWatch(context, advice);
+        var told = new HashSet<string>(StringComparer.Ordinal);
+        OperationStatus? seen = null;
+        while (seen is not { IsOver: true })
+        {
+            seen = await watch.UntilAsync(read.Invoke, now => IsProgress(now, seen) ? null : $"{now.Waiting}", timeout, cancel);
+            await OnStatus(seen);
+            var steps = IncludesCurrent && seen.Current is { } current ? seen.Steps.Add(current) : seen.Steps;
+            foreach (var step in steps.Where(step => told.Add(step.Key)))
+            {
+                await OnStep(step);
+            }
+        }
+
+        return seen;
+    }
+
+    private static bool IsProgress(OperationStatus now, OperationStatus? seen) =>
+        (now.Phase, now.Steps.Length, now.Current?.Key, now.Current?.Note)
+        != (seen?.Phase, seen?.Steps.Length, seen?.Current?.Key, seen?.Current?.Note);
+
+    private async Task AbortAsync(IOperationsApi operations, string id)
+    {
+        using var limit = new CancellationTokenSource(_abortTimeout, context.Time);
+        try
+        {
+            await operations.AbortAsync(id, limit.Token);
+        }
+        catch (Exception failure) when (failure is FleetApiException or OperationCanceledException)
+        {
+            await context.Error.WriteLineAsync($"fleetd has not ended {id}, so all its steps may still follow: see 'fleetctl status'");
+        }
+    }
+}
