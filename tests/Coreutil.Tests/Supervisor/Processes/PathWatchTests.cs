@@ -16,6 +16,8 @@ public sealed class PathWatchTests : IDisposable
         Write("way/there/file");
         using (var watch = new PathWatch($"{_directory}/way/there/file", PathWatch.WritingEnded))
         {
+            // Other programs can change the temporary directory while the watch is being made.
+            watch.TakeEvents();
             Write("beside");
             Write("way/beside");
             Write("way/there/beside");
