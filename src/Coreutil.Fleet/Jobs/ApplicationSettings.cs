@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Jobs;
@@ -10,14 +9,13 @@ public sealed record ApplicationSettings
     /// <summary>The lowest revision of a machine that can run a unit with these settings.</summary>
     public const int Revision = 3;
 
-    private const string Section = XFleetRequirements.Section;
-
-    public static ImmutableArray<string> Names { get; } = ["Credential", "Fetch", "Once", "CheckRestartSec", "MoveAfterRestarts"];
-
     public static ApplicationSettings None { get; } = new();
 
-    /// <summary>The name of one of these settings that the unit uses, or null if it uses none.</summary>
+    /// <summary>The name of the first setting that needs <see cref="NeededRevision"/>, or null if any fleetd can run the unit.</summary>
     public string? Used { get; private init; }
+
+    /// <summary>The lowest revision of a fleetd that can run or place the unit.</summary>
+    public int NeededRevision { get; private init; } = XFleetSetting.AnyRevision;
 
     /// <summary>The names of the secrets that the unit gets.</summary>
     public ImmutableArray<string> Credentials { get; private init; } = [];
@@ -48,44 +46,62 @@ public sealed record ApplicationSettings
 
     public string? MissingSecret => Credentials.FirstOrDefault(name => !Secrets.Any(secret => secret.Name == name));
 
-    /// <summary>Returns the name of the first of these settings that has an effect in the file, or null.</summary>
-    public static string? FindUsed(UnitFile file) => Names.FirstOrDefault(name => name == "Once"
-        ? XFleetRequirements.IsTruthy(file.Value(Section, name)?.Trim('"'))
-        : file.ListValues(Section, name).Any());
+    /// <summary>Leaves out invalid values, and describes the first setting that does not fit the rest of the unit.</summary>
+    public static (ApplicationSettings Settings, string? Mistake) Read(string unitName, UnitFile file) => Read(new(unitName, file));
 
-    /// <summary>Leaves out invalid settings, and describes the first one.</summary>
-    public static (ApplicationSettings Settings, string? Mistake) Read(string unitName, UnitFile file)
+    internal static (ApplicationSettings Settings, string? Mistake) Read(XFleetSection section)
     {
-        if (!file.Options.Any(option => option.Section == Section && Names.Contains(option.Name)))
+        var (revision, used) = section.FindNeededRevision();
+        bool isOnce = section.One(XFleetTable.Once) == true;
+        if (used is null && !isOnce)
         {
             return (None, null);
         }
 
-        var reader = new Reader(unitName, file);
-        var settings = reader.Read();
-        return (settings, reader.Mistake ?? FindMisuse(settings, unitName, file));
+        var file = section.File;
+        string type = UnitName.Suffix(section.Unit);
+        var credentials = section.All(XFleetTable.Credential);
+        var settings = new ApplicationSettings
+        {
+            Used = used,
+            NeededRevision = revision,
+            Credentials = credentials,
+            Secrets = [.. SecretPins.Read(file).Where(secret => credentials.Contains(secret.Name))],
+            Fetches = section.All(XFleetTable.Fetch),
+            OnceHash = isOnce && type == "service" ? UnitText.HashOf(SecretPins.Remove(file).Serialise()) : null,
+            HasAttempts = file.Value("Service", "Restart") is not (null or "" or "no"),
+            Schedule = isOnce && type == "timer" ? TimerSchedule.Read(section.Unit, file) : null,
+            CheckRestart = section.One(XFleetTable.CheckRestartSec),
+            MoveAfterRestarts = section.One(XFleetTable.MoveAfterRestarts),
+        };
+        return (settings, FindMisuse(settings, section));
     }
 
-    private static string? FindMisuse(ApplicationSettings settings, string unitName, UnitFile file)
+    private static string? FindMisuse(ApplicationSettings settings, XFleetSection section)
     {
-        string type = UnitName.Suffix(unitName);
+        if (settings.Schedule is { } schedule && FindMisuseOfTimer(schedule, section.File) is { } misuse)
+        {
+            return misuse;
+        }
+
+        string type = UnitName.Suffix(section.Unit);
         if (type != "service" && settings.Used is { } used && !(type == "timer" && used == "Once"))
         {
             return $"{used}= has no effect in a {type} unit: write it into the service";
         }
 
-        if (settings.CheckRestart is not null && !file.ListValues(Section, "Check").Any())
+        if (settings.CheckRestart is not null && !section.Has(XFleetTable.Check))
         {
             return "CheckRestartSec= needs Check=";
         }
 
         bool isOnce = settings.IsJob || settings.Schedule is not null;
-        if (isOnce && XFleetRequirements.IsTruthy(file.Value(Section, "Global")))
+        if (isOnce && section.One(XFleetTable.Global))
         {
             return "Once cannot be used with Global";
         }
 
-        return settings.IsJob ? FindMisuseOfJob(settings, file) : null;
+        return settings.IsJob ? FindMisuseOfJob(settings, section.File) : null;
     }
 
     private static string? FindMisuseOfJob(ApplicationSettings settings, UnitFile file)
@@ -105,93 +121,15 @@ public sealed record ApplicationSettings
             : null;
     }
 
-    private sealed class Reader(string unitName, UnitFile file)
+    private static string? FindMisuseOfTimer(TimerSchedule schedule, UnitFile file)
     {
-        private const int MostRestarts = 1000;
-        private const int LongestList = 100;
-
-        public string? Mistake { get; private set; }
-
-        public ApplicationSettings Read()
+        if (schedule.Unreadable is { } line)
         {
-            var words =
-                Values("Credential").SelectMany(value => value.Split([' ', '\t', '\n', '\\'], StringSplitOptions.RemoveEmptyEntries));
-            var credentials = TakeAll("Credential", words.Select(word => word.Trim('"')), ParseName, SecretVersion.FormOfName);
-            bool isOnce = TakeLast("Once", ParseFlag, "true or false") == true;
-            string type = UnitName.Suffix(unitName);
-            return new()
-            {
-                Used = FindUsed(file),
-                Credentials = credentials,
-                Secrets = [.. SecretPins.Read(file).Where(secret => credentials.Contains(secret.Name))],
-                Fetches = TakeAll("Fetch", Values("Fetch").Select(value => value.Replace("\\\n", " ")), FetchItem.Parse, FetchItem.Form),
-                OnceHash = isOnce && type == "service" ? UnitText.HashOf(SecretPins.Remove(file).Serialise()) : null,
-                HasAttempts = file.Value("Service", "Restart") is not (null or "" or "no"),
-                Schedule = isOnce && type == "timer" ? TakeSchedule() : null,
-                CheckRestart = TakeLast("CheckRestartSec", ParseSpan, "a time from 1s to 1h"),
-                MoveAfterRestarts = TakeLast("MoveAfterRestarts", ParseCount, $"a number from 1 to {MostRestarts}"),
-            };
+            return $"Once cannot be used with {line}, because fleet does not know this form or time zone: see fleetctl(1)";
         }
 
-        private static string? ParseName(string text) => SecretVersion.IsName(text) ? text : null;
-
-        private static bool? ParseFlag(string text)
-        {
-            bool isTrue = XFleetRequirements.IsTruthy(text);
-            return isTrue || XFleetRequirements.IsFalsy(text) ? isTrue : null;
-        }
-
-        private static TimeSpan? ParseSpan(string text) =>
-            TimeSpanText.TryParse(text, out var span) && span is { TotalSeconds: >= 1, TotalHours: <= 1 } ? span : null;
-
-        private static int? ParseCount(string text) =>
-            int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int count) && count is >= 1 and <= MostRestarts
-                ? count
-                : null;
-
-        /// <summary>A value with %i is incomplete in a template.</summary>
-        private IEnumerable<string> Values(string name) => file.ListValues(Section, name)
-            .Where(value => !(UnitName.IsTemplate(unitName) && value.Contains("%i", StringComparison.Ordinal)))
-            .Select(value => XFleetSpecifiers.Expand(value, unitName));
-
-        private ImmutableArray<T> TakeAll<T>(string name, IEnumerable<string> values, Func<string, T?> parse, string expected)
-            where T : class
-        {
-            string[] distinct = [.. values.Distinct()];
-            if (distinct.Length > LongestList)
-            {
-                Mistake ??= $"{name}= has more than {LongestList} values";
-            }
-
-            return [.. distinct.Take(LongestList).Select(text => Take(name, text, parse, expected)).OfType<T>()];
-        }
-
-        private T? TakeLast<T>(string name, Func<string, T?> parse, string expected) =>
-            Values(name).LastOrDefault() is { } text ? Take(name, text.Trim('"'), parse, expected) : default;
-
-        private T? Take<T>(string name, string text, Func<string, T?> parse, string expected)
-        {
-            var parsed = parse(text);
-
-            // A URL may have a password.
-            string line = name == "Fetch" ? $"{name}= in {unitName}" : $"{name}={text}";
-            Mistake ??= parsed is null ? $"{line} is not {expected}" : null;
-            return parsed;
-        }
-
-        private TimerSchedule TakeSchedule()
-        {
-            var schedule = TimerSchedule.Read(unitName, file);
-            if (schedule.Unreadable is { } line)
-            {
-                Mistake ??= $"Once cannot be used with {line}, because fleet does not know this form or time zone: see fleetctl(1)";
-            }
-            else if (!file.Options.Any(option => TimerSchedule.FirstTriggers.Contains(option.Name)))
-            {
-                Mistake ??= "Once cannot be used with a timer without OnCalendar= or OnActiveSec=, because it would never fire";
-            }
-
-            return schedule;
-        }
+        return file.Options.Any(option => TimerSchedule.FirstTriggers.Contains(option.Name))
+            ? null
+            : "Once cannot be used with a timer without OnCalendar= or OnActiveSec=, because it would never fire";
     }
 }

@@ -65,5 +65,8 @@ public sealed record Job
 public sealed record StoredUnit(string Hash, string Text)
 {
     /// <summary>True if the file has <see cref="ApplicationSettings"/>.</summary>
-    public bool NeedsNewerFleetd => ApplicationSettings.FindUsed(new(UnitText.Read(Text))) is not null;
+    public bool NeedsNewerFleetd => NeededRevision >= ApplicationSettings.Revision;
+
+    /// <inheritdoc cref="ApplicationSettings.NeededRevision"/>
+    public int NeededRevision => new XFleetSection("", new(UnitText.Read(Text))).FindNeededRevision().Revision;
 }

@@ -4,7 +4,7 @@ using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Jobs;
 
-/// <summary>The requirements of a unit's [X-Fleet] section. The names with <c>X-</c> are from fleet before 0.8 and mean the same.</summary>
+/// <summary>The requirements of a unit's [X-Fleet] section. <see cref="XFleetTable"/> has the settings.</summary>
 public sealed record XFleetRequirements
 {
     public const string Section = "X-Fleet";
@@ -14,15 +14,6 @@ public sealed record XFleetRequirements
     /// run a unit whose settings it would ignore.
     /// </summary>
     public const string NewerFleetd = "fleetd=newer";
-
-    /// <summary>The settings of the section. fleet ignores all others.</summary>
-    public static ImmutableArray<string> Names { get; } =
-    [
-        "MachineID", "X-ConditionMachineID", "X-ConditionMachineBootID", "MachineOf", "X-ConditionMachineOf", "MachineMetadata",
-        "X-ConditionMachineMetadata", "Conflicts", "X-Conflicts", "Replaces", "Global", "Sticky", "Memory", "Check", "Announce", "AnnouncePort", "AnnounceDelaySec",
-        "AnnounceFormat",
-        .. ApplicationSettings.Names, SecretPins.Setting,
-    ];
 
     // This field must come first, because the following initialisers use it and run in textual order.
     private static readonly ImmutableSortedSet<string> _noWords = ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
@@ -78,42 +69,30 @@ public sealed record XFleetRequirements
     /// <param name="file">The unit file.</param>
     public static XFleetRequirements Read(string unitName, UnitFile file)
     {
-        var values = file.Options.Where(option => option.Section == Section)
-            .SelectMany(option => SplitQuoted(XFleetSpecifiers.Expand(option.Value, unitName)), (option, value) => (option.Name, Value: value))
-            .ToLookup(option => option.Name, option => option.Value, StringComparer.Ordinal);
-        var (service, mistake) = ServiceSettings.Read(Last);
-        var (application, misuse) = ApplicationSettings.Read(unitName, file);
+        var section = new XFleetSection(unitName, file);
+        var (application, misuse) = ApplicationSettings.Read(section);
         bool isOneshot = file.Value("Service", "Type") == "oneshot" && !IsTruthy(file.Value("Service", "RemainAfterExit"));
 
         // An older fleetd copies its own view of a template into a new instance.
-        var metadata = values["MachineMetadata"].Where(pair => application.Used is null || pair != NewerFleetd);
-        ulong? memory = SizeText.Parse(Last("Memory") ?? "0");
+        var metadata = section.All(XFleetTable.MachineMetadata).Where(pair => application.Used is null || pair != NewerFleetd);
         return new()
         {
-            MachineId = values["MachineID"].Concat(values["X-ConditionMachineID"]).Concat(values["X-ConditionMachineBootID"]).FirstOrDefault(),
-            Peers = Words(values["MachineOf"].Concat(values["X-ConditionMachineOf"])),
-            Conflicts = Words(values["Conflicts"].Concat(values["X-Conflicts"])
-                .SelectMany(value => value.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))),
-            Replaces = Words(values["Replaces"]),
-            Metadata = ReadMetadata(metadata.Concat(values["X-ConditionMachineMetadata"])),
-            IsGlobal = IsTruthy(values["Global"].LastOrDefault()),
-            IsSticky = IsTruthy(Last("Sticky")),
+            MachineId = section.One(XFleetTable.MachineId),
+            Peers = Words(section.All(XFleetTable.MachineOf)),
+            Conflicts = Words(section.All(XFleetTable.Conflicts)),
+            Replaces = Words(section.All(XFleetTable.Replaces)),
+            Metadata = ReadMetadata(metadata),
+            IsGlobal = section.One(XFleetTable.Global),
+            IsSticky = section.One(XFleetTable.Sticky) == true,
             IsOneTime = isOneshot || application.IsJob,
-            Resources = Resources.Read(memory ?? 0, file),
+            Resources = Resources.Read(section.One(XFleetTable.Memory) ?? 0, file),
             Needs = Dependents.ReadNeeds(unitName, file),
             Triggered = Dependents.ReadTriggered(unitName, file),
             ExtraOf = SurgeMark.Read(unitName, file),
-            Service = service,
+            Service = ServiceSettings.Read(section),
             Application = application,
-            Mistake = memory is null ? $"Memory={Last("Memory")} is not a size such as 512M"
-                : Last("Sticky") is { } sticky && !IsTruthy(sticky) && !IsFalsy(sticky) ? $"Sticky={sticky} is not true or false"
-                : mistake ?? misuse,
+            Mistake = section.FindError() ?? misuse,
         };
-
-        // A value with %i is incomplete in a template.
-        string? Last(string name) => file.Value(Section, name) is { Length: > 0 } text && !(UnitName.IsTemplate(unitName) && text.Contains("%i", StringComparison.Ordinal))
-            ? XFleetSpecifiers.Expand(text, unitName).Trim('"')
-            : null;
     }
 
     public bool IsMetBy(string machineId) =>
@@ -162,37 +141,6 @@ public sealed record XFleetRequirements
         };
     }
 
-    // "region=us" "disk=ssd" is two values. A text without a quote at each end is one value.
-    internal static IEnumerable<string> SplitQuoted(string value)
-    {
-        if (value.Length < 2 || value[0] != '"' || value[^1] != '"')
-        {
-            yield return value;
-            yield break;
-        }
-
-        int start = -1;
-        bool isQuoted = false;
-        for (int i = 0; i <= value.Length; i++)
-        {
-            if (i < value.Length && value[i] == '"')
-            {
-                isQuoted = !isQuoted;
-            }
-
-            bool isBlank = i == value.Length || (!isQuoted && char.IsWhiteSpace(value[i]));
-            if (!isBlank && start < 0)
-            {
-                start = i;
-            }
-            else if (isBlank && start >= 0)
-            {
-                yield return value[start..i].Replace("\"", "", StringComparison.Ordinal);
-                start = -1;
-            }
-        }
-    }
-
     // Ignore pairs that have an empty side or not exactly one '='.
     private static ImmutableSortedDictionary<string, ImmutableSortedSet<string>> ReadMetadata(IEnumerable<string> pairs) =>
         pairs.Select(pair => pair.Split('='))
@@ -203,11 +151,6 @@ public sealed record XFleetRequirements
     internal static bool IsTruthy(string? value) => value?.ToUpperInvariant() is "TRUE" or "YES" or "1" or "ON" or "T";
 
     internal static bool IsFalsy(string value) => value.ToUpperInvariant() is "FALSE" or "NO" or "0" or "OFF" or "F";
-
-    /// <summary>Returns the name that a setting has since fleet 0.8.</summary>
-    internal static string PresentName(string name) => name == "X-ConditionMachineBootID"
-        ? "MachineID"
-        : name.Replace("X-Condition", "", StringComparison.Ordinal).Replace("X-", "", StringComparison.Ordinal);
 
     private static ImmutableSortedSet<string> Words(IEnumerable<string> words) => words.ToImmutableSortedSet(StringComparer.Ordinal);
 }

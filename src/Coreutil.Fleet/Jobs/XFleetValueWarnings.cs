@@ -10,12 +10,10 @@ namespace Coreutil.Fleet.Jobs;
 /// <summary>Finds a value in [X-Fleet] that <see cref="XFleetRequirements"/> reads in another way than it seems to say.</summary>
 /// <param name="unit">The unit's name. The instance of a template is <c>%i</c>, so that this specifier survives the expansion.</param>
 /// <param name="rule">The line.</param>
-internal sealed partial class XFleetValueWarnings(string unit, UnitOption rule)
+internal sealed partial class XFleetValueWarnings(string unit, UnitOption rule, XFleetSetting setting)
 {
     private const string AnyInstance = "%i";
     private const int Mebibyte = 1 << 20;
-
-    private string Kind => XFleetRequirements.PresentName(rule.Name);
 
     /// <summary>Returns the effect and the right form, or null.</summary>
     public string? Find()
@@ -27,7 +25,7 @@ internal sealed partial class XFleetValueWarnings(string unit, UnitOption rule)
 
         if (rule.Value.Trim('"').Length == 0)
         {
-            return Kind is "MachineID" or "MachineOf"
+            return setting.EmptyFitsNoMachine
                 ? "no machine fits an empty value: give one, or remove the line"
                 : "the value is empty: give one, or remove the line";
         }
@@ -37,28 +35,18 @@ internal sealed partial class XFleetValueWarnings(string unit, UnitOption rule)
             return "fleet replaces no variables here: write the value itself, or %i for the instance";
         }
 
-        // In a URL, a percent sign begins an encoded byte.
-        if (Kind is not ("Check" or "Fetch") && UnknownSpecifier().Match(rule.Value) is { Success: true } specifier)
+        if (!setting.HasUrl && UnknownSpecifier().Match(rule.Value) is { Success: true } specifier)
         {
             return $"fleet does not replace {specifier.Value} here: use %i, %n, %N or %p";
         }
 
-        return Kind switch
-        {
-            "MachineMetadata" => FindInMetadata(),
-            "MachineOf" => FindInPeers(),
-            "Conflicts" or "Replaces" => FindInPatterns(),
-            "MachineID" => FindInMachineId(),
-            "Global" => FindInGlobal(),
-            "Memory" => FindInMemory(),
-            "Check" or "Announce" => FindInAddress(),
-            "Fetch" when OtherArchive().IsMatch(rule.Value) =>
-                "fleet unpacks only .tar.gz, .tgz and .zip, so the unit gets this archive as a file",
-            _ => null,
-        };
+        return setting.Warn?.Invoke(this);
     }
 
-    private string? FindInMetadata()
+    public string? FindInDownload() =>
+        OtherArchive().IsMatch(rule.Value) ? "fleet unpacks only .tar.gz, .tgz and .zip, so the unit gets this archive as a file" : null;
+
+    public string? FindInMetadata()
     {
         // In a list of quoted words, the backslash of a continued line is a word of its own, and does no harm.
         string[] pairs = [.. Words(rule.Value).Where(word => word != "\\")];
@@ -77,7 +65,7 @@ internal sealed partial class XFleetValueWarnings(string unit, UnitOption rule)
         return $"{effect}: write {Line(TypedValue.GuessPairs(rule.Value), "\"key=value\" \"key=value\", without patterns or negation")}";
     }
 
-    private string? FindInPeers()
+    public string? FindInPeers()
     {
         if (Words(rule.Value).Contains(unit))
         {
@@ -93,11 +81,9 @@ internal sealed partial class XFleetValueWarnings(string unit, UnitOption rule)
         return $"no unit on a machine can have the name {GoQuote.Quote(wrong)}, so no machine fits: write {right}";
     }
 
-    private string? FindInPatterns()
+    public string? FindInPatterns()
     {
-        var patterns = Words(rule.Value)
-            .SelectMany(word => Kind == "Conflicts" ? word.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries) : [word]);
-        if (patterns.FirstOrDefault(pattern => pattern != "\\" && !CanMatch(pattern)) is not { } wrong)
+        if (Words(rule.Value).FirstOrDefault(pattern => pattern != "\\" && !CanMatch(pattern)) is not { } wrong)
         {
             return null;
         }
@@ -106,7 +92,7 @@ internal sealed partial class XFleetValueWarnings(string unit, UnitOption rule)
         return $"{GoQuote.Quote(wrong)} matches no unit that can run, so it has no effect: write {right}";
     }
 
-    private string? FindInMachineId()
+    public string? FindInMachineId()
     {
         string[] ids = [.. Words(rule.Value)];
         if (ids is not [var id])
@@ -126,7 +112,7 @@ internal sealed partial class XFleetValueWarnings(string unit, UnitOption rule)
             + Line(meant, "ID, with all of an ID from 'fleetctl list-machines --full' or its first eight characters");
     }
 
-    private string? FindInGlobal()
+    public string? FindInGlobal()
     {
         string[] words = [.. Words(rule.Value)];
         bool isClear = words is [var word] && (word == AnyInstance || XFleetRequirements.IsFalsy(word));
@@ -135,20 +121,20 @@ internal sealed partial class XFleetValueWarnings(string unit, UnitOption rule)
             : "fleet does not know this word, so the unit is not global: write Global=true or Global=false";
     }
 
-    private string? FindInMemory() =>
+    public string? FindInMemory() =>
         int.TryParse(rule.Value.Trim('"'), CultureInfo.InvariantCulture, out int bytes) && bytes is > 0 and < Mebibyte
             ? $"a number without a unit counts bytes: write Memory={bytes}M"
             : null;
 
-    private string? FindInAddress()
+    public string? FindInAddress()
     {
         string value = rule.Value.Trim('"');
         bool isList = value.Contains(' ', StringComparison.Ordinal) || SecondAddress().IsMatch(value);
-        string what = Kind == "Check" ? "URL" : "key";
+        string what = setting.HasUrl ? "URL" : "key";
         return isList ? $"the whole text is one {what}: write {rule.Name}={TypedValue.GuessWords(value).FirstOrDefault()}" : null;
     }
 
-    private IEnumerable<string> Words(string value) => XFleetRequirements.SplitQuoted(XFleetSpecifiers.Expand(value, unit));
+    private IEnumerable<string> Words(string value) => setting.Split(XFleetSpecifiers.Expand(value, unit));
 
     private string Line(string[] words, string otherwise) => words switch
     {

@@ -16,10 +16,10 @@ public static class XFleetWarnings
     public static IEnumerable<(int Line, string What, bool IsRefusal)> Find(string unit, string text)
     {
         var options = ReadOptions(TypedUnitFile.Tidy(text));
-        Rule[] rules = [.. options.Where(rule => rule.Option.Section == Section && XFleetRequirements.Names.Contains(rule.Option.Name))];
+        Rule[] rules = [.. options.Where(rule => rule.Option.Section == Section && rule.Setting is not null)];
         var requirements = XFleetRequirements.Read(unit, new([.. options.Select(rule => rule.Option)]));
         string instance = UnitName.IsTemplate(unit) ? $"{UnitName.Prefix(unit)}@%i.{UnitName.Suffix(unit)}" : unit;
-        var byKind = rules.ToLookup(rule => rule.Kind);
+        var byKind = rules.ToLookup(rule => rule.Setting!.Name);
         var counting = byKind.ToDictionary(same => same.Key, FindCounting);
         foreach (var rule in options)
         {
@@ -31,9 +31,10 @@ public static class XFleetWarnings
 
         foreach (var rule in rules)
         {
-            string? warning = new XFleetValueWarnings(instance, rule.Option).Find()
-                ?? WhyOverridden(rule, counting[rule.Kind])
-                ?? WhyUnused(rule, requirements, byKind.Contains("Announce"));
+            var setting = rule.Setting!;
+            string? warning = new XFleetValueWarnings(instance, rule.Option, setting).Find()
+                ?? WhyOverridden(rule, counting[setting.Name])
+                ?? WhyUnused(setting, requirements, byKind);
             if (warning is not null)
             {
                 string value = rule.Option.Value.Replace("\\\n", " ", StringComparison.Ordinal);
@@ -57,7 +58,7 @@ public static class XFleetWarnings
     /// <summary>systemd ignores all names and sections with X-, and fleet ignores all that it does not know.</summary>
     private static string? FindInName(UnitOption option)
     {
-        bool isKnown = XFleetRequirements.Names.Contains(option.Name);
+        bool isKnown = XFleetTable.Find(option.Name) is not null;
         if (option.Section == Section)
         {
             return isKnown ? null : DescribeUnknown(option);
@@ -70,7 +71,7 @@ public static class XFleetWarnings
         }
 
         // The section of another program may have its own Check=. [Unit] has its own Conflicts=, which knows no patterns.
-        bool isOnlyFleets = XFleetRequirements.PresentName(option.Name).StartsWith("Machine", StringComparison.Ordinal)
+        bool isOnlyFleets = WithoutOldPrefix(option.Name).StartsWith("Machine", StringComparison.Ordinal)
             || option.Section.Contains("Fleet", StringComparison.OrdinalIgnoreCase);
         bool isSystemds = option is { Section: "Unit", Name: "Conflicts" } && !option.Value.Contains('*', StringComparison.Ordinal);
         bool isMisplaced = isForeign ? isOnlyFleets : KnownSettings.HasSection(option.Section) && !isSystemds;
@@ -79,9 +80,9 @@ public static class XFleetWarnings
 
     private static string DescribeUnknown(UnitOption option)
     {
-        string bare = XFleetRequirements.PresentName(option.Name);
+        string bare = WithoutOldPrefix(option.Name);
         string? meant = ((string[])[option.Name, bare, $"Machine{bare}"])
-            .Select(name => Spelling.Nearest(name, XFleetRequirements.Names)).FirstOrDefault(name => name is not null);
+            .Select(name => Spelling.Nearest(name, XFleetTable.Names)).FirstOrDefault(name => name is not null);
         if (meant is not null)
         {
             return $"unknown setting {option.Name}=, did you mean {meant}=?";
@@ -92,11 +93,14 @@ public static class XFleetWarnings
             : $"unknown setting {option.Name}= in [{Section}]";
     }
 
+    private static string WithoutOldPrefix(string name) =>
+        name.Replace("X-Condition", "", StringComparison.Ordinal).Replace("X-", "", StringComparison.Ordinal);
+
     /// <summary>Returns the one line that counts for a setting with a single value, and null for a list.</summary>
-    private static Rule? FindCounting(IGrouping<string, Rule> same) => same.Key switch
+    private static Rule? FindCounting(IGrouping<string, Rule> same) => same.First().Setting switch
     {
-        "MachineOf" or "MachineMetadata" or "Conflicts" or "Replaces" or "Credential" or "Fetch" or SecretPins.Setting => null,
-        "MachineID" => same.MinBy(rule => XFleetRequirements.Names.IndexOf(rule.Option.Name)),
+        { Count: XFleetCount.All } => null,
+        { Count: XFleetCount.First } setting => same.MinBy(rule => setting.OldNames.IndexOf(rule.Option.Name)),
         _ => same.Last(),
     };
 
@@ -104,18 +108,18 @@ public static class XFleetWarnings
         ? $"this has no effect, because only line {counting.Line} counts: remove one of them"
         : null;
 
-    private static string? WhyUnused(Rule rule, XFleetRequirements requirements, bool isAnnounced) => rule.Kind switch
+    private static string? WhyUnused(XFleetSetting setting, XFleetRequirements requirements, ILookup<string, Rule> present)
     {
-        "AnnouncePort" or "AnnounceDelaySec" or "AnnounceFormat" when !isAnnounced =>
-            "this has no effect without Announce=: add that, or remove the line",
-        "Sticky" when requirements is { IsSticky: true, IsGlobal: true } => "this has no effect on a global unit: remove the line",
-        "MoveAfterRestarts" when requirements.IsGlobal || requirements.IsSticky || requirements.MachineId is not null =>
-            "this has no effect on a unit with Global=, Sticky= or MachineID=, which cannot move: remove the line",
-        _ => null,
-    };
+        if (setting.Needs is { } needed && !present.Contains(needed.Name))
+        {
+            return $"this has no effect without {needed.Name}=: add that, or remove the line";
+        }
+
+        return setting.UselessOn?.Invoke(requirements) is { } kind ? $"this has no effect on {kind}: remove the line" : null;
+    }
 
     private sealed record Rule(UnitOption Option, int Line)
     {
-        public string Kind => XFleetRequirements.PresentName(Option.Name);
+        public XFleetSetting? Setting { get; } = XFleetTable.Find(Option.Name);
     }
 }

@@ -16,6 +16,8 @@ public sealed class ApplicationSettingsTests
     [InlineData("a.service", "CheckRestartSec=30", "CheckRestartSec= needs Check=")]
     [InlineData("a.service", "MoveAfterRestarts=0", "is not a number from 1 to 1000")]
     [InlineData("a.service", "Once=true\nGlobal=true", "Once cannot be used with Global")]
+    [InlineData("a.service", "Once=true\nGlobal=\"true\"", "Once cannot be used with Global")]
+    [InlineData("a@yes.service", "Once=true\nGlobal=%i", "Once cannot be used with Global")]
     [InlineData("a.service", "Once=true\nMoveAfterRestarts=2", "the job would run again")]
     [InlineData("a.service", "Once=true\n[Service]\nType=forking", "write Type=oneshot")]
     [InlineData("a.service", "Once=true\n[Service]\nRestart=always", "the job would never end")]

@@ -29,7 +29,7 @@ internal sealed class SimulatedUnit
         BindsTo = Names("BindsTo");
         Needs = [.. Names("Requires"), .. BindsTo];
         StopsWith = [.. Needs, .. Names("PartOf")];
-        Service = ServiceSettings.Read(setting => SourceValues(setting).LastOrDefault()).Settings;
+        Service = ServiceSettings.Read(new(name, new(UnitText.Read(Text))));
         Triggered = UnitName.Suffix(name) is "timer" or "socket" or "path"
             ? Values("Unit").LastOrDefault(Path.ChangeExtension(name, "service"))
             : null;

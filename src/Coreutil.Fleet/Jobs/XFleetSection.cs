@@ -1,0 +1,93 @@
+using System.Collections.Immutable;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Fleet.Jobs;
+
+/// <summary>Reads the [X-Fleet] of one unit by the rows of <see cref="XFleetTable"/>. It leaves out invalid values.</summary>
+/// <param name="unit">The unit's full name, for the specifiers in the values.</param>
+internal sealed class XFleetSection(string unit, UnitFile file)
+{
+    private const int LongestList = 100;
+
+    private readonly ILookup<string, string> _lines = file.Options.Where(option => option.Section == XFleetRequirements.Section)
+        .ToLookup(option => option.Name, option => option.Value, StringComparer.Ordinal);
+
+    public string Unit => unit;
+
+    public UnitFile File => file;
+
+    public bool Has(XFleetSetting setting) => LinesOf(setting).Length > 0;
+
+    public T? One<T>(XFleetSetting<T> setting) => ValuesOf(setting) is [var value] ? setting.Parse(value) : default;
+
+    public ImmutableArray<T> All<T>(XFleetSetting<T> setting) =>
+        [.. ValuesOf(setting).Take(LimitOf(setting)).Select(setting.Parse).OfType<T>()];
+
+    /// <summary>Describes the first invalid value, or returns null.</summary>
+    public string? FindError() => XFleetTable.Rows.Select(FindError).FirstOrDefault(error => error is not null);
+
+    /// <summary>The result does not depend on the unit's name, because a template and its instances share one stored file.</summary>
+    public (int Revision, string? Setting) FindNeededRevision()
+    {
+        (int Revision, string? Setting) needed = (XFleetSetting.AnyRevision, null);
+        foreach (var setting in XFleetTable.Rows)
+        {
+            foreach (int revision in LinesOf(setting).Select(setting.Revision))
+            {
+                if (revision > needed.Revision)
+                {
+                    needed = (revision, setting.Name);
+                }
+            }
+        }
+
+        return needed;
+    }
+
+    private static int LimitOf(XFleetSetting setting) => setting.IsUpstream ? int.MaxValue : LongestList;
+
+    private string? FindError(XFleetSetting setting)
+    {
+        string[] values = ValuesOf(setting);
+        if (values.Length > LimitOf(setting))
+        {
+            return $"{setting.Name}= has more than {LongestList} values";
+        }
+
+        if (Array.Find(values, value => !setting.IsValid(value)) is not { } invalid)
+        {
+            return null;
+        }
+
+        return setting.Explain is { } explain
+            ? $"{setting.Name}= in {unit} {explain(invalid)}"
+            : $"{setting.Name}={invalid} is not {setting.Expected}";
+    }
+
+    private string[] ValuesOf(XFleetSetting setting)
+    {
+        var values = LinesOf(setting).Where(line => setting.IsUpstream || !LacksInstance(line))
+            .SelectMany(line => setting.Split(XFleetSpecifiers.Expand(line, unit)));
+        return setting.Count switch
+        {
+            XFleetCount.First => [.. values.Take(1)],
+            XFleetCount.Last => [.. values.TakeLast(1)],
+            _ => [.. values.Distinct()],
+        };
+    }
+
+    private string[] LinesOf(XFleetSetting setting)
+    {
+        string[] lines = [.. setting.Names.SelectMany(name => _lines[name])];
+        if (setting.IsUpstream || lines.Length == 0)
+        {
+            return lines;
+        }
+
+        // As in systemd, an empty line removes those before it.
+        string[] kept = lines[(Array.LastIndexOf(lines, "") + 1)..];
+        return setting.Count == XFleetCount.Last ? [.. kept.TakeLast(1)] : kept;
+    }
+
+    private bool LacksInstance(string line) => UnitName.IsTemplate(unit) && line.Contains("%i", StringComparison.Ordinal);
+}

@@ -1,0 +1,66 @@
+using System.Collections.Immutable;
+
+namespace Coreutil.Fleet.Jobs;
+
+/// <summary>Which values of a setting count.</summary>
+internal enum XFleetCount
+{
+    Last,
+    First,
+    All,
+}
+
+/// <summary>A row of <see cref="XFleetTable"/>.</summary>
+internal abstract class XFleetSetting(string name)
+{
+    /// <summary>The revision of a setting that needs no particular fleetd.</summary>
+    public const int AnyRevision = 1;
+
+    public string Name => name;
+
+    /// <summary>The names in fleet before 0.8. Their values come after those of <see cref="Name"/>.</summary>
+    public ImmutableArray<string> OldNames { get; init; } = [];
+
+    public IEnumerable<string> Names => OldNames.Prepend(name);
+
+    public XFleetCount Count { get; init; }
+
+    /// <summary>As in upstream fleet, an empty line is a value, %i is empty in a template, and a list has no limit.</summary>
+    public bool IsUpstream { get; init; }
+
+    /// <summary>Divides a line into values.</summary>
+    public Func<string, IEnumerable<string>> Split { get; init; } = XFleetSyntax.Unquoted;
+
+    /// <summary>Returns the lowest revision of a fleetd that may run a unit with this line.</summary>
+    public Func<string, int> Revision { get; init; } = _ => AnyRevision;
+
+    /// <summary>Describes a valid value. It continues a sentence that ends with "is not".</summary>
+    public string Expected { get; init; } = "valid";
+
+    /// <summary>Says what is wrong with a value that an error must not repeat, because it may have a password.</summary>
+    public Func<string, string?>? Explain { get; init; }
+
+    /// <summary>A percent sign in the value may begin an encoded byte.</summary>
+    public bool HasUrl { get; init; }
+
+    public bool EmptyFitsNoMachine { get; init; }
+
+    /// <summary>The setting without which this one has no effect.</summary>
+    public XFleetSetting? Needs { get; init; }
+
+    /// <summary>Returns a warning about a value that does not mean what it seems to, or null.</summary>
+    public Func<XFleetValueWarnings, string?>? Warn { get; init; }
+
+    /// <summary>Names the kind of the unit if the setting has no effect on it, or returns null.</summary>
+    public Func<XFleetRequirements, string?>? UselessOn { get; init; }
+
+    public abstract bool IsValid(string value);
+}
+
+/// <param name="parse">Returns null for an invalid value, so a value type needs its nullable form.</param>
+internal sealed class XFleetSetting<T>(string name, Func<string, T?> parse) : XFleetSetting(name)
+{
+    public T? Parse(string value) => parse(value);
+
+    public override bool IsValid(string value) => parse(value) is not null;
+}

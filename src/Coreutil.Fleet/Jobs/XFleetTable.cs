@@ -1,0 +1,168 @@
+using Coreutil.Units.Files;
+using static Coreutil.Fleet.Jobs.XFleetSyntax;
+
+namespace Coreutil.Fleet.Jobs;
+
+/// <summary>
+/// The settings of [X-Fleet]. A row gives a setting its syntax, its errors, its warnings, and its protection from older machines.
+/// A released row must keep its syntax, because stored units would otherwise change their machines.
+/// </summary>
+internal static class XFleetTable
+{
+    // This field must come first, because the rows add themselves in textual order.
+    private static readonly List<XFleetSetting> _rows = [];
+
+    public static IReadOnlyList<XFleetSetting> Rows => _rows;
+
+    public static IEnumerable<string> Names => _rows.SelectMany(row => row.Names);
+
+    public static XFleetSetting<string> MachineId { get; } = Add<string>(new("MachineID", AnyText)
+    {
+        OldNames = ["X-ConditionMachineID", "X-ConditionMachineBootID"],
+        IsUpstream = true,
+        Count = XFleetCount.First,
+        Split = QuotedWords,
+        EmptyFitsNoMachine = true,
+        Warn = line => line.FindInMachineId(),
+    });
+
+    public static XFleetSetting<string> MachineOf { get; } = Add<string>(new("MachineOf", AnyText)
+    {
+        OldNames = ["X-ConditionMachineOf"],
+        IsUpstream = true,
+        Count = XFleetCount.All,
+        Split = QuotedWords,
+        EmptyFitsNoMachine = true,
+        Warn = line => line.FindInPeers(),
+    });
+
+    public static XFleetSetting<string> MachineMetadata { get; } = Add<string>(new("MachineMetadata", AnyText)
+    {
+        OldNames = ["X-ConditionMachineMetadata"],
+        IsUpstream = true,
+        Count = XFleetCount.All,
+        Split = QuotedWords,
+        Warn = line => line.FindInMetadata(),
+    });
+
+    public static XFleetSetting<string> Conflicts { get; } = Add<string>(new("Conflicts", AnyText)
+    {
+        OldNames = ["X-Conflicts"],
+        IsUpstream = true,
+        Count = XFleetCount.All,
+        Split = line => QuotedWords(line).SelectMany(Words),
+        Warn = line => line.FindInPatterns(),
+    });
+
+    public static XFleetSetting<string> Replaces { get; } = Add<string>(new("Replaces", AnyText)
+    {
+        IsUpstream = true,
+        Count = XFleetCount.All,
+        Split = QuotedWords,
+        Warn = line => line.FindInPatterns(),
+    });
+
+    public static XFleetSetting<bool> Global { get; } = Add<bool>(new("Global", XFleetRequirements.IsTruthy)
+    {
+        IsUpstream = true,
+        Split = QuotedWords,
+        Warn = line => line.FindInGlobal(),
+    });
+
+    public static XFleetSetting<ulong?> Memory { get; } = Add<ulong?>(new("Memory", SizeText.Parse)
+    {
+        Expected = "a size such as 512M",
+        Warn = line => line.FindInMemory(),
+    });
+
+    public static XFleetSetting<bool?> Sticky { get; } = Add<bool?>(new("Sticky", Flag)
+    {
+        Expected = "true or false",
+        UselessOn = unit => unit is { IsSticky: true, IsGlobal: true } ? "a global unit" : null,
+    });
+
+    public static XFleetSetting<Uri> Check { get; } = Add<Uri>(new("Check", CheckUrl)
+    {
+        Expected = "a URL such as http://:8080/health",
+        HasUrl = true,
+        Warn = line => line.FindInAddress(),
+    });
+
+    public static XFleetSetting<string> Announce { get; } = Add<string>(new("Announce", Key)
+    {
+        Expected = "a key such as /services/app/%i",
+        Warn = line => line.FindInAddress(),
+    });
+
+    public static XFleetSetting<int?> AnnouncePort { get; } = Add<int?>(new("AnnouncePort", Number(1, ushort.MaxValue))
+    {
+        Expected = "a port",
+        Needs = Announce,
+    });
+
+    public static XFleetSetting<TimeSpan?> AnnounceDelaySec { get; } = Add<TimeSpan?>(new("AnnounceDelaySec", Seconds(0, 30))
+    {
+        Expected = "a time of at most 30s",
+        Needs = Announce,
+    });
+
+    public static XFleetSetting<string> AnnounceFormat { get; } = Add<string>(new("AnnounceFormat", OneOf("json", "url"))
+    {
+        Expected = "json or url",
+        Needs = Announce,
+    });
+
+    public static XFleetSetting<string> Credential { get; } = Add<string>(new("Credential", SecretName)
+    {
+        Expected = SecretVersion.FormOfName,
+        Count = XFleetCount.All,
+        Split = UnquotedWords,
+        Revision = _ => ApplicationSettings.Revision,
+    });
+
+    public static XFleetSetting<FetchItem> Fetch { get; } = Add<FetchItem>(new("Fetch", FetchItem.Parse)
+    {
+        Explain = _ => $"is not {FetchItem.Form}",
+        Count = XFleetCount.All,
+        Split = line => [Joined(line)],
+        Revision = _ => ApplicationSettings.Revision,
+        HasUrl = true,
+        Warn = line => line.FindInDownload(),
+    });
+
+    public static XFleetSetting<bool?> Once { get; } = Add<bool?>(new("Once", Flag)
+    {
+        Expected = "true or false",
+        Revision = line => Flag(line.Trim('"')) == true ? ApplicationSettings.Revision : XFleetSetting.AnyRevision,
+    });
+
+    public static XFleetSetting<TimeSpan?> CheckRestartSec { get; } = Add<TimeSpan?>(new("CheckRestartSec", Seconds(1, 3600))
+    {
+        Expected = "a time from 1s to 1h",
+        Revision = _ => ApplicationSettings.Revision,
+    });
+
+    public static XFleetSetting<int?> MoveAfterRestarts { get; } = Add<int?>(new("MoveAfterRestarts", Number(1, 1000))
+    {
+        Expected = "a number from 1 to 1000",
+        Revision = _ => ApplicationSettings.Revision,
+        UselessOn = unit => unit.IsGlobal || unit.IsSticky || unit.MachineId is not null
+            ? "a unit with Global=, Sticky= or MachineID=, which cannot move"
+            : null,
+    });
+
+    /// <summary>fleet writes these lines itself, one for each secret, and <see cref="SecretPins"/> reads them.</summary>
+    public static XFleetSetting<string> CredentialVersion { get; } = Add<string>(new(SecretPins.Setting, AnyText)
+    {
+        Count = XFleetCount.All,
+    });
+
+    /// <summary>Returns null for a name that fleet ignores.</summary>
+    public static XFleetSetting? Find(string name) => _rows.Find(row => row.Name == name || row.OldNames.Contains(name));
+
+    private static XFleetSetting<T> Add<T>(XFleetSetting<T> row)
+    {
+        _rows.Add(row);
+        return row;
+    }
+}
