@@ -225,7 +225,7 @@ internal sealed class SettingRules(SpecifierContext specifiers)
         Add(new(Resolving('\'', value => TypeFault(value, "socket")), UnitSection.SplitWords), "Sockets");
         Add(new(Resolving(null, SliceFault)), "Slice");
         Add(new(Resolving('\'', value => IsSpan(value.Text) ? null : new($"Failed to parse timer value, ignoring: {value.Text}"))), "OnActiveSec OnBootSec OnStartupSec OnUnitActiveSec OnUnitInactiveSec");
-        Add(new(Resolving('\'', value => CalendarSpec.TryParse(value.Text) is null ? new($"Failed to parse calendar specification, ignoring: {value.Text}") : null)), "OnCalendar");
+        Add(new(Resolving('\'', CalendarFault)), "OnCalendar");
         Add(new(Resolving('\'', AddressFault)), "ListenStream ListenDatagram ListenSequentialPacket");
 
         Add(new(value => IsMemory(value.Text) ? null : new($"Invalid memory limit '{value.Text}', ignoring: {SystemError.InvalidArgument}")), "MemoryMin MemoryLow MemoryHigh MemoryMax MemorySwapMax MemoryLimit");
@@ -410,4 +410,14 @@ internal sealed class SettingRules(SpecifierContext specifiers)
     private static bool IsMemory(string text) => text == "infinity" || SizeText.Parse(text) is not null || NumberText.ParsePercent(text) is not null;
 
     private static bool IsWeight(string text) => NumberText.ParseUnsigned(text) is >= 1 and <= 10_000;
+
+    private static SettingFault? CalendarFault(Value value) => CalendarSpec.TryParse(value.Text) switch
+    {
+        null => new($"Failed to parse calendar specification, ignoring: {value.Text}"),
+        { Warning: { } reason } spec => new($"systemd ignores OnCalendar={value.Text}, because {reason}", FaultEffect.Kept)
+        {
+            Advice = $"unitd and timers with Once=true read it as OnCalendar={spec}",
+        },
+        _ => null,
+    };
 }

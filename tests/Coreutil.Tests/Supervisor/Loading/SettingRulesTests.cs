@@ -92,5 +92,14 @@ public sealed class SettingRulesTests
         Assert.Single(FaultsOf(setting, bad));
     }
 
+    [Fact]
+    public void A_calendar_event_that_only_systemd_refuses_is_kept_with_advice()
+    {
+        var fault = Assert.Single(FaultsOf("OnCalendar", "06:00 18:00"));
+
+        Assert.Equal(FaultEffect.Kept, fault.Effect);
+        Assert.EndsWith("OnCalendar=*-*-* 06:00:00", fault.Advice, StringComparison.Ordinal);
+    }
+
     private static IEnumerable<SettingFault> FaultsOf(string setting, string value) => _rules.FaultsOf("a.service", new UnitOption("Service", setting, value));
 }

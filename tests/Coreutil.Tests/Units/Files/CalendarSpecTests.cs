@@ -19,6 +19,14 @@ public sealed class CalendarSpecTests
     [InlineData("03:00 Europe/Berlin", "2026-07-25T10:46:07", "2026-07-26T01:00:00")]
     [InlineData("*:*:* UTC", "2026-11-25T10:46:07", "2026-11-25T10:46:08")]
     [InlineData("2026-11-25 10:00 UTC", "2026-11-25T10:00:00", "")]
+    [InlineData("01:30 Europe/Dublin", "2027-03-28T00:30:00", "2027-03-29T00:30:00")]
+    [InlineData("02:30 Europe/Berlin", "2027-10-30T00:30:00", "2027-10-31T00:30:00")]
+    [InlineData("02:30 Europe/Berlin", "2027-10-31T00:30:00", "2027-11-01T01:30:00")]
+    [InlineData("Mon-Fri 08:00 UTC", "2026-11-28T12:00:00", "2026-11-30T08:00:00")]
+    [InlineData("Daily utc", "2026-11-25T10:46:07", "2026-11-26T00:00:00")]
+    [InlineData("Mon *-05~07/1 UTC", "2026-11-25T10:46:07", "2027-05-31T00:00:00")]
+    [InlineData("2199-1-1 UTC", "2026-11-25T10:46:07", "2199-01-01T00:00:00")]
+    [InlineData("*-02-30 UTC", "2026-11-25T10:46:07", "")]
     public void The_next_time_is_found(string text, string after, string next)
     {
         var from = DateTimeOffset.Parse(after, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal);
@@ -36,4 +44,21 @@ public sealed class CalendarSpecTests
     [InlineData("Mon..Foo 10:00")]
     [InlineData("10:00 11:00 12:00")]
     public void An_invalid_expression_is_refused(string text) => Assert.Null(CalendarSpec.TryParse(text));
+
+    [Theory]
+    [InlineData("06:00 18:00", "18:00 needs its own OnCalendar= line", "*-*-* 06:00:00")]
+    [InlineData("1-1 Europe/Nowhere", "Europe/Nowhere is neither", "*-01-01 00:00:00")]
+    [InlineData("8:00 *-*-1", "before the time", "*-*-01 08:00:00")]
+    [InlineData("*:*/5", "must stand alone", "*-*-* *:00/5:00")]
+    [InlineData("*:0/90", "nothing repeats", "*-*-* *:00:00")]
+    [InlineData("Fri..Mon", "past Sunday", "Mon,Fri..Sun *-*-* 00:00:00")]
+    [InlineData("Tues", "three letters", "Tue *-*-* 00:00:00")]
+    [InlineData("daily  UTC", "one blank", "*-*-* 00:00:00 UTC")]
+    public void A_released_form_that_systemd_refuses_keeps_its_meaning_with_a_warning(string text, string reason, string meaning)
+    {
+        var spec = CalendarSpec.TryParse(text)!;
+
+        Assert.Contains(reason, spec.Warning, StringComparison.Ordinal);
+        Assert.Equal(meaning, spec.ToString());
+    }
 }
