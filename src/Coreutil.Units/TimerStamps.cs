@@ -6,6 +6,9 @@ namespace Coreutil.Units;
 /// </summary>
 public sealed class TimerStamps(string directory)
 {
+    /// <summary>True for a stamp that only a wrong clock can have left. The clocks of a cluster may differ a little.</summary>
+    public static bool IsInFuture(DateTimeOffset? stamp, DateTimeOffset now) => stamp - now > TimeSpan.FromMinutes(1);
+
     public string PathOf(string timer) => Path.Combine(directory, $"stamp-{timer}");
 
     public DateTimeOffset? Read(string timer) => File.Exists(PathOf(timer)) ? File.GetLastWriteTimeUtc(PathOf(timer)) : null;

@@ -4,6 +4,7 @@ using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Machine;
 using Coreutil.Supervisor.State;
 using Coreutil.Units;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Supervisor.Units;
 
@@ -11,7 +12,7 @@ namespace Coreutil.Supervisor.Units;
 public sealed class TimerUnit : TriggerUnit
 {
     private readonly OneShotTimer _timer;
-    private readonly string _stampFile;
+    private readonly TimerStamps _stamps;
     private readonly HashSet<int> _spent = [];
     private DateTimeOffset _activeSince;
     private DateTimeOffset? _lastTrigger;
@@ -20,9 +21,9 @@ public sealed class TimerUnit : TriggerUnit
     public TimerUnit(UnitDefinition definition, TriggerHost host)
         : base(definition, host)
     {
-        _timer = new(host.Time, host.Post, Elapse);
+        _timer = new(host.Time, host.Post, OnDue);
         _startup = host.Startup;
-        _stampFile = StampsIn(host.StateDirectory).PathOf(definition.Name);
+        _stamps = StampsIn(host.StateDirectory);
     }
 
     /// <summary>Returns the stamps of the unitd with this state directory.</summary>
@@ -101,14 +102,15 @@ public sealed class TimerUnit : TriggerUnit
     public override void Forget()
     {
         Arm(null);
-        File.Delete(_stampFile);
+        File.Delete(_stamps.PathOf(Name));
     }
 
     protected override void Activate()
     {
         _activeSince = Now;
         _spent.Clear();
-        _lastTrigger = Settings.IsPersistent && File.Exists(_stampFile) ? new DateTimeOffset(File.GetLastWriteTimeUtc(_stampFile)) : null;
+        var stamp = Settings.IsPersistent ? _stamps.Read(Name) : null;
+        _lastTrigger = TimerStamps.IsInFuture(stamp, Now) ? null : stamp;
         if (_lastTrigger is null)
         {
             Stamp();
@@ -137,7 +139,7 @@ public sealed class TimerUnit : TriggerUnit
     private void EnterWaiting()
     {
         NextOfDelays = [.. Settings.Delays.Select(NextOf)];
-        NextOfCalendar = [.. Settings.Calendar.Select(spec => spec.Next(_lastTrigger is { } last && Settings.IsPersistent ? last : Now))];
+        NextOfCalendar = [.. Settings.Calendar.Select(NextInCalendar)];
         if (NextOfDelays.Concat(NextOfCalendar).Min() is not { } next)
         {
             Arm(null);
@@ -147,6 +149,13 @@ public sealed class TimerUnit : TriggerUnit
 
         Arm(next + (Settings.RandomizedDelay * Random.Shared.NextDouble()));
         Enter(TriggerState.Waiting);
+    }
+
+    /// <summary>Counts from the last firing, because a run may end in an hour that the clocks repeat, before the same time.</summary>
+    private DateTimeOffset? NextInCalendar(CalendarSpec spec)
+    {
+        var next = spec.Next(_lastTrigger ?? Now);
+        return next <= Now && !Settings.IsPersistent ? spec.Next(Now) : next;
     }
 
     private DateTimeOffset? NextOf((TimerBase Base, TimeSpan Delay) line, int index)
@@ -175,6 +184,18 @@ public sealed class TimerUnit : TriggerUnit
         return next;
     }
 
+    /// <summary>The runtime's timers can end a little early. The same calendar time would then be due again after the run.</summary>
+    private void OnDue()
+    {
+        if (NextElapse > Now && NextOfCalendar.Contains(NextElapse))
+        {
+            _timer.Arm(NextElapse + TimeSpan.FromMilliseconds(1));
+            return;
+        }
+
+        Elapse();
+    }
+
     private void Elapse()
     {
         _lastTrigger = Now;
@@ -190,12 +211,12 @@ public sealed class TimerUnit : TriggerUnit
         {
             if (Settings.IsPersistent)
             {
-                File.WriteAllText(_stampFile, "");
+                _stamps.Write(Name, Now);
             }
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            Report($"Failed to touch {_stampFile}, ignoring: {SystemError.TextOf(failure)}", Priorities.Warning);
+            Report($"Failed to touch {_stamps.PathOf(Name)}, ignoring: {SystemError.TextOf(failure)}", Priorities.Warning);
         }
     }
 

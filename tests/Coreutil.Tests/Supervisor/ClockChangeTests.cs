@@ -31,6 +31,51 @@ public sealed class ClockChangeTests : IAsyncLifetime
         Assert.Equal(["/a"], _host.Children.TakeLog());
     }
 
+    [Fact]
+    public async Task A_stamp_that_a_wrong_clock_has_left_does_not_delay_a_timer()
+    {
+        _host.Write("a.timer", "[Timer]\nOnCalendar=12:00 UTC\nPersistent=true\n");
+        await SetAsync(TimeSpan.FromDays(365));
+        await _host.DoAsync("start", "a.timer");
+        await _host.DoAsync("stop", "a.timer");
+        await SetAsync(TimeSpan.FromDays(-365));
+
+        await _host.DoAsync("start", "a.timer");
+        await _host.PassAsync(TimeSpan.FromHours(9));
+
+        Assert.Equal(["/a"], _host.Children.TakeLog());
+    }
+
+    [Fact]
+    public async Task A_run_that_ends_in_the_repeated_hour_is_not_repeated()
+    {
+        _host.Write("a.timer", "[Timer]\nOnCalendar=02:30 Europe/Berlin\n");
+        await SetAsync(new DateTimeOffset(2027, 10, 31, 0, 29, 0, TimeSpan.Zero) - _host.Time.GetUtcNow());
+        await _host.DoAsync("start", "a.timer");
+        await _host.PassAsync(TimeSpan.FromMinutes(1));
+        await _host.PassAsync(TimeSpan.FromMinutes(45));
+
+        await _host.ExitAsync("/a");
+        await _host.PassAsync(TimeSpan.FromHours(1));
+
+        Assert.Equal(["/a"], _host.Children.TakeLog());
+    }
+
+    [Fact]
+    public async Task A_wait_that_ends_early_does_not_fire_before_the_calendar_time()
+    {
+        _host.Write("a.timer", "[Timer]\nOnCalendar=03:05:05 UTC\n");
+        var due = _host.Time.GetUtcNow().AddMinutes(1);
+        await _host.DoAsync("start", "a.timer");
+        await SetAsync(TimeSpan.FromMilliseconds(-3));
+
+        await _host.PassAsync(due.AddMilliseconds(-1) - _host.Time.GetUtcNow());
+        Assert.Empty(_host.Children.TakeLog());
+        await _host.PassAsync(TimeSpan.FromSeconds(1));
+
+        Assert.Equal(["/a"], _host.Children.TakeLog());
+    }
+
     // The timer elapses once, however many days were skipped.
     [Theory]
     [InlineData(9)]
