@@ -108,6 +108,9 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
     public async Task<LastRun> ReadLastRunAsync(string service, CancellationToken cancel) =>
         (await ReadRowAsync(service, cancel))?.Run ?? default;
 
+    public async Task<bool> WasSkippedAsync(string name, DateTimeOffset requested, CancellationToken cancel) =>
+        await ReadRowAsync(name, cancel) is { WasSkipped: true };
+
     public async Task<TimerTimes> ReadTimerAsync(string timer, CancellationToken cancel)
     {
         var times = (await ReadRowAsync(timer, cancel))?.Timer;

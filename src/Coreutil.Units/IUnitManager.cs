@@ -41,6 +41,10 @@ public interface IUnitManager
 
     Task<LastRun> ReadLastRunAsync(string service, CancellationToken cancel);
 
+    /// <summary>True if a <c>Condition</c> setting or <c>ExecCondition=</c> has skipped the unit's last start, which has ended.</summary>
+    /// <param name="requested">The time of the request. A manager may still remember the conditions of an earlier start.</param>
+    Task<bool> WasSkippedAsync(string name, DateTimeOffset requested, CancellationToken cancel);
+
     /// <summary>A timer that is not active has only the time that <c>Persistent=true</c> has saved.</summary>
     Task<TimerTimes> ReadTimerAsync(string timer, CancellationToken cancel);
 

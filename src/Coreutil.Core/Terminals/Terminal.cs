@@ -37,7 +37,7 @@ public sealed partial record Terminal(int Columns, bool HasColour)
     public string PaintAs(string state, string text) => state switch
     {
         "active" or "running" or "healthy" => Paint(text, "32"),
-        "activating" or "deactivating" or "auto-restart" or "pending" or "unready" or "drained" or "away" => Paint(text, "33"),
+        "activating" or "deactivating" or "auto-restart" or "pending" or "unready" or "drained" or "away" or "skipped" => Paint(text, "33"),
         "failed" or "lost" or "not-found" or "bad-setting" or "unhealthy" or "unreachable" => Paint(text, "31"),
         _ => text,
     };

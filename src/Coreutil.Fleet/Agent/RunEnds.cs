@@ -4,11 +4,12 @@ using Coreutil.Units;
 namespace Coreutil.Fleet.Agent;
 
 /// <summary>Asks the unit manager how a run has ended.</summary>
-internal sealed class RunEnds(IUnitManager manager, TimeProvider time)
+internal sealed class RunEnds(IUnitManager manager, OpenRuns open, TimeProvider time)
 {
     public const string Stopped = "it was stopped before its end";
 
-    private const string NotStarted = "its start was cancelled or skipped, or a unit that it needs has failed";
+    private const string NotStarted = "its start was cancelled or refused, or a unit that it needs has failed";
+    private const string Unmet = "a Condition setting or ExecCondition= of the service is not met";
 
     /// <summary>Returns the end of a run that the agent has started, or null while it continues.</summary>
     public async Task<UnitRun?> OfStartAsync(string service, UnitRun run, CancellationToken cancel)
@@ -17,6 +18,13 @@ internal sealed class RunEnds(IUnitManager manager, TimeProvider time)
         if (state.LastStart == StartResult.Pending || !HasEnded(state))
         {
             return null;
+        }
+
+        // A job that has run has used up its permit, so a later start by another unit is skipped too.
+        bool hasUsedPermit = open.Find(service) is not null && !open.HasPermit(service);
+        if (!hasUsedPermit && await IsSkippedAsync(service, run, state, cancel))
+        {
+            return Skip(run);
         }
 
         bool hasRun = state.LastStart == StartResult.Done || state.Activity == Activity.Failed;
@@ -34,6 +42,11 @@ internal sealed class RunEnds(IUnitManager manager, TimeProvider time)
             return null;
         }
 
+        if (await IsSkippedAsync(service, run, state, cancel))
+        {
+            return Skip(run);
+        }
+
         return await HasBegunAsync(service, run, cancel) ? await EndAsync(service, run, state, cancel) : Fail(run, NotStarted);
     }
 
@@ -48,11 +61,22 @@ internal sealed class RunEnds(IUnitManager manager, TimeProvider time)
 
     private static bool HasEnded(UnitState state) => state.Activity.IsDown() || state.SubState == "exited";
 
+    /// <summary>A skip leaves the failed state of an earlier run. It must not hide a failure of this one.</summary>
+    private async Task<bool> IsSkippedAsync(string service, UnitRun run, UnitState state, CancellationToken cancel)
+    {
+        bool hasFailed = state.Activity == Activity.Failed && await HasBegunAsync(service, run, cancel);
+        return !hasFailed && await manager.WasSkippedAsync(service, run.Started, cancel);
+    }
+
+    private UnitRun Succeed(UnitRun run) => run with { Result = RunResult.Succeeded, Ended = time.GetUtcNow(), ExitCode = 0 };
+
+    private UnitRun Skip(UnitRun run) => Succeed(run) with { IsSkipped = true, Note = Unmet };
+
     private async Task<UnitRun> EndAsync(string service, UnitRun run, UnitState state, CancellationToken cancel)
     {
         if (state.Activity != Activity.Failed)
         {
-            return run with { Result = RunResult.Succeeded, Ended = time.GetUtcNow(), ExitCode = 0 };
+            return Succeed(run);
         }
 
         int code = (await manager.ReadLastRunAsync(service, cancel)).ExitCode;

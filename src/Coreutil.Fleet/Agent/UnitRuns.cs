@@ -34,7 +34,7 @@ public sealed class UnitRuns
         IRegistry registry, IUnitManager manager, LocalUnits units, OpenRuns open, string machineId, TimeProvider time, ILogger log)
     {
         (_manager, _units, _failures) = (manager, units, new(log));
-        var ends = new RunEnds(manager, time);
+        var ends = new RunEnds(manager, open, time);
         _jobs = new JobRuns(registry, units, open, ends, machineId, time, log);
         _timers = new TimerRuns(registry, manager, units, ends, machineId, time);
         _claimedTimers = new ClaimedTimers(registry, manager, units, open, ends, machineId, time, log);

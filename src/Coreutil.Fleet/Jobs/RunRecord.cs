@@ -22,7 +22,7 @@ public sealed record RunRecord(
 
     /// <summary>The end of the last run that succeeded.</summary>
     [JsonIgnore]
-    public DateTimeOffset? LastSuccess => Last is { Result: RunResult.Succeeded } run ? run.Ended : EarlierSuccess;
+    public DateTimeOffset? LastSuccess => Last is { Result: RunResult.Succeeded, IsSkipped: false } run ? run.Ended : EarlierSuccess;
 
     /// <summary>Returns the record with the next run of a timer.</summary>
     public RunRecord Then(UnitRun next) => this with { Last = next, EarlierSuccess = LastSuccess };
@@ -53,15 +53,23 @@ public sealed record RunRecord(
 /// <summary>One run of a job, or of the service of a timer.</summary>
 /// <param name="Started">The time when the run was claimed, or when the timer fired.</param>
 /// <param name="ExitCode">Null unless the command has ended by itself or by a signal.</param>
-/// <param name="Note">Why there is no exit code.</param>
+/// <param name="Note">Why there is no exit code, or why the run was skipped.</param>
 public sealed record UnitRun(
     string Machine, DateTimeOffset Started, RunResult Result, DateTimeOffset? Ended = null, int? ExitCode = null, string? Note = null)
 {
+    /// <summary>
+    /// True if a condition has skipped the start. The result is then <see cref="RunResult.Succeeded"/>, because 0.3.0 reads no further
+    /// value, and because a deployment goes on after such a job.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsSkipped { get; init; }
+
     /// <summary>Continues a sentence that begins with the name of the unit.</summary>
     [JsonIgnore]
     public string Outcome => Result switch
     {
         RunResult.Running => "is running",
+        RunResult.Succeeded when IsSkipped => $"was skipped: {Note}",
         RunResult.Succeeded => "has succeeded",
         RunResult.Failed when Note is null => $"has failed with exit code {ExitCode}",
         RunResult.Failed => $"has failed: {Note}",

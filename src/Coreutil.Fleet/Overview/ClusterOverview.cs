@@ -53,7 +53,11 @@ public sealed record UnitRow(string Name, string Machine, [property: JsonPropert
     /// <summary>The unit is not wanted and does not run.</summary>
     public const string Stopped = "stopped";
 
-    public static ImmutableArray<string> States { get; } = [Running, Pending, Restarting, Unready, Failed, Lost, Starting, Stopping, Inactive, Stopped];
+    /// <summary>A condition has skipped a job, or the last run of a timer's service.</summary>
+    public const string Skipped = "skipped";
+
+    public static ImmutableArray<string> States { get; } =
+        [Running, Pending, Restarting, Unready, Failed, Lost, Starting, Stopping, Inactive, Stopped, Skipped];
 
     /// <summary>A unit that runs without being wanted, such as the service of a socket, must not make up for a wanted one that is down.</summary>
     public bool CountsAs(string state) => State == state && (IsWanted || state != Running);

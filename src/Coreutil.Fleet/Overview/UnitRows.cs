@@ -33,6 +33,7 @@ internal static class UnitRows
         {
             null => row,
             { Result: RunResult.Running } run => row with { State = UnitRow.Running, Detail = run.Outcome },
+            { IsSkipped: true } run => row with { IsWanted = false, State = UnitRow.Skipped, Detail = run.Outcome },
             { Result: RunResult.Succeeded } run => row with { IsWanted = false, State = UnitRow.Stopped, Detail = run.Outcome },
             var run => row with { State = UnitRow.Failed, Detail = run.Outcome },
         };

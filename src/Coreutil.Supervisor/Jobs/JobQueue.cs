@@ -326,6 +326,8 @@ public sealed class JobQueue(
         if (job.Kind is JobKind.Start or JobKind.Restart)
         {
             job.Unit.LastStart = result == JobResult.Done ? StartResult.Done : StartResult.Failed;
+            bool isUnmet = job.Unit is { ConditionResult: false } or { Result: ServiceResult.ExecCondition };
+            job.Unit.WasSkipped = result == JobResult.Done && isUnmet;
         }
     }
 

@@ -25,6 +25,8 @@ public sealed record UnitMemory
     /// <summary>Null in the files of d8eabb7 and caacb7b.</summary>
     public StartResult? LastStart { get; init; }
 
+    public bool WasSkipped { get; init; }
+
     public bool? ConditionResult { get; init; }
 
     public bool? AssertResult { get; init; }

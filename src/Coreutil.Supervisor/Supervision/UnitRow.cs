@@ -18,6 +18,9 @@ public sealed record UnitRow(string Name, string LoadState, string ActiveState, 
     /// <summary>Null in the answers of d8eabb7 and caacb7b.</summary>
     public StartResult? LastStart { get; init; }
 
+    /// <summary>True if a condition has skipped the last start.</summary>
+    public bool WasSkipped { get; init; }
+
     /// <summary>Null for a unit without processes, and in the answers of d8eabb7 and caacb7b.</summary>
     public LastRun? Run { get; init; }
 
@@ -32,6 +35,7 @@ public sealed record UnitRow(string Name, string LoadState, string ActiveState, 
         {
             Restarts = (unit as ProcessUnit)?.RestartCount ?? 0,
             LastStart = unit?.LastStart ?? StartResult.Pending,
+            WasSkipped = unit is { WasSkipped: true },
             Run = unit is ProcessUnit service ? new(service.Times.InactiveExit?.Time, service.MainExit?.ShellCode ?? 0) : null,
             Timer = unit is TimerUnit timer ? new(timer.LastTrigger, timer.NextElapse) : null,
         };

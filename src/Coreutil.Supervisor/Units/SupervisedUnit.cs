@@ -77,6 +77,9 @@ public abstract class SupervisedUnit(UnitDefinition definition)
     /// <summary>The result of the last start job. It outlasts <see cref="Collect"/>, because fleetd asks for it later.</summary>
     public StartResult LastStart { get; set; }
 
+    /// <summary>True if a condition has skipped the last start job. It outlasts <see cref="Collect"/> too.</summary>
+    public bool WasSkipped { get; set; }
+
     /// <summary>True if the last start was refused because of too many starts.</summary>
     public bool IsStartLimitHit { get; private set; }
 
@@ -231,6 +234,7 @@ public abstract class SupervisedUnit(UnitDefinition definition)
         LastInactive = LastInactive,
         Times = Times,
         LastStart = LastStart,
+        WasSkipped = WasSkipped,
         ConditionResult = ConditionResult,
         AssertResult = AssertResult,
         IsStartLimitHit = IsStartLimitHit,
@@ -244,6 +248,7 @@ public abstract class SupervisedUnit(UnitDefinition definition)
         (LastActive, LastInactive, Times) = (memory.LastActive, memory.LastInactive, memory.Times ?? new());
         (ConditionResult, AssertResult, IsStartLimitHit) = (memory.ConditionResult, memory.AssertResult, memory.IsStartLimitHit);
         LastStart = memory.LastStart ?? (memory.IsActive ? StartResult.Done : StartResult.Pending);
+        WasSkipped = memory.WasSkipped;
         _limit.Recall(memory.StartLimitBegin, memory.StartLimitCount);
         Touched(this);
     }

@@ -7,8 +7,6 @@ namespace Coreutil.Units.Systemd;
 /// <param name="isUser">True for the manager of the current user.</param>
 internal sealed class StartResults(string directory, bool isUser)
 {
-    private const string ResultField = "JOB_RESULT=";
-
     public StartJobs Jobs { get; } = new(directory);
 
     /// <param name="row">The unit in systemd's list.</param>
@@ -61,24 +59,11 @@ internal sealed class StartResults(string directory, bool isUser)
         return result;
     }
 
-    /// <summary>
-    /// systemd logs the end of a job with its number and its result. Only journald can set a field that begins with an underscore, so no
-    /// other program can forge the entry.
-    /// </summary>
+    /// <summary>systemd logs the end of a job with its number and its result.</summary>
     private async Task<StartResult> ReadJournalAsync(string unit, uint job, CancellationToken cancel)
     {
-        string[] sender = isUser ? ["--user", "_COMM=systemd", $"USER_UNIT={unit}"] : ["_PID=1", $"UNIT={unit}"];
         string number = string.Create(CultureInfo.InvariantCulture, $"JOB_ID={job}");
-        try
-        {
-            var entries = await HostCommand.RunAsync("journalctl", ["--boot", "--no-pager", "--output=export", .. sender, number], cancel);
-            string? field = entries.Text.Split('\n').LastOrDefault(line => line.StartsWith(ResultField, StringComparison.Ordinal));
-            return field is null ? StartResult.Pending : StartJobs.ResultOf(field[ResultField.Length..]);
-        }
-        catch (SystemdException)
-        {
-            // The host has no journalctl.
-            return StartResult.Pending;
-        }
+        string? result = await ManagerJournal.ReadLastAsync(unit, isUser, "JOB_RESULT", [number], cancel);
+        return result is null ? StartResult.Pending : StartJobs.ResultOf(result);
     }
 }

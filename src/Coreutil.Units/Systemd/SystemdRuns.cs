@@ -28,6 +28,22 @@ internal sealed class SystemdRuns(SystemdBus bus, SystemdOptions options, TimePr
         return new(began, main["ExecMainCode"].GetInt32() is Killed or Dumped ? LastRun.BySignal + status : status);
     }
 
+    public async Task<bool> WasSkippedAsync(string name, DateTimeOffset requested, CancellationToken cancel)
+    {
+        var unit = await bus.ReadPropertiesAsync(SystemdManagerCalls.ObjectPath(name), "Unit", cancel);
+        if (WallTime(unit["ConditionTimestamp"]) is { } tested)
+        {
+            return tested >= requested && !unit["ConditionResult"].GetBool();
+        }
+
+        // systemd forgets an inactive unit that no other one refers to. Only the text of its message tells a skip from a success.
+        await ManagerJournal.SyncAsync(time, cancel);
+        string since = FormattableString.Invariant($"--since=@{requested.ToUnixTimeMilliseconds() / 1000m}");
+        string[] matches = [since, "JOB_TYPE=start", "JOB_RESULT=done"];
+        string message = await ManagerJournal.ReadLastAsync(name, options.IsUser, "MESSAGE", matches, cancel) ?? "";
+        return message.Split(' ')[0] is not ("Finished" or "Started") && message.Contains(" skipped", StringComparison.Ordinal);
+    }
+
     public async Task<TimerTimes> ReadTimerAsync(string timer, CancellationToken cancel)
     {
         var properties = await bus.ReadPropertiesAsync(SystemdManagerCalls.ObjectPath(timer), "Timer", cancel);

@@ -145,6 +145,9 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
     public Task<LastRun> ReadLastRunAsync(string service, CancellationToken cancel) =>
         CallAsync("read the last run of", service, () => _runs.ReadLastRunAsync(service, cancel));
 
+    public Task<bool> WasSkippedAsync(string name, DateTimeOffset requested, CancellationToken cancel) =>
+        CallAsync("read the conditions of", name, () => _runs.WasSkippedAsync(name, requested, cancel));
+
     public Task<TimerTimes> ReadTimerAsync(string timer, CancellationToken cancel) =>
         CallAsync("read the times of", timer, () => _runs.ReadTimerAsync(timer, cancel));
 

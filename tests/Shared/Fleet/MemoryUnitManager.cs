@@ -89,6 +89,8 @@ internal sealed class MemoryUnitManager(TimeProvider time) : IUnitManager
 
     public Task<LastRun> ReadLastRunAsync(string service, CancellationToken cancel) => Task.FromResult(default(LastRun));
 
+    public Task<bool> WasSkippedAsync(string name, DateTimeOffset requested, CancellationToken cancel) => Task.FromResult(false);
+
     public Task<TimerTimes> ReadTimerAsync(string timer, CancellationToken cancel) => Task.FromResult(default(TimerTimes));
 
     public void SetLastTrigger(string timer, DateTimeOffset time) => throw new NotSupportedException("no timer fires in memory");

@@ -31,7 +31,7 @@ internal sealed class JobRun(IFleetApi api, AppletContext context, string name)
                 throw new FleetApiException($"{name} {run.Outcome}") { Advice = Advice };
             }
 
-            if (run.Result == RunResult.Failed)
+            if (run.Result == RunResult.Failed || run.IsSkipped)
             {
                 await context.Error.WriteLineAsync($"{name} {run.Outcome}");
             }

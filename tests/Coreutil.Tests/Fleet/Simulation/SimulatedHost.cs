@@ -200,6 +200,9 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
 
     public void SetLastTrigger(string timer, DateTimeOffset time) => _timers.SetStamp(timer, time);
 
+    public Task<bool> WasSkippedAsync(string name, DateTimeOffset requested, CancellationToken cancel) =>
+        Task.FromResult(Find(name)?.Skipped >= requested);
+
     public Task<UnitStatusText> ReadStatusAsync(string name, CancellationToken cancel) => throw new NotSupportedException("the simulation reads no status");
 
     public IAsyncEnumerable<string> ReadJournalAsync(string name, JournalQuery query, CancellationToken cancel) => throw new NotSupportedException("this reads no journal");
@@ -257,6 +260,7 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
     {
         if (!unit.Values("ConditionPathExists").All(File.Exists) && mistake != Mistake.IgnoreConditions)
         {
+            unit.Skipped = time.GetUtcNow();
             unit.Enter(UnitPhase.Dead);
             Report(unit, StartResult.Done);
             return;

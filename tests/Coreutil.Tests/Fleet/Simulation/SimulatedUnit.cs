@@ -52,6 +52,9 @@ internal sealed class SimulatedUnit
     /// <summary>The last time when the unit left the inactive state.</summary>
     public DateTimeOffset? Began { get; set; }
 
+    /// <summary>The last time when a condition skipped a start.</summary>
+    public DateTimeOffset? Skipped { get; set; }
+
     public TimerTimes Times { get; set; }
 
     public string Hash => field ??= UnitText.HashOf(Text);

@@ -42,5 +42,10 @@ internal static class ListTimersCommand
         return await ListCommand.PrintAsync(context, request, columns, timers, cancel, values);
     }
 
-    private static string WordOf(UnitRun? run) => run?.Result.ToString().ToLowerInvariant() ?? "-";
+    private static string WordOf(UnitRun? run) => run switch
+    {
+        null => "-",
+        { IsSkipped: true } => "skipped",
+        _ => run.Result.ToString().ToLowerInvariant(),
+    };
 }

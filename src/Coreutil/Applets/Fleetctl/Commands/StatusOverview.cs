@@ -69,7 +69,7 @@ internal sealed partial class StatusOverview
             machine.State, $"{machine.Running}/{machine.Wanted}", LastSeenOf(machine),
         ]);
         var units = overview.Units.Where(unit => unit is not ({ State: UnitRow.Running, Restarts: 0 } or { State: UnitRow.Stopped }))
-            .OrderBy(unit => unit.State is UnitRow.Running or UnitRow.Inactive)
+            .OrderBy(unit => unit.State is UnitRow.Running or UnitRow.Inactive or UnitRow.Skipped)
             .ThenBy(unit => unit.State is not (UnitRow.Failed or UnitRow.Lost))
             .Select(unit => (string[])[unit.Name, NameOf(unit.Machine), unit.State, $"{unit.Restarts}", DetailOf(unit)]);
         var events = overview.Events.Take(LongestTable).Reverse().Select(happened => (string[])

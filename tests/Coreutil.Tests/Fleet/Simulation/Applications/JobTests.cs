@@ -275,6 +275,22 @@ public sealed class JobTests : IDisposable
         Assert.Empty(_fleet.Registry.Jobs);
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("Restart=on-failure\n")]
+    public void A_job_that_a_condition_skips_is_reported_as_skipped_and_its_deployment_goes_on(string settings)
+    {
+        string job = _fleet.Files(("job", $"[Unit]\nConditionPathExists=/none\n\n{Text("quick", "Once=true", settings)}"));
+
+        _fleet.Type($"deploy {job} {_fleet.Files(("web", Text("v1")))}");
+
+        Assert.Equal((0, 1), (Runs, _fleet.RunsOf("web").Length));
+        _fleet.Why("job").Says("it was skipped");
+        _fleet.Type("status").Says("1 skipped");
+        _fleet.Store[_fleet.Paths.Runs("job.service")]!.Says("\"result\":\"Succeeded\"");
+        _fleet.Type($"run {job}").Says("was skipped");
+    }
+
     [Fact]
     public void Run_stops_its_command_when_it_is_interrupted()
     {

@@ -5,7 +5,7 @@ import { compare, count, stateCell, time, toneOf } from './format.js';
 import { Table } from './table.js';
 import { openUnit } from './unit-dialog.js';
 
-const resultOf = timer => timer.last?.result.toLowerCase() ?? 'none';
+const resultOf = ({ last }) => last?.isSkipped ? 'skipped' : last?.result.toLowerCase() ?? 'none';
 const hasTrouble = timer => toneOf(resultOf(timer)) === 'bad' || Boolean(timer.obstacle);
 
 function detailOf({ last, obstacle, skipped }) {

@@ -1,0 +1,44 @@
+namespace Coreutil.Units.Systemd;
+
+/// <summary>
+/// Reads what systemd has logged about a unit in this boot. Only journald can set a field that begins with an underscore, so no other
+/// program can forge an entry.
+/// </summary>
+internal static class ManagerJournal
+{
+    private static readonly TimeSpan _syncTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>Waits until journald has stored the entries that are on their way to it.</summary>
+    public static async Task SyncAsync(TimeProvider time, CancellationToken cancel)
+    {
+        using var timeout = new CancellationTokenSource(_syncTimeout, time);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel, timeout.Token);
+        try
+        {
+            await HostCommand.RunAsync("journalctl", ["--sync"], limit.Token);
+        }
+        catch (Exception error) when (error is SystemdException or OperationCanceledException)
+        {
+            // A journald that hangs or is missing must not hold up the agent.
+            cancel.ThrowIfCancellationRequested();
+        }
+    }
+
+    /// <summary>Returns a field of the last entry that matches, or null.</summary>
+    public static async Task<string?> ReadLastAsync(string unit, bool isUser, string field, string[] matches, CancellationToken cancel)
+    {
+        string[] sender = isUser ? ["--user", "_COMM=systemd", $"USER_UNIT={unit}"] : ["_PID=1", $"UNIT={unit}"];
+        string[] arguments = ["--boot", "--no-pager", "--output=export", .. sender, .. matches];
+        string prefix = $"{field}=";
+        try
+        {
+            var entries = await HostCommand.RunAsync("journalctl", arguments, cancel);
+            return entries.Text.Split('\n').LastOrDefault(line => line.StartsWith(prefix, StringComparison.Ordinal))?[prefix.Length..];
+        }
+        catch (SystemdException)
+        {
+            // The host has no journalctl.
+            return null;
+        }
+    }
+}
