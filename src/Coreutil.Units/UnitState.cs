@@ -56,6 +56,9 @@ public readonly record struct UnitState(string LoadState, string ActiveState, st
 
     public LoadStatus Loading => LoadingOf(LoadState);
 
+    /// <summary>True for a service that <c>RemainAfterExit=</c> keeps active after its end.</summary>
+    public bool HasExited => SubState == "exited";
+
     public static LoadStatus LoadingOf(string loadState) => loadState switch
     {
         "loaded" => LoadStatus.Loaded,

@@ -35,7 +35,6 @@ internal sealed class ClaimedTimers(
 
     public async Task ObserveAsync(string name, LocalUnit unit, CancellationToken cancel)
     {
-        var schedule = unit.Application.Schedule!;
         if (open.Find(name) is { } run)
         {
             if (await ends.OfStartAsync(unit.Triggered!, run, cancel) is not { } ended)
@@ -46,10 +45,28 @@ internal sealed class ClaimedTimers(
             await FinishAsync(name, unit, ended, cancel);
         }
 
-        var record = _known.GetValueOrDefault(name) ?? await TakeOverAsync(name, unit, cancel);
-        if (record is not null && schedule.Decide(record, time.GetUtcNow()) is not null && await CanFireAsync(name, unit, cancel))
+        if (!_known.TryGetValue(name, out var record) || record.IsFarAhead(time.GetUtcNow()))
         {
-            await FireAsync(name, unit, cancel);
+            record = await TakeOverAsync(name, unit, cancel);
+        }
+
+        if (await ends.FindRetryAsync(unit.Triggered!, record?.Last, machineId, cancel) is { } retry)
+        {
+            record = await ChangeAsync(name, unit, found => found.WithRetry(retry), cancel);
+        }
+
+        if (record is null || !IsDue(unit, record, canRun: true))
+        {
+            return;
+        }
+
+        // A service that somebody else has started delays the firing. One that remains after its exit would do so for ever.
+        var service = await ends.ReadStateAsync(unit.Triggered!, cancel);
+        bool canRun = service.Loading == LoadStatus.Loaded && service.Activity.IsDown();
+        bool skips = service.HasExited && IsDue(unit, record, canRun: false);
+        if ((canRun || skips) && await IsMineAsync(name, unit, cancel))
+        {
+            await FireAsync(name, unit, canRun, cancel);
         }
     }
 
@@ -68,21 +85,17 @@ internal sealed class ClaimedTimers(
     private async Task<RunRecord?> TakeOverAsync(string name, LocalUnit unit, CancellationToken cancel) =>
         await IsMineAsync(name, unit, cancel) ? await ChangeAsync(name, unit, found => found.Abandon(), cancel) : null;
 
-    /// <summary>A service that somebody else has started delays the firing.</summary>
-    private async Task<bool> CanFireAsync(string name, LocalUnit unit, CancellationToken cancel)
-    {
-        var service = await ends.ReadStateAsync(unit.Triggered!, cancel);
-        return service.Loading == LoadStatus.Loaded && service.Activity.IsDown() && await IsMineAsync(name, unit, cancel);
-    }
+    private bool IsDue(LocalUnit unit, RunRecord record, bool canRun) =>
+        unit.Application.Schedule!.Decide(record, time.GetUtcNow(), canRun) is not null;
 
     /// <summary>The orders of this machine may be old, and a run here would then be stopped.</summary>
     private async Task<bool> IsMineAsync(string name, LocalUnit unit, CancellationToken cancel) =>
         await registry.ReadOrderAsync(name, machineId, cancel) == new UnitOrder(new(name, unit.Hash, TargetState.Launched), machineId);
 
-    private async Task FireAsync(string name, LocalUnit unit, CancellationToken cancel)
+    private async Task FireAsync(string name, LocalUnit unit, bool canRun, CancellationToken cancel)
     {
         int skipped = _known[name].Skipped;
-        var record = await ChangeAsync(name, unit, found => Claim(name, unit, found), cancel);
+        var record = await ChangeAsync(name, unit, found => Claim(name, unit, found, canRun), cancel);
         _unanswered.Remove(name, out var claim);
         if (record?.Skipped > skipped)
         {
@@ -109,11 +122,11 @@ internal sealed class ClaimedTimers(
         open.Add(name, claim);
     }
 
-    private RunRecord Claim(string name, LocalUnit unit, RunRecord found)
+    private RunRecord Claim(string name, LocalUnit unit, RunRecord found, bool canRun)
     {
         var now = time.GetUtcNow();
         bool isClaimed = _unanswered.TryGetValue(name, out var earlier) && found.Last == earlier;
-        if (isClaimed || unit.Application.Schedule!.Decide(found, now) is not { } firing)
+        if (isClaimed || unit.Application.Schedule!.Decide(found, now, canRun) is not { } firing)
         {
             return found;
         }
@@ -146,12 +159,20 @@ internal sealed class ClaimedTimers(
     {
         // The store may have been restored since the last look, so each change begins with what the disk knows.
         var saved = (await manager.ReadTimerAsync(name, cancel)).Last;
+        var now = time.GetUtcNow();
+        bool isWrong = TimerStamps.IsInFuture(saved, now);
         var record = await registry.ChangeRunsAsync(
-            name, found => WithNext(change(found.WithSaved(saved, machineId).Begin(time.GetUtcNow()))), cancel);
+            name, found => WithNext(change(found.WithSaved(isWrong ? null : saved, machineId).Rewind(now).Begin(now))), cancel);
         if (record is null)
         {
             _known.Remove(name);
             return null;
+        }
+
+        if (isWrong && (record.Mark ?? record.Since) is { } mark)
+        {
+            // The stamp would look like a firing when its time has come.
+            manager.SetLastTrigger(name, mark);
         }
 
         return _known[name] = record;

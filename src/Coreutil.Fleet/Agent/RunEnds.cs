@@ -50,6 +50,24 @@ internal sealed class RunEnds(IUnitManager manager, OpenRuns open, TimeProvider 
         return await HasBegunAsync(service, run, cancel) ? await EndAsync(service, run, state, cancel) : Fail(run, NotStarted);
     }
 
+    /// <summary>Returns a success of the service after a timer's failed run, such as that of a start by hand, or null.</summary>
+    public async Task<UnitRun?> FindRetryAsync(string service, UnitRun? run, string machineId, CancellationToken cancel)
+    {
+        if (run is not { Result: RunResult.Failed, Ended: { } failed })
+        {
+            return null;
+        }
+
+        if (await manager.ReadLastRunAsync(service, cancel) is not { Began: { } began, ExitCode: 0 } || began <= failed)
+        {
+            return null;
+        }
+
+        var state = await ReadStateAsync(service, cancel);
+        bool hasSucceeded = state.Activity == Activity.Inactive && !await manager.WasSkippedAsync(service, failed, cancel);
+        return hasSucceeded ? Succeed(new(machineId, began, RunResult.Running)) : null;
+    }
+
     public async Task<bool> HasBegunAsync(string service, UnitRun run, CancellationToken cancel) =>
         (await manager.ReadLastRunAsync(service, cancel)).Began >= run.Started;
 
@@ -59,7 +77,7 @@ internal sealed class RunEnds(IUnitManager manager, OpenRuns open, TimeProvider 
     /// <summary>Returns the end of a run that has no exit code.</summary>
     public UnitRun Fail(UnitRun run, string note) => run with { Result = RunResult.Failed, Ended = time.GetUtcNow(), Note = note };
 
-    private static bool HasEnded(UnitState state) => state.Activity.IsDown() || state.SubState == "exited";
+    private static bool HasEnded(UnitState state) => state.Activity.IsDown() || state.HasExited;
 
     /// <summary>A skip leaves the failed state of an earlier run. It must not hide a failure of this one.</summary>
     private async Task<bool> IsSkippedAsync(string service, UnitRun run, UnitState state, CancellationToken cancel)

@@ -23,9 +23,9 @@ internal sealed class TimerRuns(
     public async Task StartAsync(string name, LocalUnit unit, CancellationToken cancel)
     {
         _known.Remove(name);
-        var saved = unit.IsPersistent ? (await manager.ReadTimerAsync(name, cancel)).Last : null;
+        var saved = unit.IsPersistent ? (await ReadTimesAsync(name, cancel)).Last : null;
         var record = await registry.ChangeRunsAsync(
-            name, found => found.Abandon().WithSaved(saved, machineId).Begin(saved ?? time.GetUtcNow()), cancel);
+            name, found => found.Abandon().WithSaved(saved, machineId).Rewind(time.GetUtcNow()).Begin(saved ?? time.GetUtcNow()), cancel);
         if (unit.IsPersistent && (record?.Mark ?? record?.Since) is { } last)
         {
             manager.SetLastTrigger(name, last);
@@ -56,20 +56,20 @@ internal sealed class TimerRuns(
 
     private async Task RecordAsync(string name, LocalUnit unit, bool isStopping, CancellationToken cancel)
     {
-        var record = _known.TryGetValue(name, out var known)
+        var record = _known.TryGetValue(name, out var known) && !known.Record.IsFarAhead(time.GetUtcNow())
             ? known.Record
-            : await registry.ChangeRunsAsync(name, found => found.Begin(time.GetUtcNow()), cancel);
+            : await registry.ChangeRunsAsync(name, found => found.Rewind(time.GetUtcNow()).Begin(time.GetUtcNow()), cancel);
         if (record is null)
         {
             return;
         }
 
-        var times = await manager.ReadTimerAsync(name, cancel);
+        var times = await ReadTimesAsync(name, cancel);
         var run = times.Last is { } last && record.IsNew(last) ? new(machineId, last, RunResult.Running) : record.Last;
         if (run is { Result: RunResult.Running } && run.Machine == machineId)
         {
             run = await ends.OfTriggerAsync(name, unit.Triggered!, run, cancel) ?? (isStopping ? run.Lose(RunEnds.Stopped) : run);
-            times = await manager.ReadTimerAsync(name, cancel);
+            times = await ReadTimesAsync(name, cancel);
         }
 
         var next = (times.Next - record.Next)?.Duration() < _jitter ? record.Next : times.Next;
@@ -79,7 +79,18 @@ internal sealed class TimerRuns(
             record = await registry.ChangeRunsAsync(name, found => Merge(found.Begin(since), run) with { Next = next }, cancel) ?? record;
         }
 
+        if (await ends.FindRetryAsync(unit.Triggered!, record.Last, machineId, cancel) is { } retry)
+        {
+            record = await registry.ChangeRunsAsync(name, found => found.WithRetry(retry), cancel) ?? record;
+        }
+
         _known[name] = (record, time.GetTimestamp());
+    }
+
+    private async Task<TimerTimes> ReadTimesAsync(string name, CancellationToken cancel)
+    {
+        var times = await manager.ReadTimerAsync(name, cancel);
+        return TimerStamps.IsInFuture(times.Last, time.GetUtcNow()) ? times with { Last = null } : times;
     }
 
     /// <summary>A machine that was cut off must not replace a later firing on another one.</summary>

@@ -75,6 +75,7 @@ internal static class PlacementReports
     {
         { Activates: null, Last: { Result: RunResult.Running } } => "it is running",
         { Activates: null, Last: { } run } => $"it {run.Outcome}; it runs again only with another file, or after 'fleetctl restart'",
+        _ when TimerObstacles.Find(job, state) is { } obstacle => $"it {obstacle}",
         { Once: true, Activates: not null, Next: null, Last: null } when job.Runs.Since is not null && job.LaunchedOn is not null =>
             "none of its times lies in the future, so it never fires",
         { Last: ({ Result: RunResult.Failed or RunResult.Unknown } or { IsSkipped: true }) and var run } => $"its last run {run.Outcome}",

@@ -9,12 +9,12 @@ namespace Coreutil.Fleet.Api;
 /// <param name="Activates">The service of a timer. Null for a job.</param>
 /// <param name="Machine">The machine of the unit. Null if it has none, or is global.</param>
 /// <param name="Last">For a job this is the run of its present file.</param>
-/// <param name="Next">Null unless a timer is started.</param>
+/// <param name="Next">Null unless a timer is started and can fire.</param>
 public sealed record RunReport(
     string Unit, bool Once, string? Activates = null, string? Machine = null, UnitRun? Last = null, DateTimeOffset? Next = null,
     int Skipped = 0, DateTimeOffset? LastSkipped = null)
 {
-    /// <summary>Why the machine cannot load the unit, if waiting is useless.</summary>
+    /// <summary>Why the machine cannot load the unit, if waiting is useless, or why a timer cannot fire.</summary>
     public string? Obstacle { get; init; }
 
     /// <summary>Returns null for a template, and for a unit that is neither a job nor a timer.</summary>
@@ -45,8 +45,12 @@ public sealed record RunReport(
 
         var runs = job.Runs;
         bool isStarted = job is { TargetState: TargetState.Launched, TargetMachine: not null } && job.LaunchedOn == job.TargetMachine;
+        string? obstacle = TimerObstacles.Find(job, state);
         return new(
             job.Name, job.Application.Schedule is not null, job.Requirements.Triggered, job.TargetMachine, state.AsSeen(job, runs.Last),
-            isStarted ? runs.Next : null, runs.Skipped, runs.LastSkipped);
+            isStarted && obstacle is null ? runs.Next : null, runs.Skipped, runs.LastSkipped)
+        {
+            Obstacle = obstacle,
+        };
     }
 }

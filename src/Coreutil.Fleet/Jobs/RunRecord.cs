@@ -33,6 +33,9 @@ public sealed record RunRecord(
     /// <summary>Returns the record with the end of a run, unless a later run has taken its place.</summary>
     public RunRecord With(UnitRun ended) => Last?.IsSame(ended) == true ? this with { Last = ended } : this;
 
+    /// <summary>Adds a run that no firing has started, unless the record has a later one.</summary>
+    public RunRecord WithRetry(UnitRun retry) => Last?.Ended < retry.Started ? Then(retry) : this;
+
     /// <summary>Returns the record of a timer that starts now, unless it has started before.</summary>
     public RunRecord Begin(DateTimeOffset now) => this with { Since = Since ?? now };
 
@@ -45,6 +48,31 @@ public sealed record RunRecord(
     public RunRecord WithSaved(DateTimeOffset? saved, string machineId) => saved is { } time && IsNew(time)
         ? Then(new UnitRun(machineId, time, RunResult.Running).Lose("the registry has not seen it")) with { Mark = time }
         : this;
+
+    /// <summary>
+    /// True if a wrong clock has written a timer's record. A smaller lead is waited out, because the wrong clock may be that of this
+    /// machine, which would then repeat firings.
+    /// </summary>
+    public bool IsFarAhead(DateTimeOffset now) => (Mark ?? Since) - now > TimeSpan.FromDays(1);
+
+    /// <summary>Moves the times of a record that is far ahead back to the present, so that its timer goes on.</summary>
+    public RunRecord Rewind(DateTimeOffset now)
+    {
+        if (!IsFarAhead(now))
+        {
+            return this;
+        }
+
+        var last = Abandon().Last;
+        if (last?.Started > now)
+        {
+            last = last with { Started = now, Ended = Limit(last.Ended) };
+        }
+
+        return this with { Last = last, Since = Limit(Since), Mark = Limit(Mark), EarlierSuccess = Limit(EarlierSuccess) };
+
+        DateTimeOffset? Limit(DateTimeOffset? time) => time > now ? now : time;
+    }
 
     /// <summary>Returns the record after a machine has found a run that nobody can finish.</summary>
     public RunRecord Abandon() => Last is { Result: RunResult.Running } open ? this with { Last = open.Lose() } : this;

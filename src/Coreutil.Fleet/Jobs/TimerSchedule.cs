@@ -66,8 +66,13 @@ public sealed class TimerSchedule
         return times.Min() + _randomDelay;
     }
 
+    /// <summary>True if a further firing follows from the calendar or from the last run.</summary>
+    public bool Repeats(RunRecord record) =>
+        NextInCalendar(record.Mark ?? record.Since) is not null || _delays.Exists(line => !FirstTriggers.Contains(line.Setting));
+
     /// <summary>Returns null if nothing is due. Of several firings that are due, at most one runs.</summary>
-    public Firing? Decide(RunRecord record, DateTimeOffset now)
+    /// <param name="canRun">False: the times of the calendar pass without a run.</param>
+    public Firing? Decide(RunRecord record, DateTimeOffset now, bool canRun = true)
     {
         var until = now - _randomDelay;
         int passed = 0;
@@ -78,8 +83,8 @@ public sealed class TimerSchedule
             isFresh = until - next <= _grace;
         }
 
-        bool runsByCalendar = passed > 0 && (isFresh || _isPersistent);
-        bool runs = runsByCalendar || NextAfterDelay(record) <= until;
+        bool runsByCalendar = canRun && passed > 0 && (isFresh || _isPersistent);
+        bool runs = runsByCalendar || (canRun && NextAfterDelay(record) <= until);
         return runs || passed > 0 ? new(until, runs, runsByCalendar ? passed - 1 : passed) : null;
     }
 

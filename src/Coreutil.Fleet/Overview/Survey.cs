@@ -85,6 +85,7 @@ internal static class Survey
         var cluster = ClusterState.Of(snapshot);
         var board = new Board(cluster);
         var started = new StartedUnits(board);
+        var timers = new TimerRows(cluster);
         var globals = snapshot.Machines.Keys.SelectMany(id => board.UnitsOn(id).Where(job => job.IsGlobal).Select(job => (job.Name, Id: id)))
             .ToLookup(place => place.Name, place => place.Id, StringComparer.Ordinal);
         var shown = new HashSet<(string Unit, string Machine)>();
@@ -103,7 +104,7 @@ internal static class Survey
             {
                 shown.Add((job.Name, id));
                 var row = UnitOn(snapshot, started, job.Name, id, isWanted, isLaunched: job.IsGlobal || job.LaunchedOn == id);
-                yield return UnitRows.WithRuns(row, job, cluster);
+                yield return UnitRows.WithRuns(timers.WithRuns(row, job), job, cluster);
             }
         }
 

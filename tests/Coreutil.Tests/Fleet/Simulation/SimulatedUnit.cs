@@ -99,6 +99,7 @@ internal sealed class SimulatedUnit
     private UnitState BareState => Phase switch
     {
         UnitPhase.Starting => new("loaded", "activating", "start"),
+        UnitPhase.Running when ProgramIs("remains") => new("loaded", "active", "exited"),
         UnitPhase.Running => new("loaded", "active", "running"),
         UnitPhase.Stopping => new("loaded", "deactivating", "stop-sigterm"),
         _ when HasFailed => new("loaded", "failed", "failed"),

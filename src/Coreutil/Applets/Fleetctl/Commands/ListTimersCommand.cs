@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Coreutil.Core.CommandLine;
+using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 
@@ -15,7 +16,12 @@ internal static class ListTimersCommand
 
     private static async Task<int> RunAsync(IFleetApi api, AppletContext context, ListCommand.Request request, CancellationToken cancel)
     {
-        var timers = (await api.Operations.ListRunsAsync(unit: null, cancel)).Where(report => report.Activates is not null);
+        var timers = (await api.Operations.ListRunsAsync(unit: null, cancel)).Where(report => report.Activates is not null).ToArray();
+        foreach (var timer in timers.Where(timer => timer.Obstacle is not null))
+        {
+            await context.Error.WriteLineAsync(PlainText.Of($"WARNING: {timer.Unit} {timer.Obstacle}").AsMemory(), cancel);
+        }
+
         var machines = await api.ListMachinesAsync(cancel);
         var columns = new Dictionary<string, Func<RunReport, string>>
         {

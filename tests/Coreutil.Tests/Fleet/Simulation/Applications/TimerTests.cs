@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Overview;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation.Applications;
@@ -238,6 +239,108 @@ public sealed class TimerTests : IDisposable
 
         Assert.Equal((RunResult.Failed, "m2", success), (Record.Last.Result, Record.Last.Machine, Record.LastSuccess));
     }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData(Once)]
+    public void A_failed_run_stays_visible_after_a_move_until_a_run_succeeds(string ofTimer)
+    {
+        Deploy(ofTimer, program: "false");
+        PassFiring();
+
+        _fleet.Type("drain m1");
+        Assert.Equal(("m1", UnitRow.Failed), (Record.Last!.Machine, StateOf("tick.service")));
+
+        _fleet.Type($"deploy {_fleet.Files(("tick", ServiceText("quick")))}");
+        PassFiring();
+        Assert.Equal(UnitRow.Stopped, StateOf("tick.service"));
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData(Once)]
+    public void A_start_by_hand_that_succeeds_ends_the_failure(string ofTimer)
+    {
+        Deploy(ofTimer, program: "false", calendar: "03:06:00 UTC");
+        _fleet.Until(() => Record.Last?.Result == RunResult.Failed);
+        _fleet.Type($"deploy {_fleet.Files(("tick", ServiceText("quick")))}");
+        Assert.Equal(UnitRow.Failed, StateOf("tick.service"));
+
+        _fleet.Do(cancel => _fleet.MachineOf(Timer).Host.StartAsync("tick.service", cancel));
+        _fleet.Pass(70);
+
+        Assert.Equal(UnitRow.Stopped, StateOf("tick.service"));
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData(Once)]
+    public void A_run_that_a_condition_skips_is_neither_a_success_nor_a_failure(string ofTimer)
+    {
+        Deploy(ofTimer);
+        PassFiring();
+        var success = Record.Last!.Ended;
+
+        _fleet.Type($"deploy {_fleet.Files(("tick", $"[Unit]\nConditionPathExists=/none\n\n{ServiceText("quick")}"))}");
+        PassFiring();
+        PassFiring();
+
+        Assert.Equal("skipped", _fleet.Type("list-timers --no-legend --fields result").Trim());
+        Assert.Equal((UnitRow.Skipped, success), (StateOf("tick.service"), Record.LastSuccess));
+        _fleet.Why(Timer).Says("its last run was skipped");
+    }
+
+    [Theory]
+    [InlineData("", 0)]
+    [InlineData(Once, 2)]
+    public void A_timer_is_unready_while_its_service_remains_after_its_exit(string ofTimer, int skipped)
+    {
+        _fleet.Type($"deploy {_fleet.Files(("tick", Text("remains")), (Timer, TimerText(ofTimer)))}");
+        _fleet.Until(() => Runs.Length == 1);
+        _fleet.Pass(130);
+
+        Assert.Equal((UnitRow.Unready, skipped), (StateOf(Timer), Record.Skipped));
+        _fleet.Why(Timer).Says("RemainAfterExit=");
+        _fleet.Type("list-timers").Says("WARNING: tick.timer cannot fire");
+
+        _fleet.Type($"deploy {_fleet.Files(("tick", ServiceText("quick")))}");
+        PassFiring();
+        Assert.Equal((UnitRow.Running, 2), (StateOf(Timer), Runs.Length));
+    }
+
+    [Fact]
+    public void A_service_may_remain_after_the_only_firing_of_its_timer()
+    {
+        _fleet.Type($"deploy {_fleet.Files(("tick", Text("remains")), (Timer, $"[Timer]\nOnActiveSec=1\n\n[X-Fleet]\n{Once}\n"))}");
+        _fleet.Pass(20);
+
+        Assert.Equal((UnitRow.Running, 1), (StateOf(Timer), Runs.Length));
+    }
+
+    [Theory]
+    [InlineData("", false)]
+    [InlineData("", true)]
+    [InlineData(Once, false)]
+    [InlineData(Once, true)]
+    public void A_time_that_a_wrong_clock_has_left_does_not_delay_a_timer(string ofTimer, bool isInRegistry)
+    {
+        Deploy(ofTimer, Persistent);
+        PassFiring();
+        _fleet.Runs.Clear();
+        var wrong = isInRegistry ? _fleet.Now.AddYears(1) : _fleet.Now.AddHours(2);
+        _fleet.Machines[1].Host.SetLastTrigger(Timer, wrong);
+        if (isInRegistry)
+        {
+            _fleet.Do(cancel => _fleet.User.ChangeRunsAsync(Timer, found => found.WithSaved(wrong, "m2"), cancel));
+        }
+
+        _fleet.Type("drain m1");
+        PassFiring();
+
+        Assert.Equal(("m2", RunResult.Succeeded), (Assert.Single(Runs).Machine, Record.Last!.Result));
+    }
+
+    private string StateOf(string unit) => Survey.Of(_fleet.Registry).Units.Single(row => row.Name == unit).State;
 
     private static string ServiceText(string program, string demands = "") => Text(program, demands, "Type=oneshot\n");
 
