@@ -130,7 +130,15 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
 
     public IAsyncEnumerable<string> ReadJournalAsync(string name, JournalQuery query, CancellationToken cancel) =>
         ReadLinesAsync(
-            new UnitdRequest { Verb = "journal", Names = [name], Lines = query.Since is null ? query.Lines : int.MaxValue, IsFollowing = query.IsFollowing, Since = query.Since },
+            new UnitdRequest
+            {
+                Verb = "journal",
+                Names = [name],
+                Lines = query.Since is null ? query.Lines : int.MaxValue,
+                IsFollowing = query.IsFollowing,
+                Since = query.Since,
+                IsJson = query.IsJson,
+            },
             isRefusalEmpty: true,
             cancel);
 

@@ -263,7 +263,12 @@ public sealed class UnitdServer : IDisposable
         var filter = new JournalFilter(request.HighestPriority, request.LowestPriority, request.IsThisBoot ? HostFacts.Boot : null, request.Since, request.Until);
         var journals = await _supervisor.AskAsync(
             supervisor => request.Names.Distinct().Select(name => (Name: name, Journal: supervisor.JournalOf(name))).ToArray());
-        var read = journals.Select(unit => unit.Journal.ReadLast(request.Lines, filter)).ToArray();
+
+        // A whole journal can be large, so it is sent in parts.
+        bool isWhole = journals.Length == 1 && request.Lines == int.MaxValue;
+        var (start, end) = isWhole ? journals[0].Journal.FindBounds() : default;
+        var read = journals.Select(unit => isWhole ? unit.Journal.ReadOn(start, filter) : unit.Journal.ReadLast(request.Lines, filter))
+            .ToArray();
         for (var (boot, most) = ((string?)null, request.Lines); ; most = int.MaxValue)
         {
             // Each journal is in order. Sorting keeps the order of equal times.
@@ -279,7 +284,8 @@ public sealed class UnitdServer : IDisposable
             }
 
             await writer.FlushAsync(cancel);
-            if (!request.IsFollowing)
+            bool hasMore = isWhole && read[0].Next.IsBefore(end) && read[0].Next.IsBefore(journals[0].Journal.FindBounds().End);
+            if (!request.IsFollowing && !hasMore)
             {
                 return;
             }

@@ -13,6 +13,9 @@ public readonly record struct JournalLine(DateTimeOffset Time, string Boot, int 
     /// <summary>The identifier of unitd's own lines.</summary>
     public const string Own = "unitd";
 
+    /// <summary>A text of this many bytes is a piece of a line, which continues in the next entry.</summary>
+    public const int LongestText = 48 * 1024;
+
     /// <summary>Formats the line like <c>journalctl -o short</c>: local time without a year, host, and identifier with PID.</summary>
     public string Format(string host) =>
         string.Create(CultureInfo.InvariantCulture, $"{Time.ToLocalTime():MMM dd HH:mm:ss} {host} {PlainText.Of(Identifier)}[{Pid}]: {PlainText.Of(Text)}");
@@ -32,6 +35,11 @@ public readonly record struct JournalLine(DateTimeOffset Time, string Boot, int 
             json.WriteString("_PID"u8, Pid.ToString(CultureInfo.InvariantCulture));
             json.WriteString(Identifier == Own ? "UNIT"u8 : "_SYSTEMD_UNIT"u8, unit);
             json.WriteString("MESSAGE"u8, Text);
+            if (Encoding.UTF8.GetByteCount(Text) >= LongestText)
+            {
+                json.WriteString("_LINE_BREAK"u8, "line-max");
+            }
+
             json.WriteEndObject();
         }
 

@@ -7,6 +7,9 @@ public sealed record LineLimit(int Lines, TimeSpan? Interval)
 {
     /// <summary>journald allows 10,000 lines, times a factor that is five on a disk with 100 GB.</summary>
     public static LineLimit Default { get; } = new(50_000, TimeSpan.FromSeconds(30));
+
+    /// <summary>The size of a journal file. It has room for one burst of short lines, so that they do not push each other out.</summary>
+    public long FileBytes => Math.Clamp(80L * Lines, UnitJournal.LargestFile, 16 * UnitJournal.LargestFile);
 }
 
 /// <summary>Counts the lines of one service against its limit, as journald does. Any thread may call it.</summary>

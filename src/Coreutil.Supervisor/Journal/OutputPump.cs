@@ -151,8 +151,6 @@ public sealed unsafe class OutputPump : IDisposable
     /// <summary>Splits bytes into lines. A line that is too long is cut into pieces.</summary>
     private sealed class Source(Action<IReadOnlyList<string>> onLines, byte[] half)
     {
-        private const int LongestLine = 48 * 1024;
-
         private readonly List<byte> _rest = [.. half];
         private readonly List<string> _lines = [];
 
@@ -162,12 +160,16 @@ public sealed unsafe class OutputPump : IDisposable
         {
             foreach (byte next in bytes)
             {
-                if (next == '\n' || _rest.Count == LongestLine)
+                if (IsFullBefore(next))
                 {
                     EndLine();
                 }
 
-                if (next != '\n')
+                if (next == '\n')
+                {
+                    EndLine();
+                }
+                else
                 {
                     _rest.Add(next);
                 }
@@ -186,6 +188,13 @@ public sealed unsafe class OutputPump : IDisposable
                 onLines(_lines);
                 _lines.Clear();
             }
+        }
+
+        /// <summary>A piece takes up to three more bytes, so that it does not end inside a character of UTF-8.</summary>
+        private bool IsFullBefore(byte next)
+        {
+            bool continuesCharacter = (next & 0xC0) == 0x80;
+            return _rest.Count >= JournalLine.LongestText + (continuesCharacter ? 3 : 0);
         }
 
         private void EndLine()

@@ -4,7 +4,10 @@ using Coreutil.Supervisor.Machine;
 namespace Coreutil.Supervisor.Journal;
 
 /// <summary>A place in a unit's journal: the number of rotations so far, and the position in the newer file.</summary>
-public readonly record struct JournalCursor(int Rotations, long Position);
+public readonly record struct JournalCursor(int Rotations, long Position)
+{
+    public bool IsBefore(JournalCursor other) => (Rotations, Position).CompareTo((other.Rotations, other.Position)) < 0;
+}
 
 /// <summary>
 /// The output of one unit, in two files of limited size. When the newer file is full, it replaces the older one. The last lines are read from the end of the
@@ -14,6 +17,9 @@ public readonly record struct JournalCursor(int Rotations, long Position);
 public sealed class UnitJournal(string path, long maximumBytes = UnitJournal.LargestFile)
 {
     public const long LargestFile = 4 * 1024 * 1024;
+
+    /// <summary>The words by which a reader recognises the notice of a gap.</summary>
+    public const string LossNotice = "lines were lost here";
 
     /// <summary>The number of characters that are written at once. A service may print more lines in a second than files can be opened.</summary>
     private const int Portion = 64 * 1024;
@@ -27,6 +33,9 @@ public sealed class UnitJournal(string path, long maximumBytes = UnitJournal.Lar
     private int _files;
     private TaskCompletionSource? _appended;
 
+    /// <summary>The size at which the newer file is full.</summary>
+    public long FileBytes { get; set; } = maximumBytes;
+
     private string OlderPath => path + ".1";
 
     /// <returns>True if a new file was begun. There may be too many files then.</returns>
@@ -38,7 +47,7 @@ public sealed class UnitJournal(string path, long maximumBytes = UnitJournal.Lar
             for (int written = 0; written < lines.Length;)
             {
                 int begin = written;
-                var text = new StringBuilder(_lost == 0 ? "" : Notice(lines[begin]).Write());
+                var text = new StringBuilder(_lost == 0 ? "" : Notice(lines[begin], $"{_lost}", "could not be written").Write());
                 while (written < lines.Length && text.Length < Portion)
                 {
                     text.Append(lines[written++].Write());
@@ -84,12 +93,12 @@ public sealed class UnitJournal(string path, long maximumBytes = UnitJournal.Lar
         }
     }
 
-    private JournalLine Notice(JournalLine next) => next with
+    private static JournalLine Notice(JournalLine next, string count, string reason) => next with
     {
         Priority = Priorities.Warning,
         Pid = Environment.ProcessId,
         Identifier = JournalLine.Own,
-        Text = $"{_lost} lines were lost here: they could not be written.",
+        Text = $"{count} {LossNotice}: they {reason}.",
     };
 
     private void TryWrite(string text, int lines)
@@ -112,7 +121,7 @@ public sealed class UnitJournal(string path, long maximumBytes = UnitJournal.Lar
             _length = LengthOf(path);
         }
 
-        if (_length > 0 && _length + bytes.Length > maximumBytes)
+        if (_length > 0 && _length + bytes.Length > FileBytes)
         {
             File.Move(path, OlderPath, overwrite: true);
             (_length, _rotations) = (0, _rotations + 1);
@@ -165,45 +174,43 @@ public sealed class UnitJournal(string path, long maximumBytes = UnitJournal.Lar
         }
     }
 
+    /// <summary>Returns the places of the oldest line and of the next new one.</summary>
+    public (JournalCursor Start, JournalCursor End) FindBounds()
+    {
+        lock (_gate)
+        {
+            return (new(File.Exists(OlderPath) ? _rotations - 1 : _rotations, 0), new(_rotations, LengthOf(path)));
+        }
+    }
+
     /// <summary>
-    /// Returns the lines after <paramref name="cursor"/>. If the journal was rotated several times since then, only its last two files are left.
+    /// Returns the lines after <paramref name="cursor"/>, with a notice if their file is gone. A file that is longer than
+    /// <see cref="LargestFile"/> takes several calls, so that a reader needs little memory.
     /// </summary>
     public (IReadOnlyList<JournalLine> Lines, JournalCursor Next) ReadOn(JournalCursor cursor, JournalFilter filter)
     {
         lock (_gate)
         {
             var lines = new List<JournalLine>();
-            int missed = _rotations - cursor.Rotations;
-            if (missed > 0)
+            var start = FindBounds().Start;
+            var next = cursor.IsBefore(start) ? start : cursor;
+            if (next.Rotations < _rotations)
             {
-                Read(OlderPath, missed == 1 ? cursor.Position : 0);
+                long position = ReadPart(OlderPath, next.Position, lines);
+                next = position < LengthOf(OlderPath) ? next with { Position = position } : new(_rotations, 0);
             }
 
-            long end = Read(path, missed == 0 ? cursor.Position : 0);
-            return (lines, new(_rotations, end));
-
-            long Read(string file, long begin)
+            if (next.Rotations == _rotations)
             {
-                if (!File.Exists(file))
-                {
-                    return 0;
-                }
-
-                using var stream = new FileStream(file, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
-                stream.Position = begin;
-                using var reader = new StreamReader(stream, Encoding.UTF8);
-
-                // A carriage return does not end a line here. Otherwise a service could write lines in the name of others.
-                foreach (string text in reader.ReadToEnd().Split('\n'))
-                {
-                    if (JournalLine.Parse(text) is { } line && filter.Wants(line))
-                    {
-                        lines.Add(line);
-                    }
-                }
-
-                return stream.Length;
+                next = next with { Position = ReadPart(path, next.Position, lines) };
             }
+
+            if (cursor.IsBefore(start) && lines is [var first, ..])
+            {
+                lines.Insert(0, Notice(first, "Some", "were replaced by newer ones before they were read"));
+            }
+
+            return (lines.FindAll(filter.Wants), next);
         }
     }
 
@@ -216,6 +223,26 @@ public sealed class UnitJournal(string path, long maximumBytes = UnitJournal.Lar
                 ? Task.CompletedTask
                 : (_appended ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
         }
+    }
+
+    /// <summary>Adds the lines of a part of the file, and returns the position behind them.</summary>
+    private static long ReadPart(string file, long begin, List<JournalLine> lines)
+    {
+        long length = LengthOf(file);
+        if (begin >= length)
+        {
+            return length;
+        }
+
+        using var handle = File.OpenHandle(file, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+        byte[] bytes = new byte[Math.Min(length - begin, LargestFile)];
+        int read = RandomAccess.Read(handle, bytes, begin);
+        int whole = bytes.AsSpan(0, read).LastIndexOf((byte)'\n') + 1;
+        int taken = whole > 0 ? whole : read;
+
+        // A carriage return does not end a line here. Otherwise a service could write lines in the name of others.
+        lines.AddRange(Encoding.UTF8.GetString(bytes, 0, taken).Split('\n').Select(JournalLine.Parse).OfType<JournalLine>());
+        return begin + taken;
     }
 
     private static long LengthOf(string file) => new FileInfo(file) is { Exists: true } there ? there.Length : 0;

@@ -45,7 +45,7 @@ public sealed class UnitJournals(string directory, string boot, TimeProvider tim
     {
         var now = time.GetUtcNow();
         if (Of(unit).Append([.. lines.Select(line => new JournalLine(now, boot, line.Priority, process, identifier, line.Text))])
-            && Interlocked.Add(ref _room, -UnitJournal.LargestFile) < 0)
+            && Interlocked.Add(ref _room, -Of(unit).FileBytes) < 0)
         {
             MakeRoom();
         }

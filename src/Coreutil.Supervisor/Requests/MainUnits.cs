@@ -65,13 +65,14 @@ internal sealed class MainUnits
         while (true)
         {
             bool isLast = ending.IsCancellationRequested;
+            var end = journal.FindBounds().End;
             (var lines, next) = journal.ReadOn(next, JournalFilter.Everything);
             foreach (var line in lines)
             {
                 await (line.Identifier == JournalLine.Own ? _error : _output).WriteLineAsync(line.Text);
             }
 
-            if (isLast)
+            if (isLast && !next.IsBefore(end))
             {
                 return;
             }

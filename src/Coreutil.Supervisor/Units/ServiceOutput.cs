@@ -91,6 +91,7 @@ internal sealed class ServiceOutput(ServiceHost host, string unit, Func<UnitDefi
 
         if (written > 0)
         {
+            host.Journals.Of(unit).FileBytes = definition().Context.LineLimit.FileBytes;
             host.Journals.Append(unit, sender, identifier, lines[..written].ToArray());
         }
     }

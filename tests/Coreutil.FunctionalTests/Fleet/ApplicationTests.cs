@@ -11,6 +11,8 @@ public abstract class ApplicationTests(StoreKind? store)
         await using var site = await ApplicationSite.StartAsync(store);
 
         await RunReturnsTheOutputAndTheExitCodeAsync(site);
+        await RunLosesNoOutputAsync(site);
+        await ASkippedRunIsReportedAsync(site);
         await AnInterruptStopsARunAsync(site);
         await TheLastAttemptOfAJobIsItsResultAsync(site);
         await TheLargestSecretArrivesByteForByteAsync(site);
@@ -29,6 +31,36 @@ public abstract class ApplicationTests(StoreKind? store)
 
         Assert.Equal((42, "answer\ntwo: 2\n"), (outcome.ExitCode, outcome.Output));
         Assert.Equal("", await site.RunAsync("fleetctl list-unit-files --no-legend"));
+    }
+
+    /// <summary>The lines exceed the default rate limit of both managers, and unitd's default journal.</summary>
+    private static async Task RunLosesNoOutputAsync(ApplicationSite site)
+    {
+        await site.WriteAsync("much.service", """
+            [Service]
+            ExecStart=/usr/bin/seq -f %%0100g 60000
+            ExecStart=/usr/bin/printf 'a\tb\rc\n%%060000d\n' 1
+            """);
+
+        string expected = await site.RunAsync(@"{ seq -f %0100g 60000; printf 'a\tb\rc\n%060000d\n' 1; } | cksum");
+
+        Assert.Equal(expected, await site.RunAsync("fleetctl run much.service >much.out && cksum <much.out"));
+    }
+
+    private static async Task ASkippedRunIsReportedAsync(ApplicationSite site)
+    {
+        foreach (var (condition, once) in new[] { ("ExecCondition=/bin/false", "true"), ("[Unit]\nConditionPathExists=/none", "false") })
+        {
+            await site.WriteAsync("unmet.service", $"[Service]\nExecStart=/bin/true\n{condition}");
+            await site.WriteAsync("unmet.timer", $"[Timer]\nOnActiveSec=1s\nAccuracySec=1us\n[X-Fleet]\nOnce={once}");
+
+            Assert.Contains("was skipped: ", await site.RunAsync("fleetctl run unmet.service 2>&1"), StringComparison.Ordinal);
+
+            await site.RunAsync("fleetctl deploy --wait 0s unmet.service unmet.timer");
+            await site.UntilAsync("fleetctl list-timers --no-legend --fields result | grep skipped");
+            await site.RunAsync("fleetctl destroy unmet.timer unmet.service");
+            await site.UntilAsync("test -z \"$(fleetctl list-units --no-legend)\"");
+        }
     }
 
     private static async Task AnInterruptStopsARunAsync(ApplicationSite site)

@@ -122,7 +122,7 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
         string path = string.Create(
             CultureInfo.InvariantCulture,
             $"x-units/{Uri.EscapeDataString(name)}/journal?machineID={machineId}&lines={query.Lines}&follow={(query.IsFollowing ? "true" : "false")}&since={query.Since?.ToUnixTimeSeconds()}");
-        var reply = await SendAsync(HttpMethod.Get, path, null, cancel);
+        var reply = await SendAsync(HttpMethod.Get, query.IsJson ? $"{path}&output=json" : path, null, cancel);
         try
         {
             if (await IsOfferedAsync(reply, cancel))

@@ -132,7 +132,10 @@ internal sealed class LocalUnitHandler(
     private async Task WriteJournalAsync(HttpContext http, string name)
     {
         int lines = int.TryParse(http.Request.Query["lines"], NumberStyles.None, CultureInfo.InvariantCulture, out int count) ? count : DefaultLines;
-        var query = new JournalQuery(lines, IsFollowing: http.Request.Query["follow"] == "true");
+        var query = new JournalQuery(lines, IsFollowing: http.Request.Query["follow"] == "true")
+        {
+            IsJson = http.Request.Query["output"] == "json",
+        };
         if (http.Request.Query["since"].ToString() is { Length: > 0 } since)
         {
             if (!uint.TryParse(since, NumberStyles.None, CultureInfo.InvariantCulture, out uint seconds))

@@ -1,20 +1,33 @@
-using System.Text.RegularExpressions;
+using System.Collections.Immutable;
 using Coreutil.Core.CommandLine;
+using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Units;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl;
 
 /// <summary>
 /// Prints what a job writes, from the journal of its machine. Each line is printed once, however often the journal is read.
 /// </summary>
-internal sealed partial class JobOutput(IFleetApi api, AppletContext context, string unit, string machineId)
+internal sealed class JobOutput(IFleetApi api, AppletContext context, string unit, string machineId)
 {
     /// <summary>A journal may get the last lines of a process after its end is known.</summary>
     private static readonly TimeSpan _journalDelay = TimeSpan.FromMilliseconds(200);
 
-    private readonly List<string> _ofManager = [];
-    private int _printed;
+    private readonly JobJournal _journal = new();
+
+    /// <summary>
+    /// The settings that bring all lines of a job into the journal. journald takes a limit of 0 for its default, so the limit is a high
+    /// one. It also looks a limit up only while the unit is up, so the last command waits until it has read everything.
+    /// </summary>
+    public static ImmutableArray<UnitOption> Settings { get; } =
+    [
+        new("Service", "LogRateLimitIntervalSec", "1ms"),
+        new("Service", "LogRateLimitBurst", "1000000"),
+        new("Service", "ExecStopPost", "-+/bin/sh -c 'journalctl --sync >/dev/null 2>&1'"),
+    ];
 
     /// <summary>
     /// Prints lines until it is cancelled. A failure does not matter, because <see cref="FinishAsync"/> reads the journal again.
@@ -27,30 +40,40 @@ internal sealed partial class JobOutput(IFleetApi api, AppletContext context, st
         }
     }
 
-    /// <summary>Prints the remaining lines.</summary>
-    /// <param name="showsManager">True: the lines of the unit manager follow on standard error, because they name the cause.</param>
-    public async Task FinishAsync(bool showsManager, CancellationToken cancel)
+    /// <summary>Prints the remaining lines. Returns false if output is missing for certain.</summary>
+    public async Task<bool> FinishAsync(UnitRun run, CancellationToken cancel)
     {
         string? failure;
-        int before;
+        long before;
         do
         {
-            before = _printed;
+            before = _journal.Lines;
             await Task.Delay(_journalDelay, context.Time, cancel);
             failure = await TryPrintAsync(isFollowing: false, cancel);
         }
-        while (failure is null && _printed > before);
+        while (failure is null && _journal.Lines > before);
 
-        // A job that a condition has skipped counts as a success, and has no output.
-        foreach (string line in _ofManager.Where(line => showsManager || line.Contains("skipped", StringComparison.Ordinal)))
+        // The unit manager names the cause if the command has not run. A machine of 0.3.0 records a skipped job as a plain success.
+        bool isSkipped = _journal.Lines == 0 && _journal.OfManager.Any(line => line.Contains("skipped", StringComparison.Ordinal));
+        bool hasRun = run.Note is null && !isSkipped;
+        foreach (string line in hasRun ? [] : _journal.OfManager)
         {
-            await context.Error.WriteLineAsync(line);
+            await context.Error.WriteLineAsync(PlainText.Of(line));
         }
 
-        if (failure is not null)
+        if (_journal.FindLoss() is { } loss)
         {
-            await context.Error.WriteLineAsync($"The output of {unit} may be incomplete: {failure}");
+            await context.Error.WriteLineAsync($"The output of {unit} is incomplete: {loss}. Let the command write to a file.");
+            return false;
         }
+
+        string? doubt = hasRun ? _journal.FindDoubt() : null;
+        if ((failure ?? doubt) is { } reason)
+        {
+            await context.Error.WriteLineAsync($"The output of {unit} may be incomplete: {reason}");
+        }
+
+        return true;
     }
 
     /// <summary>Returns the cause of a failure, or null. A failure of the output is thrown.</summary>
@@ -59,20 +82,18 @@ internal sealed partial class JobOutput(IFleetApi api, AppletContext context, st
         var printing = Task.CompletedTask;
         try
         {
-            var query = new JournalQuery(Lines: 0, isFollowing, Since: DateTimeOffset.UnixEpoch);
+            var query = new JournalQuery(Lines: 0, isFollowing, Since: _journal.Time) { IsJson = true };
             if (await api.OpenJournalAsync(unit, machineId, query, cancel) is not { } lines)
             {
                 return $"the fleetd of Machine({machineId}) cannot be asked for its journal";
             }
 
-            int number = 0;
+            _journal.BeginRead();
             await foreach (string line in lines.WithCancellation(cancel))
             {
-                // journalctl's own remarks come and go.
-                if (!line.StartsWith("-- ", StringComparison.Ordinal) && ++number > _printed)
+                if (JournalEntry.Parse(line) is { } entry && _journal.Take(entry))
                 {
-                    _printed = number;
-                    await (printing = PrintAsync(line));
+                    await (printing = PrintAsync(entry));
                 }
             }
 
@@ -85,19 +106,10 @@ internal sealed partial class JobOutput(IFleetApi api, AppletContext context, st
         }
     }
 
-    private async Task PrintAsync(string line)
+    /// <summary>A terminal gets no control sequences, but keeps the carriage returns of a progress bar.</summary>
+    private async Task PrintAsync(JournalEntry entry)
     {
-        var head = Head().Match(line);
-        if (head.Groups["program"].Value is "systemd" or "unitd")
-        {
-            _ofManager.Add(line[head.Length..]);
-            return;
-        }
-
-        await context.Out.WriteLineAsync(line[head.Length..]);
+        string text = context.OutTerminal is null ? entry.Text : string.Join('\r', entry.Text.Split('\r').Select(PlainText.Of));
+        await context.Out.WriteAsync(text + entry.Ending);
     }
-
-    // The time, the host and the program in front of each message.
-    [GeneratedRegex(@"^\S+ \d\d \d\d:\d\d:\d\d \S+ (?<program>[^\[]+?)(\[\d+\])?: ?")]
-    private static partial Regex Head();
 }

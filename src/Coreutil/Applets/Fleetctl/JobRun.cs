@@ -25,19 +25,20 @@ internal sealed class JobRun(IFleetApi api, AppletContext context, string name)
         try
         {
             await api.PutUnitAsync(name, "launched", file.Options, cancel);
-            var run = await FollowAsync(cancel);
+            var (run, isComplete) = await FollowAsync(cancel);
             if (run.Result == RunResult.Unknown)
             {
                 throw new FleetApiException($"{name} {run.Outcome}") { Advice = Advice };
             }
 
-            if (run.Result == RunResult.Failed || run.IsSkipped)
+            if (run.Result == RunResult.Failed || run.IsSkipped || !isComplete)
             {
                 await context.Error.WriteLineAsync($"{name} {run.Outcome}");
             }
 
             await RemoveAsync();
-            return run.ExitCode ?? ExitCode.Failure;
+            int code = run.ExitCode ?? ExitCode.Failure;
+            return code == ExitCode.Success && !isComplete ? ExitCode.Failure : code;
         }
         catch (UnitWaitException hopeless)
         {
@@ -52,7 +53,7 @@ internal sealed class JobRun(IFleetApi api, AppletContext context, string name)
         }
     }
 
-    private async Task<UnitRun> FollowAsync(CancellationToken cancel)
+    private async Task<(UnitRun Run, bool IsComplete)> FollowAsync(CancellationToken cancel)
     {
         var jobs = new JobWatch(api, context, _unlimited);
         var begun = await jobs.WaitAsync(name, _ => true, Advice, cancel);
@@ -70,12 +71,7 @@ internal sealed class JobRun(IFleetApi api, AppletContext context, string name)
             await printing.EndAsync();
         }
 
-        if (run.Result != RunResult.Unknown)
-        {
-            await output.FinishAsync(showsManager: run.Note is not null, cancel);
-        }
-
-        return run;
+        return (run, run.Result != RunResult.Unknown && await output.FinishAsync(run, cancel));
     }
 
     /// <summary>A failure here must not hide the result of the job.</summary>

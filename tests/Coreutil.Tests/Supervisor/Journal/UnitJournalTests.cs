@@ -213,6 +213,34 @@ public sealed class UnitJournalTests : IDisposable
         }
     }
 
+    [Fact]
+    public void A_reader_that_the_rotation_has_overtaken_gets_a_notice()
+    {
+        var journal = new UnitJournal(Path, maximumBytes: 100);
+        var start = journal.FindBounds().Start;
+        Append(journal, 1, 100);
+
+        Assert.Contains(UnitJournal.LossNotice, journal.ReadOn(start, JournalFilter.Everything).Lines[0].Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Large_files_are_read_in_parts_without_a_gap()
+    {
+        var journal = new UnitJournal(Path, maximumBytes: 5 << 20);
+        string[] written = [.. Enumerable.Range(0, 1000).Select(number => $"{number}".PadRight(10_000))];
+        journal.Append([.. written.Select(text => Line(text))]);
+
+        var parts = new List<string[]>();
+        for (var (next, end) = journal.FindBounds(); next.IsBefore(end);)
+        {
+            (var lines, next) = journal.ReadOn(next, JournalFilter.Everything);
+            parts.Add(Texts(lines));
+        }
+
+        Assert.Equal(3, parts.Count);
+        Assert.Equal(written, parts.SelectMany(part => part));
+    }
+
     private static JournalLine Line(string text, int priority = Priorities.Information) => new(DateTimeOffset.UnixEpoch, "now", priority, 1, "a", text);
 
     private static void Append(UnitJournal journal, int first, int last)

@@ -35,7 +35,7 @@ internal static class RunCommand
 
         var file = await ReadAsync(api, context, name, Path.Combine(Path.GetDirectoryName(paths[0]) ?? "", name), cancel);
         var options = file.Options.Select(option => option with { Value = WithPrefix(option.Value, UnitName.Prefix(name)) });
-        var job = new UnitFile([.. options, new(XFleetRequirements.Section, "Once", "true")]);
+        var job = new UnitFile([.. options, .. JobOutput.Settings, new(XFleetRequirements.Section, "Once", "true")]);
         string nameOfRun = NameOfRun(name);
         var requirements = XFleetRequirements.Read(nameOfRun, job);
         var secrets = await api.Secrets.ListSecretsAsync(cancel);

@@ -1,0 +1,73 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+
+namespace Coreutil.Applets.Fleetctl;
+
+/// <summary>One entry in the journal of a job.</summary>
+/// <param name="Time">The Unix epoch for a line of text, which a fleetd of 0.3.0 sends in place of JSON.</param>
+/// <param name="IsOfManager">True for a message about the job, false for its output.</param>
+/// <param name="Ending">What followed the text in the output.</param>
+internal sealed partial record JournalEntry(DateTimeOffset Time, bool IsOfManager, string Text, string Ending = "\n")
+{
+    /// <summary>Returns null for a remark of journalctl.</summary>
+    /// <exception cref="IOException">The line is incomplete.</exception>
+    public static JournalEntry? Parse(string line)
+    {
+        if (line.StartsWith("-- ", StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        if (!line.StartsWith('{'))
+        {
+            var head = Head().Match(line);
+            return new(DateTimeOffset.UnixEpoch, head.Groups["program"].Value is "systemd" or "unitd", line[head.Length..]);
+        }
+
+        try
+        {
+            using var document = JsonDocument.Parse(line);
+            return Of(document.RootElement);
+        }
+        catch (JsonException error)
+        {
+            throw new IOException("the journal has ended inside an entry", error);
+        }
+    }
+
+    /// <summary>The fields are those of systemd.journal-fields(7).</summary>
+    private static JournalEntry Of(JsonElement entry)
+    {
+        long microseconds = long.Parse(Field(entry, "__REALTIME_TIMESTAMP") ?? "0", CultureInfo.InvariantCulture);
+        bool isOfManager = (Field(entry, "UNIT") ?? Field(entry, "USER_UNIT")) is not null;
+        string ending = Field(entry, "_LINE_BREAK") switch
+        {
+            "line-max" => "",
+            "nul" => "\0",
+            _ => "\n",
+        };
+        return new(DateTimeOffset.UnixEpoch + TimeSpan.FromMicroseconds(microseconds), isOfManager, Field(entry, "MESSAGE") ?? "", ending);
+    }
+
+    private static string? Field(JsonElement entry, string name) => entry.TryGetProperty(name, out var value) ? TextOf(value) : null;
+
+    /// <summary>journalctl writes a text with control characters as a list of bytes, and a repeated field as a list of values.</summary>
+    private static string TextOf(JsonElement value)
+    {
+        if (value.ValueKind != JsonValueKind.Array)
+        {
+            return value.ToString();
+        }
+
+        JsonElement[] items = [.. value.EnumerateArray()];
+        return items is [{ ValueKind: JsonValueKind.Number }, ..]
+            ? Encoding.UTF8.GetString([.. items.Select(item => item.GetByte())])
+            : string.Join('\n', items.Select(TextOf));
+    }
+
+    // The time, the host and the program in front of each message.
+    [GeneratedRegex(@"^\S+ \d\d \d\d:\d\d:\d\d \S+ (?<program>[^\[]+?)(\[\d+\])?: ?")]
+    private static partial Regex Head();
+}
