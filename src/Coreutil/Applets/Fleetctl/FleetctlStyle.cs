@@ -36,9 +36,10 @@ internal sealed class FleetctlStyle(string program, string version) : CommandLin
             return new CommandLineReading.Answered(ExitCode.Success);
         }
 
-        Command? command = null;
+        // Flags may stand before the command. Find the command first, because several commands can have a flag with the same name.
+        var command = FindCommand(root, arguments);
         bool wantsHelp = false;
-        var parsed = GoFlags.Parse(BeforeForeignCommand(root, arguments), FindOption, isInterspersed: true);
+        var parsed = GoFlags.Parse(BeforeForeignCommand(root, arguments), name => FindOption(root, command, name), isInterspersed: true);
         if (parsed is GoFlagResult.Refused refused)
         {
             return Refuse(context, refused.Message.Replace("flag provided but not defined: -", "unknown flag: --", StringComparison.Ordinal));
@@ -47,7 +48,7 @@ internal sealed class FleetctlStyle(string program, string version) : CommandLin
         if (parsed is not GoFlagResult.Parsed { } read)
         {
             wantsHelp = true;
-            read = new GoFlagResult.Parsed([], [.. arguments.Where(argument => !argument.StartsWith('-')).Take(2)]);
+            read = new GoFlagResult.Parsed([], [.. WithoutFlags(root, command, arguments)]);
         }
 
         var words = read.Words;
@@ -87,17 +88,40 @@ internal sealed class FleetctlStyle(string program, string version) : CommandLin
         var ofRoot = flags.Where(flag => root.Options.Contains(flag.Option)).SelectMany(Words);
         var ofCommand = flags.Where(flag => command.Options.Contains(flag.Option)).SelectMany(Words);
         return new CommandLineReading.Canonical([.. ofRoot, .. NamesOf(path), .. ofCommand, "--", .. words.Skip(path.Length)]);
-
-        // Flags may stand before the command. Find the command first, because several commands can have a flag with the same name.
-        Option? FindOption(string name)
-        {
-            command ??= arguments.Select(argument => Find(root, argument)).FirstOrDefault(found => found is not null);
-            Command[] owners = command is null ? [root] : [command, .. command.Subcommands, root];
-            return owners.Select(owner => GoFlags.Find(owner, name)).FirstOrDefault(option => option is not null);
-        }
     }
 
     protected override string Placeholder(Argument argument) => argument.Name;
+
+    /// <summary>The value of a flag may look like a command. Behind a wrong word, any command serves to read the flags.</summary>
+    private static Command? FindCommand(Command root, IReadOnlyList<string> arguments)
+    {
+        Command[] named = [.. arguments.Select(argument => Find(root, argument)).OfType<Command>().Distinct()];
+        return Array.Find(named, IsFirstWord) ?? named.FirstOrDefault();
+
+        bool IsFirstWord(Command command) => Find(root, WithoutFlags(root, command, arguments).FirstOrDefault("")) == command;
+    }
+
+    private static Option? FindOption(Command root, Command? command, string name)
+    {
+        Command[] owners = command is null ? [root] : [command, .. command.Subcommands, root];
+        return owners.Select(owner => GoFlags.Find(owner, name)).FirstOrDefault(option => option is not null);
+    }
+
+    /// <summary>Returns the arguments that are neither flags nor their values.</summary>
+    private static IEnumerable<string> WithoutFlags(Command root, Command? command, IReadOnlyList<string> arguments)
+    {
+        for (int at = 0; at < arguments.Count; at++)
+        {
+            if (!arguments[at].StartsWith('-'))
+            {
+                yield return arguments[at];
+            }
+            else if (FindOption(root, command, arguments[at].TrimStart('-')) is { } option && !GoFlags.IsBoolean(option))
+            {
+                at++;
+            }
+        }
+    }
 
     /// <summary>Returns the command that the first word names, and its subcommand if the second word names one.</summary>
     private static Command[] FindPath(Command parent, IEnumerable<string> words) =>

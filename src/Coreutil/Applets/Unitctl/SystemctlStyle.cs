@@ -16,7 +16,7 @@ internal sealed class SystemctlStyle : CommandLineStyle
     {
         root.Add(new HelpOption());
         root.Add(new VersionOption());
-        var verb = root.Subcommands.FirstOrDefault(command => arguments.Contains(command.Name)) ?? root;
+        var verb = root.Parse(arguments, new ParserConfiguration { ResponseFileTokenReplacer = null }).CommandResult.Command;
         Option[] options = [.. verb.Options, .. root.Options];
         var canonical = ImmutableArray.CreateBuilder<string>();
         foreach (var (i, argument) in arguments.Index())

@@ -48,4 +48,14 @@ public sealed class FleetctlStyleTests
             code, await FleetctlApplet.Declaration.Style.InvokeAsync(FleetctlApplet.Declaration.CreateCommand(context), context, line.Split(' '), TestContext.Current.CancellationToken));
         Assert.Equal(said, output.ToString());
     }
+
+    [Theory]
+    [InlineData("fleetctl --endpoint http://127.0.0.1:1 list-units --help", "fleetctl list-units --help")]
+    [InlineData("fleetctl -h --driver etcd secret --wait 1s set", "fleetctl secret set --help")]
+    [InlineData("fleetctl --driver etcd --help", "fleetctl --help")]
+    [InlineData("fleetctl --ssh-username deploy list-units --full --help", "fleetctl list-units --help")]
+    [InlineData("fleetctl --ssh-username deploy --driver=a list-units --full", "fleetctl --driver=a list-units")]
+    [InlineData("unitctl journal -Snever status", "unitctl journal -S never status")]
+    public async Task A_value_is_not_taken_for_the_command(string line, string equivalent) =>
+        Assert.Equal(await ProgramRun.OfAsync(equivalent), await ProgramRun.OfAsync(line));
 }
