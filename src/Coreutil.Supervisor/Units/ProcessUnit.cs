@@ -286,11 +286,13 @@ public abstract partial class ProcessUnit : SupervisedUnit
         Touched(this);
     }
 
-    /// <summary>Uses the changed unit files while the service is down. The results of its last commands are kept.</summary>
+    /// <summary>Uses the changed unit files while the service is down. Its result and those of its last commands are kept.</summary>
     private void Renew()
     {
         var (runs, main) = (Runs.Remember(_machine.Settings), Runs.Main);
+        var memory = _machine.Remember();
         _machine = new ServiceMachine(Definition.Service);
+        _machine.Recall(memory);
         Runs.Recall(_machine.Settings, runs, main);
     }
 
