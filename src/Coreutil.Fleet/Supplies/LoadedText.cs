@@ -47,6 +47,7 @@ public static partial class LoadedText
         {
             // The condition keeps another unit from starting the job. The type makes the result of the start that of the command.
             options.Add(new("Unit", "ConditionPathExists", Escape(paths.Permit)));
+            KeepRuntimeLimit(options);
             options.Add(Service("Type", "oneshot"));
         }
 
@@ -94,6 +95,38 @@ public static partial class LoadedText
     private static UnitOption WithBraces(UnitOption option) => option.Name.StartsWith("Exec", StringComparison.Ordinal)
         ? option with { Value = BareCredentialsVariable().Replace(option.Value, _ => "${CREDENTIALS_DIRECTORY}") }
         : option;
+
+    /// <summary>The unit manager ignores <c>RuntimeMaxSec=</c> in a oneshot service, because its whole run is its start.</summary>
+    private static void KeepRuntimeLimit(List<UnitOption> options)
+    {
+        if (FindLimit(options, "RuntimeMaxSec") is not { } runtime)
+        {
+            return;
+        }
+
+        // With another type, the author's timeout for the start was not meant for the run.
+        bool isOneshot = options.FindLast(option => option is { Section: "Service", Name: "Type" })?.Value == "oneshot";
+        bool hasShorterLimit = isOneshot && FindLimit(options, "TimeoutStartSec", "TimeoutSec")?.Span < runtime.Span;
+        options.RemoveAll(option => option is { Section: "Service", Name: "RuntimeMaxSec" });
+        if (!hasShorterLimit)
+        {
+            options.Add(Service("TimeoutStartSec", runtime.Text));
+        }
+    }
+
+    /// <summary>Returns the last valid value of these settings, or null if that is no limit.</summary>
+    private static (string Text, TimeSpan Span)? FindLimit(List<UnitOption> options, params string[] names)
+    {
+        foreach (var option in options.Where(option => option.Section == "Service" && names.Contains(option.Name)).Reverse())
+        {
+            if (TimeSpanText.TryParse(option.Value, out var span))
+            {
+                return span > TimeSpan.Zero ? (option.Value, span.Value) : null;
+            }
+        }
+
+        return null;
+    }
 
     private static IEnumerable<UnitOption> CredentialSettings(UnitPaths paths)
     {

@@ -14,6 +14,7 @@ public abstract class ApplicationTests(StoreKind? store)
         await RunLosesNoOutputAsync(site);
         await ASkippedRunIsReportedAsync(site);
         await AnInterruptStopsARunAsync(site);
+        await ARunEndsAtItsLimitAsync(site);
         await TheLastAttemptOfAJobIsItsResultAsync(site);
         await TheLargestSecretArrivesByteForByteAsync(site);
         await ANewValueIsADeploymentWithAWayBackAsync(site);
@@ -76,6 +77,15 @@ public abstract class ApplicationTests(StoreKind? store)
 
         Assert.Equal(130, outcome.ExitCode);
         await site.UntilAsync("test -z \"$(fleetctl list-units --no-legend)\"");
+    }
+
+    private static async Task ARunEndsAtItsLimitAsync(ApplicationSite site)
+    {
+        await site.WriteAsync("endless.service", "[Service]\nExecStart=/bin/sleep infinity\nRuntimeMaxSec=1");
+
+        var outcome = await site.TryAsync("fleetctl run endless.service");
+
+        Assert.Equal(143, outcome.ExitCode);
     }
 
     private static async Task TheLastAttemptOfAJobIsItsResultAsync(ApplicationSite site)

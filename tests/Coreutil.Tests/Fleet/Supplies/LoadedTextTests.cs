@@ -69,6 +69,16 @@ public sealed class LoadedTextTests
         Assert.Equal("[Timer]\nUnit=b.service\nOnActiveSec=100y\n", file.Serialise());
     }
 
+    [Theory]
+    [InlineData("RuntimeMaxSec=3", "3")]
+    [InlineData("RuntimeMaxSec=3\nRuntimeMaxSec=soon", "3")]
+    [InlineData("RuntimeMaxSec=3\nRuntimeMaxSec=infinity", null)]
+    [InlineData("RuntimeMaxSec=1h\nTimeoutStartSec=5", "1h")]
+    [InlineData("Type=oneshot\nRuntimeMaxSec=1h\nTimeoutStartSec=5", "5")]
+    [InlineData("Type=oneshot\nRuntimeMaxSec=1h\nTimeoutStartSec=0", "1h")]
+    public void A_job_keeps_the_limit_of_its_run(string lines, string? timeout) =>
+        Assert.Equal(timeout, Parse(Load("a.service", $"[Service]\n{lines}\n[X-Fleet]\nOnce=true\n")).Value("Service", "TimeoutStartSec"));
+
     private static UnitFile Parse(string text) => new(UnitText.Read(text));
 
     private static string Load(string name, string text)
