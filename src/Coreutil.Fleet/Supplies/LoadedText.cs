@@ -12,6 +12,9 @@ public sealed record UnitPaths(IEnumerable<(string Name, string Path)> Credentia
 {
     /// <summary>The secrets are too large for <c>LoadCredential=</c>, so the unit sees them through mounts of its own.</summary>
     public bool MountsCredentials { get; init; }
+
+    /// <summary>The machine can give the unit a read-only mount of <see cref="FetchDirectory"/>.</summary>
+    public bool CanProtectDownloads { get; init; }
 }
 
 /// <summary>
@@ -39,6 +42,12 @@ public static partial class LoadedText
         options.AddRange(CredentialSettings(paths));
         if (paths.FetchDirectory is { } directory)
         {
+            if (paths.CanProtectDownloads && DownloadProtection.AppliesTo(new([.. options])))
+            {
+                // The dash is for a unit whose own settings hide the directory.
+                options.Add(Service("ReadOnlyPaths", $"-{directory}"));
+            }
+
             options = options.ConvertAll(option => option with { Value = WithFetchDirectory(option.Value, directory) });
             options.Add(Service("Environment", $"FETCH_DIRECTORY={directory}"));
         }

@@ -79,6 +79,7 @@ public sealed partial class UnitSupplies(
         permit)
     {
         MountsCredentials = credentials.AreTooLarge(needs.Secrets),
+        CanProtectDownloads = !needs.Fetches.IsEmpty && DownloadProtection.CanMount(),
     };
 
     /// <summary>Brings the notes in the registry up to date.</summary>

@@ -79,11 +79,21 @@ public sealed class LoadedTextTests
     public void A_job_keeps_the_limit_of_its_run(string lines, string? timeout) =>
         Assert.Equal(timeout, Parse(Load("a.service", $"[Service]\n{lines}\n[X-Fleet]\nOnce=true\n")).Value("Service", "TimeoutStartSec"));
 
+    [Theory]
+    [InlineData("ExecStart=$FETCH_DIRECTORY/app --amount 1", "-/cache/tree")]
+    [InlineData("User=root\nReadOnlyPaths=", "-/cache/tree")]
+    [InlineData("User=www-data", null)]
+    [InlineData("ExecStart=$FETCH_DIRECTORY/rclone mount files: /mnt", null)]
+    [InlineData("ExecStartPre=/bin/mount /data", null)]
+    public void Root_sees_the_downloads_read_only_unless_that_would_hide_its_mounts(string lines, string? paths) =>
+        Assert.Equal(paths, Parse(Load("a.service", $"[Service]\n{lines}\n[X-Fleet]\n{_fetch}\n")).Value("Service", "ReadOnlyPaths"));
+
     private static UnitFile Parse(string text) => new(UnitText.Read(text));
 
     private static string Load(string name, string text)
     {
         var settings = ApplicationSettings.Read(name, Parse(text)).Settings;
-        return LoadedText.Of(text, settings, new([], settings.Fetches.IsEmpty ? null : "/cache/tree", "/state/100%/a"));
+        var paths = new UnitPaths([], settings.Fetches.IsEmpty ? null : "/cache/tree", "/state/100%/a") { CanProtectDownloads = true };
+        return LoadedText.Of(text, settings, paths);
     }
 }
