@@ -23,7 +23,7 @@ internal sealed class Download(FetchItem item, ulong limit, TimeProvider time)
             AutomaticDecompression = DecompressionMethods.None,
             AllowAutoRedirect = false,
             MaxResponseDrainSize = 0,
-            Proxy = new RemoteProxy(HttpClient.DefaultProxy),
+            Proxy = new DownloadProxy(HttpClient.DefaultProxy, Environment.GetEnvironmentVariable),
         });
         using var response = await RequestAsync(client, cancel);
         CheckStatus((int)response.StatusCode);
@@ -52,7 +52,7 @@ internal sealed class Download(FetchItem item, ulong limit, TimeProvider time)
     // The handler's own redirects would also lead to schemes other than http and https.
     private async Task<HttpResponseMessage> RequestAsync(HttpMessageInvoker client, CancellationToken cancel)
     {
-        var url = item.Url;
+        var url = ExactUrl.Of(item.Url);
         for (int redirects = 0; ; redirects++)
         {
             using var request = new HttpRequestMessage(HttpMethod.Get, url);
@@ -73,7 +73,7 @@ internal sealed class Download(FetchItem item, ulong limit, TimeProvider time)
     private static Uri? RedirectOf(HttpResponseMessage response, Uri url)
     {
         bool isRedirect = (int)response.StatusCode is 301 or 302 or 303 or 307 or 308;
-        if (!isRedirect || response.Headers.Location is not { } location || !Uri.TryCreate(url, location, out var next))
+        if (!isRedirect || response.Headers.Location is not { } location || ExactUrl.Resolve(url, location) is not { } next)
         {
             return null;
         }
@@ -130,19 +130,5 @@ internal sealed class Download(FetchItem item, ulong limit, TimeProvider time)
         {
             throw FetchException.TooLarge(item, "the file is", limit);
         }
-    }
-
-    /// <summary>Leaves out loopback addresses, as Go does, because a proxy would take them for its own machine.</summary>
-    private sealed class RemoteProxy(IWebProxy proxy) : IWebProxy
-    {
-        public ICredentials? Credentials
-        {
-            get => proxy.Credentials;
-            set => proxy.Credentials = value;
-        }
-
-        public Uri? GetProxy(Uri destination) => proxy.GetProxy(destination);
-
-        public bool IsBypassed(Uri host) => host.IsLoopback || proxy.IsBypassed(host);
     }
 }

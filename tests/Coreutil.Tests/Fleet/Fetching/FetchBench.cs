@@ -45,6 +45,9 @@ internal sealed class FetchBench : IDisposable
         await client.WriteAsync(content);
     });
 
+    public FetchItem Redirect(string path, string location, string content) => Answer(path, Encoding.UTF8.GetBytes(content), client =>
+        SendAsync(client, $"HTTP/1.1 302 Found\r\nConnection: close\r\nLocation: {location}\r\n\r\n"));
+
     public FetchItem Answer(string path, byte[] expected, Func<Stream, Task> answer)
     {
         _answers[$"/{path}"] = answer;

@@ -26,6 +26,19 @@ public sealed class FetchDownloadTests : IDisposable
         Assert.Equal(Disk.Readable | Disk.Executable, File.GetUnixFileMode(file));
     }
 
+    [Theory]
+    [InlineData("/c%7e?sign=%7E%41~%2f%257E", "c%7e?sign=%7E%41~%2f%257E")]
+    [InlineData("./x/../c?%2D#part", "a%7E/c?%2D")]
+    [InlineData("/my app", "my%20app")]
+    public async Task The_escapes_of_a_URL_and_of_a_redirect_are_sent_as_they_are(string location, string target)
+    {
+        _bench.Serve(target, "program");
+
+        await _bench.ProvideAsync(_bench.Redirect("a%7E/b?sign=%7E", location, "program"));
+
+        Assert.Equal(["/a%7E/b?sign=%7E", $"/{target}"], _bench.Requests);
+    }
+
     [Fact]
     public async Task A_wrong_checksum_is_final_and_names_both_sums()
     {
