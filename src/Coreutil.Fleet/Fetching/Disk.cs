@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Coreutil.Core.Linux;
 using Microsoft.Win32.SafeHandles;
 
@@ -45,6 +46,13 @@ internal static class Disk
         }
 
         directory.Delete();
+    }
+
+    public static bool HaveSameContent(string one, string other)
+    {
+        using var first = File.OpenRead(one);
+        using var second = File.OpenRead(other);
+        return first.Length == second.Length && SHA256.HashData(first).AsSpan().SequenceEqual(SHA256.HashData(second));
     }
 
     /// <summary>Waits until a file, or the names in a directory, are on the disk.</summary>

@@ -1,4 +1,3 @@
-using System.Formats.Tar;
 using System.IO.Compression;
 using Coreutil.Fleet.Jobs;
 
@@ -6,23 +5,22 @@ namespace Coreutil.Fleet.Fetching;
 
 internal static class TarUnpacker
 {
-    private const int MaxHeaderBytes = 1024 * 1024;
     private const int MaxPaddingBytes = 16 * 1024 * 1024;
 
     public static void Unpack(FetchItem item, Stream file, TreeWriter tree)
     {
         using var gzip = new GZipStream(file, CompressionMode.Decompress, leaveOpen: true);
         using var tar = new MeteredStream(gzip, () => new InvalidDataException("a header or the padding is too long"));
-        using var reader = new TarReader(tar, leaveOpen: true);
-        tar.Allowance = MaxHeaderBytes;
-        while (reader.GetNextEntry() is { } entry)
+        var headers = new TarHeaders(tar);
+        tar.Allowance = TarHeaders.MaxBytes;
+        while (headers.Next() is { } header)
         {
             tar.Allowance = long.MaxValue;
-            Add(item, entry, tree);
-            tar.Allowance = MaxHeaderBytes;
+            Add(item, header, tar, tree);
+            tar.Allowance = TarHeaders.MaxBytes;
         }
 
-        // gzip compares its checksum at the end. The reader also stops at a header without a checksum, so only zeros may follow.
+        // A decompressor compares its checksum at the end. Only zeros may follow, because a second archive would get lost.
         tar.Allowance = MaxPaddingBytes;
         byte[] rest = new byte[16 * 1024];
         while (tar.Read(rest) is > 0 and int count)
@@ -34,34 +32,28 @@ internal static class TarUnpacker
         }
     }
 
-    private static void Add(FetchItem item, TarEntry entry, TreeWriter tree)
+    private static void Add(FetchItem item, TarHeader header, Stream content, TreeWriter tree)
     {
-        // The reader would return the map of the holes as a part of the content.
-        if (entry is PaxTarEntry pax && pax.ExtendedAttributes.Keys.Any(key => key.StartsWith("GNU.sparse.", StringComparison.Ordinal)))
+        string name = header.File.Name;
+        switch (header.Type)
         {
-            throw TreeWriter.Refusal(item, "a sparse file");
-        }
-
-        switch (entry.EntryType)
-        {
-            case TarEntryType.GlobalExtendedAttributes:
+            case TarType.GlobalRecords or TarType.VolumeLabel:
                 tree.Count(item);
                 break;
-            case TarEntryType.Directory or TarEntryType.DirectoryList:
-                tree.AddDirectory(item, entry.Name);
+            case TarType.Directory or TarType.DirectoryList:
+                tree.AddDirectory(item, name);
                 break;
-            case TarEntryType.RegularFile or TarEntryType.V7RegularFile or TarEntryType.ContiguousFile:
-                var file = new TreeFile(entry.Name, entry.Length, (entry.Mode & Disk.Executable) != 0, entry.ModificationTime);
-                tree.AddFile(item, file, entry.DataStream ?? Stream.Null);
+            case TarType.File:
+                tree.AddFile(item, header.File, content);
                 break;
-            case TarEntryType.SymbolicLink:
-                tree.AddSymbolicLink(item, entry.Name, entry.LinkName);
+            case TarType.SymbolicLink:
+                tree.AddSymbolicLink(item, name, header.LinkName);
                 break;
-            case TarEntryType.HardLink:
-                tree.AddHardLink(item, entry.Name, entry.LinkName);
+            case TarType.HardLink:
+                tree.AddHardLink(item, name, header.LinkName);
                 break;
             default:
-                throw TreeWriter.Refusal(item, $"the device or special file {FetchException.Quote(entry.Name)}");
+                throw TreeWriter.Refusal(item, $"the device or special file {FetchException.Quote(name)}");
         }
     }
 }

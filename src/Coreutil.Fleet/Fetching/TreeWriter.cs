@@ -1,13 +1,14 @@
 using System.Text;
 using Coreutil.Core.Linux;
 using Coreutil.Fleet.Jobs;
+using Microsoft.Win32.SafeHandles;
 using static Coreutil.Fleet.Fetching.FetchException;
 
 namespace Coreutil.Fleet.Fetching;
 
 /// <summary>
 /// Writes the files of a unit's items into one empty directory. Nothing can be written outside it, because a path never has "..", and
-/// because symbolic links exist only in memory until all files are written and every link is known to stay inside.
+/// because symbolic links exist only in memory until all files are written.
 /// </summary>
 internal sealed class TreeWriter(string root, ulong limit, CancellationToken cancel)
 {
@@ -21,6 +22,9 @@ internal sealed class TreeWriter(string root, ulong limit, CancellationToken can
     private const int BlockBytes = 4096;
 
     private readonly Dictionary<string, Entry> _entries = [];
+
+    // The paths that an item has in common with an earlier one.
+    private readonly HashSet<(FetchItem Item, string Path)> _shared = [];
     private readonly byte[] _buffer = new byte[128 * 1024];
     private int _count;
     private ulong _bytes;
@@ -60,63 +64,57 @@ internal sealed class TreeWriter(string root, ulong limit, CancellationToken can
         }
     }
 
-    public void AddDirectory(FetchItem item, string name)
-    {
-        string path = PathOf(item, name);
-        if (IsDirectory(path))
-        {
-            Count(item);
-            return;
-        }
-
-        Claim(path, new Entry(item, Kind.Directory));
-        Directory.CreateDirectory(OnDisk(path), Disk.Private);
-    }
+    public void AddDirectory(FetchItem item, string name) => MakeDirectory(item, PathOf(item, name));
 
     /// <param name="inspect">Sees each part of the content.</param>
     public void AddFile(FetchItem item, TreeFile file, Stream content, Action<ReadOnlySpan<byte>>? inspect = null)
     {
-        string path = PathOf(item, file.Name);
-        CheckRoom(item, file.Length);
-        Claim(path, new Entry(item, Kind.File));
-        _bytes += (ulong)file.Length;
-        DiskBytes += Math.Max(0, file.Length - 1) / BlockBytes * BlockBytes;
-
-        using var handle = File.OpenHandle(OnDisk(path), FileMode.CreateNew, FileAccess.Write);
-        for (long written = 0; written < file.Length;)
+        // Holes count too, because a file system may fill them.
+        Reserve(item, file.Length);
+        MakeFile(item, file, handle =>
         {
-            cancel.ThrowIfCancellationRequested();
-            var part = _buffer.AsSpan(0, (int)Math.Min(_buffer.Length, file.Length - written));
-            content.ReadExactly(part);
-            inspect?.Invoke(part);
-            RandomAccess.Write(handle, part, written);
-            written += part.Length;
-        }
+            foreach (var (offset, length) in file.Regions ?? [(0, file.Length)])
+            {
+                for (long written = 0; written < length;)
+                {
+                    cancel.ThrowIfCancellationRequested();
+                    var part = _buffer.AsSpan(0, (int)Math.Min(_buffer.Length, length - written));
+                    content.ReadExactly(part);
+                    inspect?.Invoke(part);
+                    RandomAccess.Write(handle, part, offset + written);
+                    written += part.Length;
+                }
+            }
 
-        if (file.Modified is { } modified)
-        {
-            File.SetLastWriteTimeUtc(handle, modified.UtcDateTime);
-        }
-
-        File.SetUnixFileMode(handle, file.IsExecutable ? Disk.Readable | Disk.Executable : Disk.Readable);
+            RandomAccess.SetLength(handle, file.Length);
+        });
     }
 
+    /// <summary>The target may be absolute, because a virtual environment of Python names its interpreter that way.</summary>
     public void AddSymbolicLink(FetchItem item, string name, string target)
     {
         CheckLength(item, target);
-        if (target.Length == 0 || target.StartsWith('/'))
+        if (target.Length == 0)
         {
             throw LinkLeaves(item, name);
         }
 
-        Claim(PathOf(item, name), new Entry(item, Kind.Link, target));
+        string path = PathOf(item, name);
+        if (FindOfOtherItem(item, path)?.Target == target)
+        {
+            Share(item, path);
+            return;
+        }
+
+        Claim(path, new Entry(item, Kind.Link, target));
     }
 
     public void AddHardLink(FetchItem item, string name, string target)
     {
         string path = PathOf(item, name);
         string existing = PathOf(item, target);
-        if (!_entries.TryGetValue(existing, out var entry) || entry.Kind == Kind.Directory || entry.Item != item)
+        bool isForeign = FindOfOtherItem(item, existing) is not null && !_shared.Contains((item, existing));
+        if (!_entries.TryGetValue(existing, out var entry) || entry.Kind == Kind.Directory || isForeign)
         {
             throw Refusal(item, $"the hard link {Quote(name)}, whose target is not an earlier file of the archive");
         }
@@ -128,8 +126,20 @@ internal sealed class TreeWriter(string root, ulong limit, CancellationToken can
             return;
         }
 
-        Claim(path, entry);
-        if (entry.Kind == Kind.File && LibC.Link(OnDisk(existing), OnDisk(path)) < 0)
+        if (entry.Kind == Kind.Link)
+        {
+            AddSymbolicLink(item, name, entry.Target);
+            return;
+        }
+
+        if (FindOfOtherItem(item, path) is { Kind: Kind.File })
+        {
+            ShareFile(item, path, OnDisk(existing));
+            return;
+        }
+
+        Claim(path, new Entry(item, Kind.File));
+        if (LibC.Link(OnDisk(existing), OnDisk(path)) < 0)
         {
             throw SystemError.Last();
         }
@@ -191,11 +201,84 @@ internal sealed class TreeWriter(string root, ulong limit, CancellationToken can
         }
     }
 
+    /// <summary>Returns the length of the new file.</summary>
+    private static long Write(string onDisk, TreeFile file, Action<SafeFileHandle> fill)
+    {
+        using var handle = File.OpenHandle(onDisk, FileMode.CreateNew, FileAccess.Write);
+        fill(handle);
+        if (file.Modified is { } modified)
+        {
+            File.SetLastWriteTimeUtc(handle, modified.UtcDateTime);
+        }
+
+        File.SetUnixFileMode(handle, file.IsExecutable ? Disk.Readable | Disk.Executable : Disk.Readable);
+        return RandomAccess.GetLength(handle);
+    }
+
     private string OnDisk(string path) => Path.Join(root, path);
 
     private IEnumerable<string> PathsOf(Kind kind) => _entries.Where(entry => entry.Value.Kind == kind).Select(entry => OnDisk(entry.Key));
 
     private bool IsDirectory(string path) => path.Length == 0 || _entries.GetValueOrDefault(path)?.Kind == Kind.Directory;
+
+    private Entry? FindOfOtherItem(FetchItem item, string path) =>
+        _entries.TryGetValue(path, out var entry) && entry.Item != item ? entry : null;
+
+    private FetchException Collision(FetchItem item, string path) =>
+        Final(item, $"it gives the path {Quote(path)}, and so does {_entries[path].Item}", "Rename one of the two");
+
+    private void Reserve(FetchItem item, long bytes)
+    {
+        CheckRoom(item, bytes);
+        _bytes += (ulong)bytes;
+    }
+
+    private void MakeDirectory(FetchItem item, string path)
+    {
+        if (IsDirectory(path))
+        {
+            Count(item);
+            return;
+        }
+
+        Claim(path, new Entry(item, Kind.Directory));
+        Directory.CreateDirectory(OnDisk(path), Disk.Private);
+    }
+
+    private void MakeFile(FetchItem item, TreeFile file, Action<SafeFileHandle> fill)
+    {
+        string path = PathOf(item, file.Name);
+        if (FindOfOtherItem(item, path) is { Kind: Kind.File })
+        {
+            string copy = OnDisk(Path.GetRandomFileName());
+            Write(copy, file, fill);
+            ShareFile(item, path, copy);
+            File.Delete(copy);
+            return;
+        }
+
+        Claim(path, new Entry(item, Kind.File));
+        long length = Write(OnDisk(path), file, fill);
+        DiskBytes += Math.Max(0, length - 1) / BlockBytes * BlockBytes;
+    }
+
+    /// <summary>The file is executable if either item says so, because the order of the items must not matter.</summary>
+    private void ShareFile(FetchItem item, string path, string copy)
+    {
+        if (!Disk.HaveSameContent(OnDisk(path), copy))
+        {
+            throw Collision(item, path);
+        }
+
+        File.SetUnixFileMode(OnDisk(path), File.GetUnixFileMode(OnDisk(path)) | File.GetUnixFileMode(copy));
+        Share(item, path);
+    }
+
+    private void Share(FetchItem item, string path)
+    {
+        Count(item);
+        _shared.Add((item, path));
+    }
 
     /// <summary>Records an entry. Afterwards its parents are real directories, and its path is free on the disk.</summary>
     private void Claim(string path, Entry entry)
@@ -203,13 +286,13 @@ internal sealed class TreeWriter(string root, ulong limit, CancellationToken can
         Count(entry.Item);
         if (!IsDirectory(ParentOf(path)))
         {
-            AddDirectory(entry.Item, ParentOf(path));
+            MakeDirectory(entry.Item, ParentOf(path));
         }
 
         var earlier = _entries.GetValueOrDefault(path);
         if (earlier is not null && earlier.Item != entry.Item)
         {
-            throw Final(entry.Item, $"it gives the path {Quote(path)}, and so does {earlier.Item}", "Rename one of the two");
+            throw Collision(entry.Item, path);
         }
 
         if (IsDirectory(path) || (earlier is not null && entry.Kind == Kind.Directory))
@@ -248,6 +331,12 @@ internal sealed class TreeWriter(string root, ulong limit, CancellationToken can
                 continue;
             }
 
+            // An absolute target means a file of the host, wherever the cache is.
+            if (found.Target.StartsWith('/'))
+            {
+                return;
+            }
+
             if (++followed > MaxLinksInPath)
             {
                 throw Refusal(link.Item, $"the symbolic link {Quote(path)}, which leads through more than {MaxLinksInPath} links");
@@ -263,4 +352,8 @@ internal sealed class TreeWriter(string root, ulong limit, CancellationToken can
     private sealed record Entry(FetchItem Item, Kind Kind, string Target = "");
 }
 
-internal readonly record struct TreeFile(string Name, long Length, bool IsExecutable, DateTimeOffset? Modified = null);
+internal readonly record struct TreeFile(string Name, long Length, bool IsExecutable, DateTimeOffset? Modified = null)
+{
+    /// <summary>The parts between the holes of a sparse file. Null for other files.</summary>
+    public IReadOnlyList<(long Offset, long Length)>? Regions { get; init; }
+}

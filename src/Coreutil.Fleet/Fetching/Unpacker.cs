@@ -39,7 +39,7 @@ internal static class Unpacker
         }
         catch (Exception failure) when (IsDamage(failure))
         {
-            const string Cause = "the archive is damaged, is not what its name says, or has a sparse file or an unusual compression";
+            const string Cause = "the archive is damaged, is not what its name says, or has an unusual compression";
             throw FetchException.Final(item, Cause, "Build it again with tar -czf or zip", failure);
         }
     }

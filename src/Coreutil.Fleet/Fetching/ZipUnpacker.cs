@@ -58,7 +58,12 @@ internal static class ZipUnpacker
         return [.. names.Zip(raw.Entries, (name, entry) => IsUtf8(name) ? name : string.Concat(entry.FullName.Select(Decode)))];
     }
 
-    private static int ModeOf(ZipArchiveEntry entry) => entry.ExternalAttributes >>> 16;
+    /// <summary>Windows uses the lowest bits there too, as for a pinned file. A mode has a type, or rights of the owner.</summary>
+    private static int ModeOf(ZipArchiveEntry entry)
+    {
+        int upperHalf = entry.ExternalAttributes >>> 16;
+        return upperHalf >= (int)UnixFileMode.UserWrite ? upperHalf : 0;
+    }
 
     private static void Add(FetchItem item, ZipArchiveEntry entry, string name, bool isFromWindows, TreeWriter tree)
     {

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Formats.Tar;
 using System.Text;
 using Coreutil.Fleet.Fetching;
@@ -18,6 +17,9 @@ public sealed class FetchArchiveTests : IDisposable
     [InlineData("tar", "tar --format=pax -czf ../app.tar.gz *", "app.tar.gz")]
     [InlineData("git", "git init -q; git add .; git -c user.name=t -c user.email=t commit -qm t; git archive -o ../a.tgz HEAD", "a.tgz")]
     [InlineData("git", "git init -q; git add .; git archive -o ../app.zip $(git write-tree)", "app.zip")]
+    [InlineData("tar", "tar --owner=u:4294967294 --group=g:4294967294 --label=v1 --mtime=@-5 -czf ../a.tgz *", "a.tgz")]
+    [InlineData("tar", "tar --format=pax --owner=u:4294967294 --pax-option='SCHILY.xattr.user.a:=1\n2' -czf ../a.tgz *", "a.tgz")]
+    [InlineData("tar", "tar --listed-incremental=../list -czf ../a.tgz .", "a.tgz")]
     [InlineData("zip", "zip -qry ../app.ZIP .", "app.ZIP")]
     [SystemTest]
     public async Task Archives_of_real_programs_are_unpacked(string program, string command, string archive)
@@ -30,13 +32,7 @@ public sealed class FetchArchiveTests : IDisposable
             printf text > data; ln data grüße; : > empty
             {command}
             """;
-        var start = new ProcessStartInfo("/bin/sh", ["-ec", script]) { WorkingDirectory = _bench.Root };
-        start.Environment.Clear();
-        start.Environment["PATH"] = "/usr/bin:/bin";
-        start.Environment["LANG"] = "C.UTF-8";
-        using var shell = Process.Start(start)!;
-        await shell.WaitForExitAsync().Soon();
-        Assert.Equal(0, shell.ExitCode);
+        await _bench.RunAsync(script);
 
         string tree = await _bench.ProvideAsync(_bench.Serve(archive, File.ReadAllBytes(Path.Join(_bench.Root, archive))));
 
@@ -65,10 +61,15 @@ public sealed class FetchArchiveTests : IDisposable
         Assert.Equal(150, NamesIn(await _bench.ProvideAsync(_bench.Serve("a.tgz", tar))).Length);
     }
 
-    [Fact]
-    public async Task A_zip_from_windows_has_backslashes_a_code_page_and_no_modes()
+    [Theory]
+    [InlineData("0")]
+    [InlineData("10")]
+    [InlineData("120")]
+    public async Task A_zip_from_windows_has_backslashes_a_code_page_and_no_modes(string upperAttributes)
     {
-        string tree = await _bench.ProvideAsync(_bench.Serve("a.zip", Zip([("b\\", "0", ""), ("b\\t\u0081r", "0", "x")], Encoding.Latin1)));
+        byte[] zip = Zip([("b\\", "0", ""), ("b\\t\u0081r", upperAttributes, "x")], Encoding.Latin1);
+
+        string tree = await _bench.ProvideAsync(_bench.Serve("a.zip", zip));
 
         Assert.Equal([Runnable], Modes(tree, "b/tür"));
     }
@@ -84,7 +85,9 @@ public sealed class FetchArchiveTests : IDisposable
     [Theory]
     [InlineData("../../../../victim", "contains \"..\"")]
     [InlineData("ROOT/victim", "is absolute")]
-    [InlineData("l -> ROOT,l/victim", "leads out")]
+    [InlineData("l -> ROOT,l/victim", "both as a directory")]
+    [InlineData("l -> ROOT,l/new -> x", "both as a directory")]
+    [InlineData("l -> ROOT,h => l/victim", "not an earlier file")]
     [InlineData("l -> ../../../..,l/victim", "both as a directory")]
     [InlineData("l/victim,l -> ../../../..", "both as a directory")]
     [InlineData("l -> ../files/x", "leads out")]
@@ -112,12 +115,9 @@ public sealed class FetchArchiveTests : IDisposable
         AssertRefusedAsync("a.zip", Zip([(name, mode, "..")]), cause);
 
     [Fact]
-    public async Task Devices_sparse_files_and_overlong_names_are_refused()
+    public async Task Devices_and_overlong_names_are_refused()
     {
-        var sparse = new PaxTarEntry(TarEntryType.RegularFile, "s", new Dictionary<string, string> { ["GNU.sparse.major"] = "1" });
-
         await AssertRefusedAsync("a.tgz", Gzip(PlainTar(new PaxTarEntry(TarEntryType.CharacterDevice, "null"))), "special file");
-        await AssertRefusedAsync("a.tgz", Gzip(PlainTar(sparse)), "has a sparse file. ");
         await AssertRefusedAsync("a.tgz", Tar(new string('n', 256)), "more than 255");
     }
 
@@ -159,7 +159,7 @@ public sealed class FetchArchiveTests : IDisposable
     }
 
     [Fact]
-    public async Task Two_items_share_directories_but_no_file()
+    public async Task Two_items_share_directories_but_no_file_that_differs()
     {
         var first = _bench.Serve("a.tgz", Tar("bin/", "bin/a"));
 
@@ -169,6 +169,71 @@ public sealed class FetchArchiveTests : IDisposable
         Assert.True(failure.IsFinal);
         Assert.Matches("b.tgz.*\"bin/a\".*a.tgz", failure.Message);
         Assert.Equal(["a", "c"], NamesIn($"{tree}/bin"));
+    }
+
+    [Fact]
+    public async Task Two_items_may_have_the_same_file_or_link()
+    {
+        var first = _bench.Serve("a.tgz", Tar("LICENSE", "l -> LICENSE", "h => LICENSE"));
+        var second = _bench.Serve("b.tgz", Tar("LICENSE", "l -> LICENSE", "h => LICENSE", "own => LICENSE"));
+
+        await _bench.FailAsync(first, _bench.Serve("replaces.tgz", Tar("LICENSE", "LICENSE")));
+        await _bench.FailAsync(first, _bench.Serve("elsewhere.tgz", Tar("l -> h")));
+        string tree = await _bench.ProvideAsync(first, second);
+
+        Assert.Equal(["LICENSE", "h", "l", "own"], NamesIn(tree));
+        Assert.Equal(["0", "0", "0", "0"], Read(tree, NamesIn(tree)));
+    }
+
+    [Fact]
+    public async Task An_absolute_link_is_kept_and_nothing_is_changed_through_it()
+    {
+        string host = Path.Join(_bench.Root, "python");
+        File.WriteAllText(host, "untouched");
+        var modes = Modes(_bench.Root, ".", "python");
+        byte[] tar = Tar($"bin/python3 -> {host}", "bin/python -> python3", $"all -> {_bench.Root}", $"x -> {host}", "x");
+
+        string tree = await _bench.ProvideAsync(_bench.Serve("a.tgz", tar));
+        Assert.Equal(["untouched", "4"], Read(tree, "bin/python", "x"));
+        new FetchCache(_bench.CacheDirectory, limit: 0, _bench.Time).Clean([]);
+
+        Assert.Empty(_bench.Entries);
+        Assert.Equal(["untouched"], Read(_bench.Root, "python"));
+        Assert.Equal(modes, Modes(_bench.Root, ".", "python"));
+    }
+
+    [Theory]
+    [InlineData("--format=gnu")]
+    [InlineData("--format=pax --sparse-version=0.0")]
+    [InlineData("--format=pax --sparse-version=0.1")]
+    [InlineData("--format=pax --sparse-version=1.0")]
+    [SystemTest]
+    public async Task A_sparse_file_arrives_with_its_holes(string format)
+    {
+        await _bench.RunAsync($"""
+            truncate -s 900001 holes; truncate -s 9000 void; echo end >last
+            for n in $(seq 60); do echo $n | dd of=holes bs=12k seek=$n conv=notrunc status=none; done
+            tar --sparse {format} -czf a.tgz holes void last
+            """);
+
+        string tree = await _bench.ProvideAsync(_bench.Serve("a.tgz", File.ReadAllBytes($"{_bench.Root}/a.tgz")));
+
+        Assert.Equal(["holes", "last", "void"], NamesIn(tree));
+        Assert.Equal(Read(_bench.Root, NamesIn(tree)), Read(tree, NamesIn(tree)));
+    }
+
+    [Theory]
+    [InlineData("s", "1000001", "0,4", "unpacked files are larger")]
+    [InlineData("s", "10", "2000000,4", "damaged")]
+    [InlineData("s", "10", "0,2,1,2", "damaged")]
+    [InlineData("s", "10", "0,3", "damaged")]
+    [InlineData("s", "10", "9223372036854775807,4", "damaged")]
+    [InlineData("../s", "10", "0,4", "contains \"..\"")]
+    public Task A_sparse_file_has_the_same_limits(string name, string size, string map, string cause)
+    {
+        var records = new Dictionary<string, string> { ["GNU.sparse.name"] = name, ["GNU.sparse.size"] = size, ["GNU.sparse.map"] = map };
+        var sparse = new PaxTarEntry(TarEntryType.RegularFile, "s", records) { DataStream = new MemoryStream(new byte[4]) };
+        return AssertRefusedAsync("a.tgz", Gzip(PlainTar(sparse)), cause);
     }
 
     private static string[] NamesIn(string directory) =>

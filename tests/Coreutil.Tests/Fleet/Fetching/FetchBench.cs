@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
@@ -66,6 +67,18 @@ internal sealed class FetchBench : IDisposable
         var failure = await Assert.ThrowsAsync<FetchException>(() => ProvideAsync(items));
         Assert.All(Entries, name => Assert.StartsWith("download-", name, StringComparison.Ordinal));
         return failure;
+    }
+
+    /// <summary>Runs a shell script in <see cref="Root"/>.</summary>
+    public async Task RunAsync(string script)
+    {
+        var start = new ProcessStartInfo("/bin/sh", ["-ec", script]) { WorkingDirectory = Root };
+        start.Environment.Clear();
+        start.Environment["PATH"] = "/usr/bin:/bin";
+        start.Environment["LANG"] = "C.UTF-8";
+        using var shell = Process.Start(start)!;
+        await shell.WaitForExitAsync().Soon();
+        Assert.Equal(0, shell.ExitCode);
     }
 
     public bool Has(FetchItem item) => Directory.Exists(Cache.DirectoryOf([item]));
