@@ -113,7 +113,11 @@ internal sealed class FleetMember
         {
             ManagerLimit = ground.Manager.CredentialsLimit,
         };
-        var cache = new FetchCache(Path.GetFullPath(config.FetchDirectory), config.FetchLimit, _time);
+        var cache = new FetchCache(Path.GetFullPath(config.FetchDirectory), config.FetchLimit, _time)
+        {
+            ReadSecret = async (name, cancel) =>
+                await Registry.ReadCurrentSecretAsync(name, cancel) is { } version ? await secrets.ReadAsync(version, cancel) : null,
+        };
         var supplies = new UnitSupplies(credentials, cache, Registry, _id, _time, _log) { Fetch = ground.Fetch };
         var files = new UnitFiles(Registry, Units, supplies, open, _time);
         _publisher = new(

@@ -150,9 +150,7 @@ public sealed class NodeMember(NodeRequest request)
         SecretKeyFile = Files.SecretKeyFile,
         TlsKeyFile = Files.Tls.KeyFile,
         CredentialsDirectory = request.CredentialsDirectory,
-        FetchDirectory = Environment.IsPrivilegedProcess
-            ? new FleetConfig().FetchDirectory
-            : Path.Combine(request.DataDirectory, "fetched"),
+        FetchDirectory = Environment.IsPrivilegedProcess ? request.FetchDirectory : Path.Combine(request.DataDirectory, "fetched"),
         MachineId = ReadMachineId(),
         LeaveRunning = request.LeavesRunning,
     };

@@ -36,6 +36,9 @@ public sealed record NodeRequest
     /// <inheritdoc cref="FleetConfig.CredentialsDirectory"/>
     public string CredentialsDirectory { get; init; } = new FleetConfig().CredentialsDirectory;
 
+    /// <summary>The cache of downloads if the node runs as root.</summary>
+    public string FetchDirectory { get; init; } = new FleetConfig().FetchDirectory;
+
     /// <summary>The directory with confd's templates. Null: confd renders nothing.</summary>
     public string? ConfigDirectory { get; init; }
 

@@ -18,7 +18,7 @@ internal sealed class RegistrySecrets(
     public async Task<SecretEntry[]> ListSecretsAsync(CancellationToken cancel)
     {
         var snapshot = await read(cancel);
-        var users = snapshot.Jobs.Values.SelectMany(job => job.Application.Credentials, (job, secret) => (job.Name, Secret: secret))
+        var users = snapshot.Jobs.Values.SelectMany(job => job.Application.SecretNames, (job, secret) => (job.Name, Secret: secret))
             .ToLookup(use => use.Secret, use => use.Name, StringComparer.Ordinal);
         return
         [
@@ -112,7 +112,7 @@ internal sealed class RegistrySecrets(
             return null;
         }
 
-        return DeployFiles.UsersOf(name, snapshot).FirstOrDefault() is { } user
+        return snapshot.Jobs.Values.FirstOrDefault(job => !job.IsExtra && job.Application.SecretNames.Contains(name)) is { } user
             ? $"{user.Name} uses the secret {name}: first deploy it without that, or destroy it"
             : OperationRules.WhyBusy(ClusterState.Of(snapshot));
     }

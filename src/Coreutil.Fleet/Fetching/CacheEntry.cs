@@ -36,9 +36,16 @@ internal sealed partial record CacheEntry(string Cache, string Name)
     /// <summary>Loaded units contain this name, so its computation must stay the same in later releases.</summary>
     public static CacheEntry TreeOf(string cache, ImmutableArray<FetchItem> items)
     {
-        var lines = items.Select(item => $"{item.Sha256} {Unpacker.NameOf(item)}\n").Distinct().Order(StringComparer.Ordinal);
+        var lines = items.Select(item => $"{IdentityOf(item)}\n").Distinct().Order(StringComparer.Ordinal);
         string key = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Concat(lines))));
         return new(cache, $"tree-{key[..KeyDigits]}");
+    }
+
+    /// <summary>All that decides which files an item gives. A slash begins the options, because no file name has one.</summary>
+    public static string IdentityOf(FetchItem item)
+    {
+        string options = item is { Format: null, Subdirectory: null } ? "" : $"/{item.Format}/{item.Subdirectory}";
+        return $"{item.Sha256} {item.FileName}{options}";
     }
 
     public static CacheEntry NewWork(string cache) => new(cache, $"work-{RandomNumberGenerator.GetHexString(KeyDigits, lowercase: true)}");

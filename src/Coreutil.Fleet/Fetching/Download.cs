@@ -6,7 +6,7 @@ using Coreutil.Fleet.Jobs;
 namespace Coreutil.Fleet.Fetching;
 
 /// <summary>Gets the bytes of one URL and compares them with the checksum.</summary>
-internal sealed class Download(FetchItem item, ulong limit, TimeProvider time)
+internal sealed class Download(FetchItem item, Login? login, ulong limit, TimeProvider time)
 {
     /// <summary>How long a server may send nothing. The total time has no limit, because a large file on a slow line is no fault.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -14,6 +14,9 @@ internal sealed class Download(FetchItem item, ulong limit, TimeProvider time)
     private const int MaxRedirects = 20;
     private const int BufferBytes = 128 * 1024;
     private const string CheckServer = "Check the server, and this machine's way to it";
+
+    // Once a redirect has left the server, the other server chooses the URLs, so the login does not come back either.
+    private bool _hasLeftServer;
 
     public async Task CopyToAsync(Stream file, CancellationToken cancel)
     {
@@ -59,6 +62,11 @@ internal sealed class Download(FetchItem item, ulong limit, TimeProvider time)
             request.Headers.Add("Accept", "*/*");
             request.Headers.Add("Accept-Encoding", "identity");
             request.Headers.Add("User-Agent", "coreutil-fleetd");
+            if (!_hasLeftServer)
+            {
+                login?.AddTo(request);
+            }
+
             var response = await ReceiveAsync(stop => client.SendAsync(request, stop), cancel);
             if (redirects == MaxRedirects || RedirectOf(response, url) is not { } next)
             {
@@ -66,6 +74,7 @@ internal sealed class Download(FetchItem item, ulong limit, TimeProvider time)
             }
 
             response.Dispose();
+            _hasLeftServer |= (next.Scheme, next.IdnHost, next.Port) != (url.Scheme, url.IdnHost, url.Port);
             url = next;
         }
     }
@@ -119,8 +128,12 @@ internal sealed class Download(FetchItem item, ulong limit, TimeProvider time)
             case >= 300 and < 400:
                 string rule = $"Use the final URL, because at most {MaxRedirects} redirects are followed, and none from https to http";
                 throw FetchException.Final(item, cause, rule);
+            case 401 or 403 or 404 when login is not null && _hasLeftServer:
+                throw FetchException.WrongLogin(item, $"{cause} after a redirect to another server, which gets no login");
+            case 401 or 403 or 404 when login is not null:
+                throw FetchException.WrongLogin(item, cause);
             default:
-                throw FetchException.Final(item, cause, "Check the URL, and that this machine may read it without a login");
+                throw FetchException.Final(item, cause, "Check the URL, and whether the server needs login=SECRET in Fetch=");
         }
     }
 

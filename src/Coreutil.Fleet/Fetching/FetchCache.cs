@@ -18,7 +18,10 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
     private readonly Lock _lock = new();
     private readonly List<CacheEntry> _held = [];
 
-    /// <summary>The unit's <c>$FETCH_DIRECTORY</c>. It depends on checksums and file names, not on their order or servers.</summary>
+    /// <summary>Returns the present value of a secret, or null if it is not set. Only a download with a login asks for it.</summary>
+    public Func<string, CancellationToken, Task<byte[]?>> ReadSecret { get; init; } = (_, _) => Task.FromResult<byte[]?>(null);
+
+    /// <summary>The unit's <c>$FETCH_DIRECTORY</c>. It does not depend on the order, servers or logins of the items.</summary>
     public string DirectoryOf(ImmutableArray<FetchItem> items) => CacheEntry.TreeOf(_directory, items).Content;
 
     /// <summary>Completes when <see cref="DirectoryOf"/> is complete, and synchronously if it is cached.</summary>
@@ -31,7 +34,7 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
             return Task.CompletedTask;
         }
 
-        return _shared.RunAsync(tree.Name, string.Join(' ', items.Select(item => item.Url)), stop => BuildAsync(tree, items, stop), cancel);
+        return _shared.RunAsync(tree.Name, string.Join(' ', items.Select(SourceOf)), stop => BuildAsync(tree, items, stop), cancel);
     }
 
     /// <summary>Removes leftovers, old entries and what exceeds the limit, but nothing that is in use or being provided.</summary>
@@ -54,6 +57,8 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
         }
     }
 
+    private static string SourceOf(FetchItem item) => $"{item.Url.OriginalString} {item.Login}";
+
     private bool TryUse(CacheEntry entry)
     {
         lock (_lock)
@@ -70,7 +75,7 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
 
     private async Task BuildAsync(CacheEntry tree, ImmutableArray<FetchItem> items, CancellationToken cancel)
     {
-        FetchItem[] distinct = [.. items.DistinctBy(item => (item.Sha256, Unpacker.NameOf(item)))];
+        FetchItem[] distinct = [.. items.DistinctBy(CacheEntry.IdentityOf)];
         using var held = new Hold(this, [tree, .. distinct.Select(DownloadOf)]);
         if (TryUse(tree))
         {
@@ -81,7 +86,7 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
         {
             foreach (var item in distinct)
             {
-                await _shared.RunAsync(DownloadOf(item).Name, item.Url.AbsoluteUri, stop => DownloadAsync(item, stop), cancel);
+                await _shared.RunAsync(DownloadOf(item).Name, SourceOf(item), stop => DownloadAsync(item, stop), cancel);
             }
 
             // Unpacking blocks for seconds, so it gets a thread of its own.
@@ -113,10 +118,11 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
             Remove(download, mayBeHeld: true);
         }
 
+        var login = await Login.ReadAsync(item, ReadSecret, cancel);
         await MakeAsync(download, async path =>
         {
             await using var file = File.Create(path);
-            await new Download(item, limit, time).CopyToAsync(file, cancel);
+            await new Download(item, login, limit, time).CopyToAsync(file, cancel);
             return file.Length;
         });
     }

@@ -8,6 +8,15 @@ public sealed class FetchException(string message, bool isFinal, Exception? inne
     /// <summary>True if it is useless to try again soon.</summary>
     public bool IsFinal { get; } = isFinal;
 
+    /// <summary>True if a new value of the login's secret can mend the failure. Another try then costs only one request.</summary>
+    public bool IsWrongLogin { get; private init; }
+
+    internal static FetchException WrongLogin(FetchItem item, string cause) =>
+        new($"cannot fetch {item}: {cause}. Check the URL, and set the login with 'fleetctl secret set {item.Login}'", isFinal: true)
+        {
+            IsWrongLogin = true,
+        };
+
     internal static FetchException Final(FetchItem item, string cause, string nextStep, Exception? inner = null) =>
         new($"cannot fetch {item}: {cause}. {nextStep}", isFinal: true, inner);
 

@@ -1,4 +1,3 @@
-using System.IO.Compression;
 using Coreutil.Fleet.Jobs;
 
 namespace Coreutil.Fleet.Fetching;
@@ -9,8 +8,7 @@ internal static class TarUnpacker
 
     public static void Unpack(FetchItem item, Stream file, TreeWriter tree)
     {
-        using var gzip = new GZipStream(file, CompressionMode.Decompress, leaveOpen: true);
-        using var tar = new MeteredStream(gzip, () => new InvalidDataException("a header or the padding is too long"));
+        using var tar = new MeteredStream(file, () => new InvalidDataException("a header or the padding is too long"));
         var headers = new TarHeaders(tar);
         tar.Allowance = TarHeaders.MaxBytes;
         while (headers.Next() is { } header)

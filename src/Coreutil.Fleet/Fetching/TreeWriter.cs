@@ -14,7 +14,7 @@ internal sealed class TreeWriter(string root, ulong limit, CancellationToken can
 {
     public const int MaxEntries = 250_000;
     public const int MaxPathBytes = 1024;
-    public const int MaxNameBytes = 255;
+    public const int MaxNameBytes = FetchItem.MaxNameBytes;
 
     // The kernel follows as many (path_resolution(7)).
     private const int MaxLinksInPath = 40;
@@ -89,6 +89,19 @@ internal sealed class TreeWriter(string root, ulong limit, CancellationToken can
             RandomAccess.SetLength(handle, file.Length);
         });
     }
+
+    /// <summary>Adds an executable file whose length shows only at the end of the content.</summary>
+    public void AddProgram(FetchItem item, string name, Stream content) => MakeFile(item, new(name, 0, IsExecutable: true), handle =>
+    {
+        long written = 0;
+        while (content.Read(_buffer) is > 0 and int count)
+        {
+            cancel.ThrowIfCancellationRequested();
+            Reserve(item, count);
+            RandomAccess.Write(handle, _buffer.AsSpan(0, count), written);
+            written += count;
+        }
+    });
 
     /// <summary>The target may be absolute, because a virtual environment of Python names its interpreter that way.</summary>
     public void AddSymbolicLink(FetchItem item, string name, string target)
@@ -180,7 +193,7 @@ internal sealed class TreeWriter(string root, ulong limit, CancellationToken can
 
     private static string[] PartsOf(string path) => [.. path.Split('/').Where(part => part is not ("" or "."))];
 
-    /// <summary>The one spelling of a name. The root is the empty path.</summary>
+    /// <summary>The one spelling of a name, with the item's subdirectory. The root is the empty path.</summary>
     private static string PathOf(FetchItem item, string name)
     {
         CheckLength(item, name);
@@ -190,7 +203,9 @@ internal sealed class TreeWriter(string root, ulong limit, CancellationToken can
             throw Refusal(item, $"the path {Quote(name)}, which is absolute or contains \"..\"");
         }
 
-        return string.Join('/', parts);
+        string path = Path.Join(item.Subdirectory, string.Join('/', parts));
+        CheckLength(item, path);
+        return path;
     }
 
     private static void CheckLength(FetchItem item, string path)
@@ -225,7 +240,7 @@ internal sealed class TreeWriter(string root, ulong limit, CancellationToken can
         _entries.TryGetValue(path, out var entry) && entry.Item != item ? entry : null;
 
     private FetchException Collision(FetchItem item, string path) =>
-        Final(item, $"it gives the path {Quote(path)}, and so does {_entries[path].Item}", "Rename one of the two");
+        Final(item, $"it gives the path {Quote(path)}, and so does {_entries[path].Item}", "Give one of the two a dir=PATH");
 
     private void Reserve(FetchItem item, long bytes)
     {

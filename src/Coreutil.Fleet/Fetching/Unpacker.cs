@@ -1,50 +1,64 @@
-using System.Text;
 using Coreutil.Fleet.Jobs;
 
 namespace Coreutil.Fleet.Fetching;
 
-/// <summary>Decides by its name what a download is. The first bytes cannot tell, because a .jar is a zip that must stay whole.</summary>
+/// <summary>Puts a download into a tree as its format says.</summary>
 internal static class Unpacker
 {
-    /// <summary>The last part of the URL's path, or "download" if that is no name for a file.</summary>
-    public static string NameOf(FetchItem item)
-    {
-        string name = Uri.UnescapeDataString(Path.GetFileName(item.Url.AbsolutePath));
-        bool isUsable = name is not ("" or "." or "..")
-            && !name.Any(character => character == '/' || char.IsControl(character))
-            && Encoding.UTF8.GetByteCount(name) <= TreeWriter.MaxNameBytes;
-        return isUsable ? name : "download";
-    }
-
     public static void Unpack(FetchItem item, string download, TreeWriter tree)
     {
-        string name = NameOf(item);
-        bool EndsWith(string extension) => name.EndsWith(extension, StringComparison.OrdinalIgnoreCase);
-
+        string format = item.Format ?? item.FormatByName;
         using var file = File.OpenRead(download);
         try
         {
-            if (EndsWith(".tar.gz") || EndsWith(".tgz"))
+            if (item.Subdirectory is not null)
             {
-                TarUnpacker.Unpack(item, file, tree);
+                tree.AddDirectory(item, ".");
             }
-            else if (EndsWith(".zip"))
-            {
-                ZipUnpacker.Unpack(item, file, tree);
-            }
-            else
-            {
-                tree.AddFile(item, new TreeFile(name, file.Length, IsExecutable: true), file);
-            }
+
+            Unpack(item, format, file, tree);
         }
         catch (Exception failure) when (IsDamage(failure))
         {
-            const string Cause = "the archive is damaged, is not what its name says, or has an unusual compression";
-            throw FetchException.Final(item, Cause, "Build it again with tar -czf or zip", failure);
+            string cause = $"the archive is damaged, does not have the format {format}, or has an unusual compression";
+            throw FetchException.Final(item, cause, "Name its format with format=, or build it again with tar -czf or zip", failure);
         }
     }
 
-    // The runtime's readers report bad input with all of these.
+    private static void Unpack(FetchItem item, string format, FileStream file, TreeWriter tree)
+    {
+        switch (format.Split('.'))
+        {
+            case ["file"]:
+                tree.AddProgram(item, item.FileName, file);
+                break;
+            case ["zip"]:
+                ZipUnpacker.Unpack(item, file, tree);
+                break;
+            case ["tar"]:
+                TarUnpacker.Unpack(item, file, tree);
+                break;
+            case ["tar", var compression]:
+                using (var tar = new DecompressedStream(file, compression))
+                {
+                    TarUnpacker.Unpack(item, tar, tree);
+                }
+
+                break;
+            default:
+                using (var content = new DecompressedStream(format == "gz" ? new WholeGzipInput(file) : file, format))
+                {
+                    tree.AddProgram(item, WithoutEnding(item.FileName, $".{format}"), content);
+                }
+
+                break;
+        }
+    }
+
+    private static string WithoutEnding(string name, string ending) =>
+        name.TrimStart('.').EndsWith(ending, StringComparison.OrdinalIgnoreCase) ? name[..^ending.Length] : name;
+
+    // The readers report bad input with all of these.
     private static bool IsDamage(Exception failure) => failure is InvalidDataException or EndOfStreamException or FormatException
         or OverflowException or ArgumentException or NotSupportedException or InvalidOperationException;
 }

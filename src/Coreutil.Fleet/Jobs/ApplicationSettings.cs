@@ -25,6 +25,12 @@ public sealed record ApplicationSettings
 
     public ImmutableArray<FetchItem> Fetches { get; private init; } = [];
 
+    /// <summary>The secrets of <c>login=</c>. A download takes their present values, so a new one restarts no unit.</summary>
+    public IEnumerable<string> Logins => Fetches.Select(item => item.Login).OfType<string>();
+
+    /// <summary>The names of all secrets that the unit or its downloads need.</summary>
+    public IEnumerable<string> SecretNames => Credentials.Union(Logins);
+
     /// <summary>The hash of the file without the versions of its secrets, if the unit is a job. Each such file runs once.</summary>
     public string? OnceHash { get; private init; }
 

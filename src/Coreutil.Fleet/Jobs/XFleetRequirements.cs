@@ -74,7 +74,8 @@ public sealed record XFleetRequirements
         bool isOneshot = file.Value("Service", "Type") == "oneshot" && !IsTruthy(file.Value("Service", "RemainAfterExit"));
 
         // An older fleetd copies its own view of a template into a new instance.
-        var metadata = section.All(XFleetTable.MachineMetadata).Where(pair => application.Used is null || pair != NewerFleetd);
+        var metadata = section.All(XFleetTable.MachineMetadata)
+            .Where(pair => application.Used is null || (pair != NewerFleetd && !RevisionMark.IsMet(pair)));
         return new()
         {
             MachineId = section.One(XFleetTable.MachineId),

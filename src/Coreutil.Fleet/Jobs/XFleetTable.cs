@@ -122,10 +122,10 @@ internal static class XFleetTable
 
     public static XFleetSetting<FetchItem> Fetch { get; } = Add<FetchItem>(new("Fetch", FetchItem.Parse)
     {
-        Explain = _ => $"is not {FetchItem.Form}",
+        Explain = FetchItem.FindError,
         Count = XFleetCount.All,
         Split = line => [Joined(line)],
-        Revision = _ => ApplicationSettings.Revision,
+        Revision = line => FetchItem.HasOptions(Joined(line)) ? FetchItem.RevisionOfOptions : ApplicationSettings.Revision,
         HasUrl = true,
         Warn = line => line.FindInDownload(),
     });

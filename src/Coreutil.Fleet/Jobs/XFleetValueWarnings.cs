@@ -43,8 +43,30 @@ internal sealed partial class XFleetValueWarnings(string unit, UnitOption rule, 
         return setting.Warn?.Invoke(this);
     }
 
-    public string? FindInDownload() =>
-        OtherArchive().IsMatch(rule.Value) ? "fleet unpacks only .tar.gz, .tgz and .zip, so the unit gets this archive as a file" : null;
+    public string? FindInDownload()
+    {
+        if (FetchItem.Parse(Words(rule.Value).First().Replace(AnyInstance, "1", StringComparison.Ordinal)) is not { Format: null } item)
+        {
+            return null;
+        }
+
+        if (item.FormatByName != "file" || PackedName().Match(item.Url.PathAndQuery) is not { Success: true } packed)
+        {
+            return null;
+        }
+
+        string format = packed.Groups["kind"].Value.ToLowerInvariant() switch
+        {
+            "tgz" or "tarball" => "tar.gz",
+            "txz" => "tar.xz",
+            "tzst" => "tar.zst",
+            "tbz" or "tbz2" => "tar.bz2",
+            "zipball" => "zip",
+            var same => same,
+        };
+        string advice = FetchItem.Formats.Contains(format) ? $"add format={format}, or format=file" : "add format=file";
+        return $"fleet unpacks only .tar.gz, .tgz and .zip by itself, so this stays packed: {advice} if you mean that";
+    }
 
     public string? FindInMetadata()
     {
@@ -195,8 +217,8 @@ internal sealed partial class XFleetValueWarnings(string unit, UnitOption rule, 
         return IsRunnable($"{name}.service") && !name.Contains("@.", StringComparison.Ordinal) && UnitName.IsEndOfType(end);
     }
 
-    [GeneratedRegex(@"\.(tar|tar\.(xz|bz2|zst)|txz|tbz2?|7z)[\s?]")]
-    private static partial Regex OtherArchive();
+    [GeneratedRegex(@"(?i)\.(?<kind>tar|(tar\.|t)?(gz|xz|bz2|zst)|tbz|zip|7z)($|[?&])|/(?<kind>tarball|zipball)($|[?/])")]
+    private static partial Regex PackedName();
 
     [GeneratedRegex("%[^inNp]")]
     private static partial Regex UnknownSpecifier();

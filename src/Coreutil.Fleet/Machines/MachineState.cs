@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
+using Coreutil.Fleet.Jobs;
 
 namespace Coreutil.Fleet.Machines;
 
 /// <summary>A machine in the cluster. Metadata set through the API overrides the configured metadata.</summary>
 public sealed record MachineState
 {
-    public const int CurrentRevision = 5;
+    public const int CurrentRevision = RevisionMark.Current;
 
     public required string Id { get; init; }
 
@@ -37,7 +38,7 @@ public sealed record MachineState
     /// <summary>
     /// The additions of coreutil that the machine's fleetd knows. Revision 1 is that of d8eabb7 and caacb7b. Revision 2 publishes the
     /// results of starts, and its engine carries out restarts. Revision 3 knows secrets, downloads, jobs and repair. Revision 4 works
-    /// with an etcd whose two APIs share their keys.
+    /// with an etcd whose two APIs share their keys. Revision 5 knows the options of <c>Fetch=</c>.
     /// </summary>
     public int Revision { get; init; } = CurrentRevision;
 

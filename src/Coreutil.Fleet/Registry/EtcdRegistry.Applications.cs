@@ -22,6 +22,9 @@ public sealed partial class EtcdRegistry
     public async Task<SealedSecret?> ReadSecretAsync(SecretVersion version, CancellationToken cancel) =>
         OperationJson.TryRead((await keys.FindAsync(paths.SecretValue(version), cancel))?.Value, OperationJson.Default.SealedSecret);
 
+    public async Task<SecretVersion?> ReadCurrentSecretAsync(string name, CancellationToken cancel) =>
+        await TryReadAsync(paths.CurrentSecret(name), new(IsQuorum: true), cancel) is { } id ? new(name, id) : null;
+
     public Task StoreSecretAsync(SecretVersion version, SealedSecret value, CancellationToken cancel)
     {
         string json = JsonSerializer.Serialize(value, OperationJson.Default.SealedSecret);

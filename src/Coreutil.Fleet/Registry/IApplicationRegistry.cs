@@ -8,6 +8,9 @@ public interface IApplicationRegistry
     /// <summary>Reads from the store, not from the mirror. Returns null if the version does not exist.</summary>
     Task<SealedSecret?> ReadSecretAsync(SecretVersion version, CancellationToken cancel);
 
+    /// <summary>Reads from the store, not from the mirror. Returns null if the secret is not set.</summary>
+    Task<SecretVersion?> ReadCurrentSecretAsync(string name, CancellationToken cancel);
+
     Task StoreSecretAsync(SecretVersion version, SealedSecret value, CancellationToken cancel);
 
     /// <summary>Makes a stored version the one that new units get.</summary>

@@ -21,6 +21,7 @@ internal static class RegistryJson
     private const string MemoryMember = "x-memory";
     private const string CpusMember = "x-cpus";
     private const string ExceptionsMember = "x-hashes";
+    private const string SourceMember = "x-source";
     private const string RevisionMember = "x-revision";
     private const string VersionMember = "x-version";
     private const string LeavingMember = "x-leaving";
@@ -104,10 +105,23 @@ internal static class RegistryJson
 
         var unmet = new UnitOption(XFleetRequirements.Section, "MachineMetadata", XFleetRequirements.NewerFleetd);
         json.WriteString("Raw", new UnitFile(UnitText.Read(unit.Text).Add(unmet)).Serialise());
-        json.WriteString(TextMember, unit.Text);
+        int revision = unit.NeededRevision;
+        if (revision == ApplicationSettings.Revision)
+        {
+            json.WriteString(TextMember, unit.Text);
+            return;
+        }
+
+        json.WriteString(TextMember, new UnitFile(UnitText.Read(unit.Text).Add(RevisionMark.Of(revision))).Serialise());
+        json.WriteNumber(RevisionMember, revision);
+        json.WriteString(SourceMember, unit.Text);
     });
 
-    public static string? ReadUnit(string text) => Read(text, root => Text(root, TextMember) ?? Text(root, "Raw"));
+    public static string? ReadUnit(string text) => Read(text, root =>
+    {
+        bool knowsSource = root.TryGetProperty(RevisionMember, out var needed) && needed.GetInt32() <= MachineState.CurrentRevision;
+        return knowsSource ? Text(root, SourceMember) : Text(root, TextMember) ?? Text(root, "Raw");
+    });
 
     /// <summary>Writes a job's object. The hash is an array of twenty numbers, as Go encodes a [20]byte.</summary>
     public static string WriteJobObject(string name, JobVersion version) => Write(json =>

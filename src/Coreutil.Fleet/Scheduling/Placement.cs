@@ -98,9 +98,15 @@ public static class Placement
             return null;
         }
 
-        if (machine.Revision < ApplicationSettings.Revision)
+        if (machine.Revision < settings.NeededRevision)
         {
-            return $"its fleetd is too old for {used}=";
+            bool knowsOtherForms = machine.Revision >= ApplicationSettings.Revision;
+            return knowsOtherForms ? $"its fleetd is too old for {used}= as this unit has it" : $"its fleetd is too old for {used}=";
+        }
+
+        if (machine.SecretKeyId is null && settings.Logins.FirstOrDefault() is { } login)
+        {
+            return $"its secret_key_file cannot open the secret {login}";
         }
 
         if (settings.MissingSecret is { } missing)

@@ -142,7 +142,8 @@ public sealed partial class UnitSupplies(
             }
 
             var doubled = TimeSpan.FromTicks(Math.Clamp(supply.Pause.Ticks * 2, _firstPause.Ticks, _longestPause.Ticks));
-            (supply.Failure, supply.Pause, supply.ChangedAt) = (note, isFinal ? _finalPause : doubled, time.GetTimestamp());
+            bool waitsLong = isFinal && failure is not FetchException { IsWrongLogin: true };
+            (supply.Failure, supply.Pause, supply.ChangedAt) = (note, waitsLong ? _finalPause : doubled, time.GetTimestamp());
         }
 
         if (isAwaited)

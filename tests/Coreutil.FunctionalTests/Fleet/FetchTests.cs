@@ -37,6 +37,35 @@ public sealed class FetchTests : IDisposable
         Assert.Equal(["v1", "v2", "v1"], lines.Where(line => line.Contains("I am ", StringComparison.Ordinal)).Select(line => line[^2..]));
     }
 
+    [Fact]
+    public async Task A_job_gets_private_archives_but_not_their_login_and_cannot_change_them()
+    {
+        Assert.SkipUnless(File.Exists(Busybox), "the web server of busybox is not installed");
+        await using var cluster = await FleetCluster.StartAsync(
+            _directory, machines: 1, $"--fetch-dir={_directory["cache"]}", "--secret-key-file=/etc/os-release");
+        string fetches = await Published.ShellAsync($"""
+            cd {_directory.Path} && echo me:hunter2 >login && echo /:me:hunter2 >httpd.conf
+            for kind in xz zst bz2; do
+              echo $kind >data && tar -caf a.tar.$kind data && sum=$(sha256sum a.tar.$kind | cut -c1-64)
+              echo "Fetch=http://127.0.0.1:{_port}/a.tar.$kind sha256:$sum format=tar.$kind dir=$kind login=key"
+            done
+            """);
+        string unit = await cluster.WriteUnitAsync("job.service", $"""
+            [Service]
+            WorkingDirectory=$FETCH_DIRECTORY
+            ExecStart=/bin/sh -c '(echo changed >xz/data) 2>/dev/null; env | grep -e hunter2 -e CREDENTIALS; cat */data'
+            [X-Fleet]
+            {fetches}
+            """);
+        string[] serving = ["httpd", "-f", "-p", $"127.0.0.1:{_port}", "-h", _directory.Path, "-c", _directory["httpd.conf"]];
+        await using var server = await Daemon.StartAsync(Busybox, serving, IsServedAsync);
+        (await cluster[0].FleetctlAsync("secret", "set", "key", _directory["login"])).Of("the secret");
+
+        var run = await cluster[0].FleetctlAsync("run", unit);
+
+        Assert.Equal("bz2\nxz\nzst", run.Of("the run").TrimEnd());
+    }
+
     /// <summary>Returns the checksum of the archive.</summary>
     private async Task<string> PackAsync(string version) => (await Published.ShellAsync($"""
         cd {_directory.Path} && mkdir -p {version}/bin

@@ -68,6 +68,7 @@ internal sealed class TestNodes : IAsyncDisposable
     {
         DataDirectory = Path.Combine(Directory, name),
         CredentialsDirectory = Path.Combine(Directory, "credentials"),
+        FetchDirectory = Path.Combine(Directory, $"{name}-fetched"),
         Member = new()
         {
             Name = name,

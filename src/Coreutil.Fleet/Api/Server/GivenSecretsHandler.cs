@@ -52,8 +52,14 @@ internal sealed class GivenSecretsHandler(IRegistry registry, ISecretSource secr
         // During a deployment, the machines of a global unit have different files.
         IEnumerable<SecretVersion> PinsOf(Job job) =>
             snapshot.UnitFiles.GetValueOrDefault(job.Version.On(machineId)) is { } stored && RegistryJson.ReadUnit(stored) is { } text
-                ? SecretPins.Read(new(UnitText.Read(text)))
+                ? SecretsOf(job.Name, text, snapshot)
                 : [];
+    }
+
+    private static IEnumerable<SecretVersion> SecretsOf(string unit, string text, RegistrySnapshot snapshot)
+    {
+        var needs = ApplicationSettings.Read(unit, new(UnitText.Read(text))).Settings;
+        return needs.Secrets.Concat(needs.Logins.Select(snapshot.CurrentSecret).OfType<SecretVersion>());
     }
 
     private static Task RefuseAsync(HttpContext http, int status, string reason)

@@ -7,7 +7,9 @@ using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Registry;
 using Coreutil.Tests.Applets.Fleetd;
+using Coreutil.Tests.Fleet.Fetching;
 using static Coreutil.Tests.Cluster.TestNodes;
 
 namespace Coreutil.Tests.Cluster.Access;
@@ -146,6 +148,32 @@ public sealed class WorkerTests : IAsyncDisposable
         await api.UntilServingAsync(machine => machine.Id == IdOf(worker));
         await api.Secrets.StoreSecretAsync("late", new([1]), Cancel);
         await StartOnAsync(api, "a.service", worker, "late");
+    }
+
+    [Fact]
+    public async Task A_worker_downloads_with_the_present_value_of_a_login()
+    {
+        var member = await _nodes.StartAsync(_nodes.Request("a"));
+        var worker = await _nodes.JoinAsync(member, "w", isWorker: true);
+        using var api = ApiOf(member);
+        using var server = new FetchBench();
+        var item = server.Answer("app", Guid.NewGuid().ToByteArray(), client => FetchBench.SendAsync(client, "HTTP/1.1 401 No\r\n\r\n"));
+        await api.Secrets.StoreSecretAsync("key", new("hunter1"u8.ToArray()), Cancel);
+        string fetch = $"{item.Url} sha256:{item.Sha256} login=key";
+
+        await api.PutUnitAsync(
+            "a.service", "launched", [new("X-Fleet", "MachineID", IdOf(worker)), new("X-Fleet", "Fetch", fetch)], Cancel);
+        await UntilSentAsync("hunter1");
+        var next = (await api.Secrets.StoreSecretAsync("key", new("hunter2"u8.ToArray()), Cancel)).Version;
+        using var store = StoreOf(member);
+        await new KeysApi(store.Http).SetAsync(new RegistryKeys(Root).CurrentSecret("key"), next.Id, new(), Cancel);
+        await UntilSentAsync("hunter2");
+
+        Assert.Equal(["key"], await store.Secrets.FindKnownAsync(IdOf(worker), Cancel));
+        Assert.DoesNotContain("hunter", $"{_nodes[worker].Log}{_nodes[member].Log}", StringComparison.Ordinal);
+
+        Task UntilSentAsync(string token) =>
+            Eventually.IsTrueAsync(() => server.Headers.Contains($"/app Authorization: Bearer {token}"), _nodes[worker].Log.ToString);
     }
 
     [Fact]

@@ -17,7 +17,10 @@ internal sealed class FetchBench : IDisposable
 
     public FetchBench(ulong limit = 1_000_000)
     {
-        Cache = new FetchCache(CacheDirectory, limit, Time);
+        Cache = new FetchCache(CacheDirectory, limit, Time)
+        {
+            ReadSecret = (_, _) => Task.FromResult(Secret is null ? null : Encoding.UTF8.GetBytes(Secret)),
+        };
         _listener.Start();
         _ = AcceptAsync();
     }
@@ -32,7 +35,14 @@ internal sealed class FetchBench : IDisposable
 
     public ConcurrentQueue<string> Requests { get; } = new();
 
-    public string[] Entries => [.. Directory.GetFileSystemEntries(CacheDirectory).Select(path => Path.GetFileName(path))];
+    /// <summary>The headers of all requests, as "PATH NAME: VALUE".</summary>
+    public ConcurrentQueue<string> Headers { get; } = new();
+
+    /// <summary>The value of every secret.</summary>
+    public string? Secret { get; set; }
+
+    public string[] Entries =>
+        Directory.Exists(CacheDirectory) ? [.. Directory.GetFileSystemEntries(CacheDirectory).Select(path => Path.GetFileName(path))] : [];
 
     public static Task SendAsync(Stream client, string text) => client.WriteAsync(Encoding.UTF8.GetBytes(text)).AsTask();
 
@@ -102,8 +112,9 @@ internal sealed class FetchBench : IDisposable
         using var connection = client;
         using var reader = new StreamReader(client.GetStream());
         string path = (await reader.ReadLineAsync())!.Split(' ')[1];
-        while (await reader.ReadLineAsync() is { Length: > 0 })
+        while (await reader.ReadLineAsync() is { Length: > 0 } header)
         {
+            Headers.Enqueue($"{path} {header}");
         }
 
         Requests.Enqueue(path);

@@ -152,7 +152,7 @@ public sealed class FetchDownloadTests : IDisposable
             }
         });
 
-        await new Download(item, 1000, _bench.Time).CopyToAsync(file, CancellationToken.None).Soon();
+        await new Download(item, login: null, 1000, _bench.Time).CopyToAsync(file, CancellationToken.None).Soon();
 
         Assert.Equal("xxx"u8.ToArray(), file.ToArray());
     }

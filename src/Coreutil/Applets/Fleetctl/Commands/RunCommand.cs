@@ -39,7 +39,7 @@ internal static class RunCommand
         string nameOfRun = NameOfRun(name);
         var requirements = XFleetRequirements.Read(nameOfRun, job);
         var secrets = await api.Secrets.ListSecretsAsync(cancel);
-        string? missing = requirements.Application.Credentials
+        string? missing = requirements.Application.SecretNames
             .FirstOrDefault(wanted => !secrets.Any(secret => secret.Name == wanted && secret.Version is not null));
         if ((requirements.FindContradiction() ?? (missing is null ? null : SecretVersion.WhyMissing(missing))) is { } refusal)
         {

@@ -53,6 +53,21 @@ public sealed class FetchTests : IDisposable
     }
 
     [Fact]
+    public void A_new_login_counts_at_once_and_stops_nothing()
+    {
+        _fleet.SetSecret("key", "one");
+        _fleet.Start(Text("v1", $"{SimulatedDownloads.Line("v1")} login=key"), "private");
+        var first = _fleet.Registry.CurrentSecret("key");
+
+        _fleet.SetSecret("key", "two");
+
+        Assert.NotEqual(first, _fleet.Registry.CurrentSecret("key"));
+        Assert.Empty(_fleet.Stops);
+        Assert.Empty(_fleet.MachineOf("private").Host.Units.SelectMany(unit => unit.Credentials));
+        _fleet.Expect(1, "secret rm key").Says("private.service uses the secret key");
+    }
+
+    [Fact]
     public void A_stop_does_not_wait_for_a_download()
     {
         _fleet.Deploy("web", Web("large"));
