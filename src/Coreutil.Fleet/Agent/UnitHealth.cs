@@ -12,9 +12,6 @@ namespace Coreutil.Fleet.Agent;
 /// <param name="readHost">Returns the address of this machine.</param>
 public sealed class UnitHealth(HttpChecks checks, Announcements announcements, string machineId, Func<string> readHost, TimeProvider time, ILogger log)
 {
-    /// <summary>The trouble of a unit whose key is withdrawn for a stop.</summary>
-    internal const string AboutToStop = "is about to stop";
-
     /// <summary>The longest time for which a slow store delays a stop.</summary>
     internal static readonly TimeSpan LongestRemoval = TimeSpan.FromSeconds(5);
 
@@ -29,11 +26,11 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
     private readonly long _begun = time.GetTimestamp();
 
     /// <summary>Brings the unit's check and key up to date. Returns why the unit is active but not healthy, or null.</summary>
-    public async Task<string?> ObserveAsync(LocalUnit unit, PublishedState state, CancellationToken cancel)
+    public async Task<UnitTrouble?> ObserveAsync(LocalUnit unit, PublishedState state, CancellationToken cancel)
     {
         bool isUp = state.State.Activity.IsUp();
         state = unit.Service.Check is null ? state : WithLastContainer(state);
-        string? trouble = isUp ? FindContainerTrouble(unit, state) ?? FindScheduleTrouble(unit) : null;
+        var trouble = isUp ? FindContainerTrouble(unit, state) ?? FindScheduleTrouble(unit) : null;
         if (unit.Service is { Check: null, Key: null })
         {
             return trouble;
@@ -43,7 +40,7 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         _isDown[state.UnitName] = state.State.Activity.IsDown();
         if (IsStopping(state.UnitName, unit, isUp))
         {
-            return isUp ? AboutToStop : null;
+            return isUp ? new(TroubleCode.Stopping, "is about to stop") : null;
         }
 
         // A new fleetd leaves the key of its predecessor until it knows that the unit is down or fails its check.
@@ -57,10 +54,11 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
             trouble = Check(unit, state);
             if (trouble is null)
             {
-                return await AnnounceAsync(unit, state, cancel) is { } refusal ? $"cannot be announced: {refusal}" : null;
+                string? refusal = await AnnounceAsync(unit, state, cancel);
+                return refusal is null ? null : new(TroubleCode.NotAnnounced, $"cannot be announced: {refusal}");
             }
 
-            isKnownUnhealthy = trouble != HttpChecks.Unanswered;
+            isKnownUnhealthy = trouble.Code != TroubleCode.CheckPending;
         }
 
         await announcements.RemoveAsync(state.UnitName, isKnownUnhealthy ? KeyOf(unit) : null, cancel);
@@ -135,19 +133,21 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
     }
 
     /// <summary><c>docker run</c> is active while it still pulls the image. A unit that has exited may have left no container.</summary>
-    private static string? FindContainerTrouble(LocalUnit unit, PublishedState state) => state.Container switch
+    private static UnitTrouble? FindContainerTrouble(LocalUnit unit, PublishedState state) => state.Container switch
     {
         { Status: "running", Health: null or "healthy" } => null,
-        { Status: "running", Health: var health } => $"has a container that is {health}",
+        { Status: "running", Health: var health } => new(TroubleCode.ContainerNotHealthy, $"has a container that is {health}"),
         _ when unit.Container is null || !unit.IsInContainer || (state.State.SubState == "exited" && unit.Service is { Check: null, Key: null }) => null,
-        _ => $"has no running container {unit.Container.Name} in {unit.Container.Engine}",
+        _ => new(TroubleCode.ContainerMissing, $"has no running container {unit.Container.Name} in {unit.Container.Engine}"),
     };
 
-    private static string? FindScheduleTrouble(LocalUnit unit) => unit.Application.Schedule?.Unreadable is { } line
-        ? $"ignores {line}, because its machine cannot compute these times: install tzdata there, and restart fleetd"
+    private static UnitTrouble? FindScheduleTrouble(LocalUnit unit) => unit.Application.Schedule?.Unreadable is { } line
+        ? new(
+            TroubleCode.ScheduleIgnored,
+            $"ignores {line}, because its machine cannot compute these times: install tzdata there, and restart fleetd")
         : null;
 
-    private string? Check(LocalUnit unit, PublishedState state)
+    private UnitTrouble? Check(LocalUnit unit, PublishedState state)
     {
         if (unit.Service.Check is not { } url || ServiceAddress.Find(url.Port, state.Container, readHost()) is not { } address)
         {

@@ -1,5 +1,4 @@
 using Coreutil.Core.Go;
-using Coreutil.Fleet.Health;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units;
 
@@ -102,7 +101,7 @@ public sealed class UnitRepairs(TimeProvider time)
 
     private void FollowCheck(History history, LocalUnit unit, PublishedState state)
     {
-        if (unit.Application.CheckRestart is not { } setting || !unit.IsStarted || !HttpChecks.IsFailure(state.Trouble))
+        if (unit.Application.CheckRestart is not { } setting || !unit.IsStarted || state.TroubleCode != TroubleCode.CheckFailed)
         {
             (history.DueAfter, history.FailingSince) = (null, null);
             return;

@@ -193,13 +193,14 @@ public sealed class UnitStatePublisher(
             Container = container,
             Start = unit.IsStarted && read.Activity.IsDown() ? read.LastStart : null,
         };
-        string? trouble = await health.ObserveAsync(unit, state, cancel);
+        var trouble = await health.ObserveAsync(unit, state, cancel);
         if (unit.IsWaiting && !read.Activity.IsUp())
         {
-            trouble = $"waits for the start of {string.Join(" and ", unit.Interruption!.WaitsFor)}, which it needs";
+            string needs = string.Join(" and ", unit.Interruption!.WaitsFor);
+            trouble = new(TroubleCode.WaitsForStart, $"waits for the start of {needs}, which it needs");
         }
 
-        state = repairs.Observe(unit, state with { Trouble = trouble });
+        state = repairs.Observe(unit, state with { Trouble = trouble?.Text, TroubleCode = trouble?.Code });
         await runs.ObserveAsync(name, unit, cancel);
         NoteRun(unit, state);
         return state;
@@ -231,7 +232,7 @@ public sealed class UnitStatePublisher(
 
     private void NoteRun(LocalUnit unit, PublishedState state)
     {
-        if (unit.IsStarted && state.Trouble != UnitHealth.AboutToStop)
+        if (unit.IsStarted && state.TroubleCode != TroubleCode.Stopping)
         {
             bool isWell = state is { State.Restarts: 0, Trouble: null } && state.State.Activity.IsUp();
             _runs[state.UnitName] = (unit.IsGlobal, HadTrouble: !isWell);

@@ -111,7 +111,7 @@ internal static class FleetJson
         WriteText(json, "systemdLoadState", state.State.LoadState);
         WriteText(json, "systemdSubState", state.State.SubState);
         RestartsJson.Write(json, state.State.Restarts);
-        TroubleJson.Write(json, state.Trouble);
+        TroubleJson.Write(json, state);
         ContainerJson.Write(json, state.Container);
         json.WriteEndObject();
     }

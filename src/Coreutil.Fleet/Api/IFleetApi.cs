@@ -34,6 +34,9 @@ public sealed record UnitStateEntry(string Name, string MachineId, string Hash, 
 
     /// <summary>The reason why the unit is active but not healthy. Only coreutil's fleetd reports it.</summary>
     public string? Trouble { get; init; }
+
+    /// <summary>The code of <see cref="Trouble"/>.</summary>
+    public TroubleCode? TroubleCode { get; init; }
 }
 
 /// <summary>Explains why a unit is on its machine, or why it has no machine.</summary>

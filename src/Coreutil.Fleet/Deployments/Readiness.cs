@@ -1,4 +1,3 @@
-using Coreutil.Fleet.Health;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
@@ -78,8 +77,21 @@ public static class Readiness
     /// True if the instance is healthy, or lacks only the first answer of its check. A fleetd that has just started publishes all its units
     /// in that way, so a stop must treat them as units that serve.
     /// </summary>
-    public static bool IsPresumedHealthy(ClusterState state, Instance instance) =>
-        FindTrouble(state, instance) is null or HttpChecks.Unanswered;
+    public static bool IsPresumedHealthy(ClusterState state, Instance instance)
+    {
+        if (FindTrouble(state, instance) is null)
+        {
+            return true;
+        }
+
+        var job = state.Jobs[instance.Unit];
+        if (job.Application.IsJob || (instance.Machine ?? job.TargetMachine) is not { } machineId || !state.HasAgent(machineId))
+        {
+            return false;
+        }
+
+        return state.StateOf(job, machineId) is { State.Loading: LoadStatus.Loaded, TroubleCode: TroubleCode.CheckPending };
+    }
 
     /// <summary>
     /// True if the instance is down because a user has stopped or removed a unit that it needs. Such an instance is no fault.

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net.Sockets;
 using Coreutil.Core.Tasks;
+using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Health;
 
@@ -8,10 +9,6 @@ namespace Coreutil.Fleet.Health;
 /// <param name="simulated">Answers in place of the network, with the failure or null.</param>
 public sealed class HttpChecks(TimeProvider time, Func<Uri, string?>? simulated = null)
 {
-    /// <summary>The trouble of a unit before the first answer to its check.</summary>
-    public const string Unanswered = "has not passed its check yet";
-
-    private const string Fails = "fails its check";
     private const int MostAtOnce = 64;
 
     /// <summary>One slow answer must not take a unit out of service.</summary>
@@ -22,14 +19,11 @@ public sealed class HttpChecks(TimeProvider time, Func<Uri, string?>? simulated 
     private readonly ConcurrentDictionary<string, Check> _checks = new(StringComparer.Ordinal);
     private readonly TaskCompletionSource _needed = Waiting.NewSignal();
 
-    /// <summary>True if the trouble of a unit is a check with a bad answer, or with none in time.</summary>
-    public static bool IsFailure(string? trouble) => trouble?.StartsWith(Fails, StringComparison.Ordinal) == true;
-
     /// <summary>Checks the URL from now on. Returns why the check does not pass at present, or null.</summary>
     /// <param name="unit">The name of the unit.</param>
     /// <param name="url">The URL to request.</param>
     /// <param name="restarts">The unit's number of restarts. An answer of an earlier run does not count.</param>
-    public string? Follow(string unit, Uri url, long restarts)
+    public UnitTrouble? Follow(string unit, Uri url, long restarts)
     {
         if (!_checks.TryGetValue(unit, out var check) || (check.Url, check.Restarts) != (url, restarts))
         {
@@ -85,12 +79,14 @@ public sealed class HttpChecks(TimeProvider time, Func<Uri, string?>? simulated 
 
         public long Restarts => restarts;
 
-        public string? Trouble { get; private set; } = Unanswered;
+        // An engine before revision 5 recognises this state by its text.
+        public UnitTrouble? Trouble { get; private set; } = new(TroubleCode.CheckPending, "has not passed its check yet");
 
         public void OnResult(string? failure)
         {
             _failures = failure is null ? 0 : _failures + 1;
-            Trouble = failure is null || (Trouble is null && _failures < FailuresInARow) ? null : $"{Fails} {url.AbsoluteUri}: {failure}";
+            bool passes = failure is null || (Trouble is null && _failures < FailuresInARow);
+            Trouble = passes ? null : new(TroubleCode.CheckFailed, $"fails its check {url.AbsoluteUri}: {failure}");
         }
     }
 }

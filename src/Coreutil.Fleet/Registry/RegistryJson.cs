@@ -159,7 +159,7 @@ internal static class RegistryJson
         json.WriteEndObject();
         json.WriteString("unitHash", state.UnitHash);
         RestartsJson.Write(json, state.State.Restarts);
-        TroubleJson.Write(json, state.Trouble);
+        TroubleJson.Write(json, state);
         ContainerJson.Write(json, state.Container);
         if (state.Failures > 0)
         {
@@ -179,6 +179,7 @@ internal static class RegistryJson
         Text(root, "unitHash") ?? "")
     {
         Trouble = TroubleJson.Read(root),
+        TroubleCode = TroubleJson.ReadCode(root),
         Container = ContainerJson.Read(root),
         Start = Enum.TryParse(Text(root, StartMember), out StartResult start) ? start : null,
         Failures = root.TryGetProperty(FailuresMember, out var failures) ? failures.GetInt32() : 0,

@@ -145,8 +145,11 @@ public sealed record PublishedState(string UnitName, string MachineId, UnitState
     /// </summary>
     public string? Trouble { get; init; }
 
+    /// <summary>The code of <see cref="Trouble"/>.</summary>
+    public TroubleCode? TroubleCode { get; init; }
+
     /// <summary>The unit is launched, but was stopped together with another one, and starts again after that one.</summary>
-    public bool IsWaiting => Trouble is not null && !State.Activity.IsUp();
+    public bool IsWaiting => TroubleCode == Registry.TroubleCode.WaitsForStart;
 
     /// <summary>
     /// What became of the agent's start of a unit that is down. It is null while the unit is not down, while the agent does not want it to

@@ -331,6 +331,7 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
     {
         Restarts = RestartsJson.Read(state),
         Trouble = TroubleJson.Read(state),
+        TroubleCode = TroubleJson.ReadCode(state),
         Container = ContainerJson.Read(state),
     };
 

@@ -81,6 +81,7 @@ public sealed class RegistryApi : IFleetApi, IDisposable
         {
             Restarts = state.State.Restarts,
             Trouble = state.Trouble,
+            TroubleCode = state.TroubleCode,
             Container = state.Container,
         })];
 

@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Agent;
 using Coreutil.Fleet.Containers;
+using Coreutil.Fleet.Registry;
 using Coreutil.Tests.Etcd.Client;
 
 namespace Coreutil.Tests.Fleet.Agent;
@@ -103,6 +104,7 @@ public sealed class UnitHealthTests : IAsyncDisposable
     private string? ObserveLater(LocalUnit unit, Container? container = null)
     {
         _machine.Time.Advance(TimeSpan.FromSeconds(1));
-        return _machine.Health.ObserveAsync(unit, new(Name, FakeMachine.Id, new("loaded", "active", "running"), unit.Hash) { Container = container }, CancellationToken.None).Result;
+        var state = new PublishedState(Name, FakeMachine.Id, new("loaded", "active", "running"), unit.Hash) { Container = container };
+        return _machine.Health.ObserveAsync(unit, state, CancellationToken.None).Result?.Text;
     }
 }

@@ -1,5 +1,4 @@
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Health;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
@@ -88,7 +87,7 @@ public sealed class StopRuleTests : IDisposable
         _fleet.Pass(10);
         _fleet.Do(_fleet.Machines[1].Kill);
         _fleet.Do(_fleet.Machines[1].Start);
-        _fleet.Until(() => _fleet.Registry.StatesOf("w@2.service").Single().Trouble == HttpChecks.Unanswered);
+        _fleet.Until(() => _fleet.Registry.StatesOf("w@2.service").Single().TroubleCode == TroubleCode.CheckPending);
 
         Assert.Contains("Destroyed w@1.service", _fleet.Fleetctl("scale w 1").Text, StringComparison.Ordinal);
     }

@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Health;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Registry;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
@@ -25,7 +25,7 @@ internal static class OlderScale
         return refusal is null ? steps : throw new FleetApiException(refusal);
 
         bool IsWorking(UnitStateEntry state) =>
-            alive.Contains(state.MachineId) && state is { Activity: Activity.Active, Trouble: null or HttpChecks.Unanswered };
+            alive.Contains(state.MachineId) && state is { Activity: Activity.Active, TroubleCode: null or TroubleCode.CheckPending };
 
         ScaledInstance Describe(UnitEntry unit) => new(
             unit.Name,
