@@ -108,6 +108,7 @@ internal sealed class FleetMember
         var open = new OpenRuns(Path.Combine(config.StateDirectory, "runs"), boot);
         var runs = new UnitRuns(Registry, ground.Manager, Units, open, _id, _time, _log);
         var repairs = new UnitRepairs(_time);
+        var retries = new UnitRetries(ground.Manager, Units, _time, _log);
         var secrets = ground.Members ?? new StoredSecrets(ground.SecretKeys, Registry);
         var credentials = new CredentialFiles(Path.GetFullPath(Path.Combine(config.CredentialsDirectory, _id)), secrets)
         {
@@ -121,14 +122,14 @@ internal sealed class FleetMember
         var supplies = new UnitSupplies(credentials, cache, Registry, _id, _time, _log) { Fetch = ground.Fetch };
         var files = new UnitFiles(Registry, Units, supplies, open, _time);
         _publisher = new(
-            Registry, Watch, ground.Manager, Units, ground.Containers, health, runs, repairs, _id, config.AgentTtl, _time, _log)
+            Registry, Watch, ground.Manager, Units, ground.Containers, health, runs, repairs, retries, _id, config.AgentTtl, _time, _log)
         {
             Promise = _promise,
         };
         var stops = new UnitStops(Watch, ground.Manager, Units, health, _publisher, runs, _time, _log);
         Agent = new(
             Registry, Watch, ground.Manager, Units, _publisher, new(Registry, _publisher, _promise, _id), stops, files, runs, repairs,
-            known, new(_id, config.Fence ? config.AgentTtl + config.FenceMargin : null), _time, _log);
+            retries, known, new(_id, config.Fence ? config.AgentTtl + config.FenceMargin : null), _time, _log);
     }
 
     public EngineMetrics Metrics { get; } = new();

@@ -119,6 +119,10 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
 
     public void SetLastTrigger(string timer, DateTimeOffset time) => Stamps.Write(timer, time);
 
+    /// <summary>A unitd before 0.4.0 does not know the request.</summary>
+    public async Task<UnitEnd> ReadEndAsync(string name, CancellationToken cancel) =>
+        (await CallAsync(new UnitdRequest { Verb = "end", Names = [name] }, cancel)).End ?? UnitEnd.Unknown;
+
     public async Task<ImmutableDictionary<string, string>> ReadLoadedUnitsAsync(CancellationToken cancel) =>
         (await CallAsync(new UnitdRequest { Verb = "loaded" }, cancel)).Texts;
 

@@ -51,6 +51,9 @@ public interface IUnitManager
     /// <summary>Sets the time from which the next start of a timer with <c>Persistent=true</c> catches up.</summary>
     void SetLastTrigger(string timer, DateTimeOffset time);
 
+    /// <summary>Tells why a unit is down. It may be any unit of the host.</summary>
+    Task<UnitEnd> ReadEndAsync(string name, CancellationToken cancel);
+
     /// <summary>Returns the names and normalised texts of the fleet units on this machine, read from the units directory.</summary>
     Task<ImmutableDictionary<string, string>> ReadLoadedUnitsAsync(CancellationToken cancel);
 

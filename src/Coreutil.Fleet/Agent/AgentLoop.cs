@@ -18,8 +18,8 @@ public sealed record AgentSettings(string MachineId, TimeSpan? Fence);
 /// </summary>
 public sealed class AgentLoop(
     IRegistry registry, AssignmentWatch watch, IUnitManager manager, LocalUnits units, UnitStatePublisher publisher, UnitClaims claims,
-    UnitStops stops, UnitFiles files, UnitRuns runs, UnitRepairs repairs, KnownRegistry known, AgentSettings settings, TimeProvider time,
-    ILogger log)
+    UnitStops stops, UnitFiles files, UnitRuns runs, UnitRepairs repairs, UnitRetries retries, KnownRegistry known,
+    AgentSettings settings, TimeProvider time, ILogger log)
 {
     private const int Writers = 32;
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(5);
@@ -43,6 +43,7 @@ public sealed class AgentLoop(
     public async Task RunAsync(CancellationToken cancel)
     {
         repairs.OnDue = Wake;
+        retries.OnDue = Wake;
         try
         {
             for (; ; )
@@ -236,6 +237,11 @@ public sealed class AgentLoop(
         }
 
         BeginAll(repairs.TakeDue().Where(repair => !Stopping.ContainsKey(repair.UnitName)), stopping, cancel);
+        if (retries.Due.Any())
+        {
+            await RunAllAsync(retries.Due, stops.FindHeld(stopping), cancel);
+        }
+
         await TidyAsync(orders, cancel);
 
         return (isNew && await WithdrawLeftAsync(orders, cancel)) || tasks.Length > 0;
@@ -425,6 +431,7 @@ public sealed class AgentLoop(
             case AgentTask.Unload unload:
                 await stops.UnloadAsync(name, unload.IsReplacing, IsCutOff, cancel);
                 repairs.Forget(name);
+                retries.Forget(name);
                 return true;
             case AgentTask.Load load:
                 await LoadAsync(load, cancel);
@@ -432,10 +439,13 @@ public sealed class AgentLoop(
             case AgentTask.Stop:
                 bool hasStopped = await stops.StopAsync(name, () => IsLaunchWanted(name), cancel);
                 repairs.Forget(name);
+                retries.Forget(name);
                 return hasStopped;
             case AgentTask.Repair:
                 await stops.RestartAsync(name, cancel);
                 return true;
+            case AgentTask.Retry:
+                return IsLaunchWanted(name) && !IsCutOff && await retries.RetryAsync(name, cancel);
             case AgentTask.Start:
                 return await StartAsync(name, cancel);
             default:

@@ -18,6 +18,9 @@ public abstract record AgentTask(string UnitName, string Reason)
 
     /// <summary>A restart for <c>CheckRestartSec=</c>.</summary>
     public sealed record Repair(string UnitName, string Reason) : AgentTask(UnitName, Reason);
+
+    /// <summary>A start for <see cref="UnitRetries"/>.</summary>
+    public sealed record Retry(string UnitName, string Reason) : AgentTask(UnitName, Reason);
 }
 
 /// <summary>

@@ -14,7 +14,7 @@ namespace Coreutil.Fleet.Agent;
 /// </summary>
 public sealed class UnitStatePublisher(
     IRegistry registry, AssignmentWatch watch, IUnitManager manager, LocalUnits units, MachineContainers containers, UnitHealth health,
-    UnitRuns runs, UnitRepairs repairs, string machineId, TimeSpan agentTtl, TimeProvider time, ILogger log)
+    UnitRuns runs, UnitRepairs repairs, UnitRetries retries, string machineId, TimeSpan agentTtl, TimeProvider time, ILogger log)
 {
     private const int Writers = 16;
     private static readonly TimeSpan _longestPause = TimeSpan.FromSeconds(1);
@@ -76,12 +76,13 @@ public sealed class UnitStatePublisher(
             {
                 await health.ForgetAsync(name, cancel);
                 repairs.Forget(name);
+                retries.Forget(name);
             }
 
             await Waiting.EachAsync(gone, Writers, name => RemoveAsync(name, layout, cancel));
             _withdrawn.Clear();
             _lastFailure = null;
-            bool needsPolling = layout != RegistryLayout.Native || current.Values.Any(unit => !unit.IsPlain);
+            bool needsPolling = layout != RegistryLayout.Native || retries.IsWaiting || current.Values.Any(unit => !unit.IsPlain);
             _calmUnits = needsPolling ? null : current;
         }
         catch (Exception failure) when (ExpectedFailure.Is(failure))
@@ -194,6 +195,7 @@ public sealed class UnitStatePublisher(
             Start = unit.IsStarted && read.Activity.IsDown() ? read.LastStart : null,
         };
         var trouble = await health.ObserveAsync(unit, state, cancel);
+        trouble = await retries.ObserveAsync(name, unit, read, cancel) ?? trouble;
         if (unit.IsWaiting && !read.Activity.IsUp())
         {
             string needs = string.Join(" and ", unit.Interruption!.WaitsFor);

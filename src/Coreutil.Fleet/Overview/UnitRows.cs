@@ -79,7 +79,7 @@ internal static class UnitRows
 
         if (state == UnitRow.Failed && unit.Activity == Activity.Inactive)
         {
-            return "its start has failed, or that of a unit that it needs";
+            return published.Trouble ?? "its start has failed, or that of a unit that it needs";
         }
 
         return published.Trouble ?? $"{unit.ActiveState} ({unit.SubState})";

@@ -13,6 +13,8 @@ public enum TroubleCode
     NotAnnounced,
     Stopping,
     WaitsForStart,
+    WaitsForDependency,
+    WaitsForRetry,
 }
 
 /// <summary>Decisions use the code. The text is for people, and continues a sentence that begins with the unit's name.</summary>

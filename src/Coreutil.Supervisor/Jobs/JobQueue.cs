@@ -328,6 +328,7 @@ public sealed class JobQueue(
             job.Unit.LastStart = result == JobResult.Done ? StartResult.Done : StartResult.Failed;
             bool isUnmet = job.Unit is { ConditionResult: false } or { Result: ServiceResult.ExecCondition };
             job.Unit.WasSkipped = result == JobResult.Done && isUnmet;
+            UnitEnds.NoteStart(job.Unit, result);
         }
     }
 

@@ -95,6 +95,7 @@ public sealed class UnitTable(
             case TransactionResult.Refused refused:
                 return (null, refused);
             case TransactionResult.Planned planned:
+                UnitEnds.NoteStops(this, [.. planned.Jobs.Where(job => job.Value == JobKind.Stop).Select(job => job.Key)]);
                 foreach (var (unit, job) in planned.Jobs.OrderBy(job => job.Key, StringComparer.Ordinal))
                 {
                     jobs.Add(_units[unit], job);

@@ -73,6 +73,11 @@ internal sealed class JobRequests(UnitSupervisor supervisor)
     private (Job? Job, string? Refusal, int ExitCode) Queue(UnitdRequest request, string name)
     {
         var queued = Queue(request.Verb, name);
+        if (request.Verb == "stop" && queued.Job is { } stop)
+        {
+            stop.Unit.LastEnd = EndCause.Stopped;
+        }
+
         if (request.IsForgettingStart && queued.Job is { } job)
         {
             job.Unit.LastStart = StartResult.Pending;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
+using Coreutil.Supervisor.Jobs;
 using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Properties;
 using Coreutil.Supervisor.Supervision;
@@ -48,6 +49,8 @@ internal sealed class UnitRequests(UnitSupervisor supervisor, TimeProvider time,
                         ? [.. supervisor.Units.All.Select(unit => UnitRow.Of(unit, unit.Name))]
                         : [.. request.Names.Select(name => UnitRow.Of(supervisor.Units.Find(name), name))],
                 });
+            case "end":
+                return await supervisor.AskAsync(_ => new UnitdReply { End = UnitEnds.Of(supervisor.Units, request.Names[0]) });
             case "list-units":
                 return await supervisor.AskAsync(_ => new UnitdReply { Units = UnitLists.Units(supervisor, request) });
             case "list-timers":

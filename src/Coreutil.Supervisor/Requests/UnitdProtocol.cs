@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using Coreutil.Supervisor.Machine;
 using Coreutil.Supervisor.Supervision;
+using Coreutil.Units;
 
 namespace Coreutil.Supervisor.Requests;
 
@@ -70,6 +71,8 @@ public sealed record UnitdReply
     public ImmutableArray<ImmutableArray<string>> Rows { get; init; } = [];
 
     public ImmutableDictionary<string, string> Texts { get; init; } = ImmutableDictionary<string, string>.Empty;
+
+    public UnitEnd? End { get; init; }
 
     public long Generation { get; init; }
 }

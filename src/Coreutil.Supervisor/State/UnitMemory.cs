@@ -27,6 +27,8 @@ public sealed record UnitMemory
 
     public bool WasSkipped { get; init; }
 
+    public EndCause LastEnd { get; init; }
+
     public bool? ConditionResult { get; init; }
 
     public bool? AssertResult { get; init; }

@@ -144,7 +144,9 @@ public sealed partial class UnitSupervisor
             return unit.Remember() with { Job = new(job.Kind, job.IsRunning) };
         }
 
-        return !unit.BelongsToHost && (Units.IsInMemory(unit) || HasResultForClient(unit)) ? unit.Remember() : null;
+        // fleetd must not start a stopped unit through one that needs it.
+        bool isAwaited = unit.LastEnd == EndCause.Stopped && Units.ReferringTo(unit).Any(HasResultForClient);
+        return !unit.BelongsToHost && (Units.IsInMemory(unit) || HasResultForClient(unit) || isAwaited) ? unit.Remember() : null;
     }
 
     private bool HasResultForClient(SupervisedUnit unit) =>

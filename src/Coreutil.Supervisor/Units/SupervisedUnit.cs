@@ -80,6 +80,9 @@ public abstract class SupervisedUnit(UnitDefinition definition)
     /// <summary>True if a condition has skipped the last start job. It outlasts <see cref="Collect"/> too.</summary>
     public bool WasSkipped { get; set; }
 
+    /// <summary>What the last job says about why the unit is down. It also outlasts <see cref="Collect"/>.</summary>
+    public EndCause LastEnd { get; set; }
+
     /// <summary>True if the last start was refused because of too many starts.</summary>
     public bool IsStartLimitHit { get; private set; }
 
@@ -235,6 +238,7 @@ public abstract class SupervisedUnit(UnitDefinition definition)
         Times = Times,
         LastStart = LastStart,
         WasSkipped = WasSkipped,
+        LastEnd = LastEnd,
         ConditionResult = ConditionResult,
         AssertResult = AssertResult,
         IsStartLimitHit = IsStartLimitHit,
@@ -249,6 +253,7 @@ public abstract class SupervisedUnit(UnitDefinition definition)
         (ConditionResult, AssertResult, IsStartLimitHit) = (memory.ConditionResult, memory.AssertResult, memory.IsStartLimitHit);
         LastStart = memory.LastStart ?? (memory.IsActive ? StartResult.Done : StartResult.Pending);
         WasSkipped = memory.WasSkipped;
+        LastEnd = memory.LastEnd;
         _limit.Recall(memory.StartLimitBegin, memory.StartLimitCount);
         Touched(this);
     }

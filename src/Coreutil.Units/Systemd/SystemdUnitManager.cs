@@ -32,6 +32,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
     private readonly SystemdManagerCalls _calls;
     private readonly StartResults _starts;
     private readonly SystemdRuns _runs;
+    private readonly SystemdEnds _ends;
     private TaskCompletionSource _changed = NewSignal();
 
     // By object path, with the last count of restarts that systemd reported. A unit is watched from its first read until it is unloaded.
@@ -45,6 +46,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
         _bus = new SystemdBus(SystemdSocket.Candidates(options.IsUser, options.Variable), OnSignal, time);
         _calls = new SystemdManagerCalls(_bus);
         _runs = new(_bus, options, time);
+        _ends = new(_bus, options);
     }
 
     /// <summary>Known after <see cref="PingAsync"/>. It cannot change afterwards, because a soft reboot ends this process.</summary>
@@ -96,6 +98,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
         await CallAsync("unlink", name, () => _calls.DisableRuntimeAsync(name, cancel));
         await IgnoreUnknownAsync(() => _calls.ResetFailedAsync(name, cancel), "reset", name);
         _starts.Jobs.Remove(name);
+        _ends.Forget(name);
         File.Delete(PathOf(name));
         _watched.TryRemove(SystemdManagerCalls.ObjectPath(name), out _);
     }
@@ -152,6 +155,9 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
         CallAsync("read the times of", timer, () => _runs.ReadTimerAsync(timer, cancel));
 
     public void SetLastTrigger(string timer, DateTimeOffset time) => _runs.Stamps.Write(timer, time);
+
+    public Task<UnitEnd> ReadEndAsync(string name, CancellationToken cancel) =>
+        CallAsync("read the end of", name, () => _ends.ReadAsync(name, cancel));
 
     public async Task<ImmutableDictionary<string, string>> ReadLoadedUnitsAsync(CancellationToken cancel)
     {
@@ -246,6 +252,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
     /// <summary>Returns after a change of a watched unit, or after systemd has restarted itself.</summary>
     private void OnSignal(Message signal)
     {
+        _ends.Signals.OnSignal(signal);
         string path = signal.MemberAsString == "JobRemoved" ? OnJobRemoved(signal) : signal.PathAsString!;
         bool isNews = signal.MemberAsString switch
         {

@@ -40,15 +40,17 @@ internal sealed class FakeMachine : IAsyncDisposable
         var open = new OpenRuns(Path.Combine(_directory, "runs"));
         Runs = new(Registry, Manager, Units, open, Id, Time, Log);
         Repairs = new(Time);
+        Retries = new(Manager, Units, Time, Log);
         var credentials = new CredentialFiles(Path.Combine(_directory, "credentials"), new StoredSecrets(keys: null, Registry));
         var cache = new FetchCache(Path.Combine(_directory, "fetched"), limit: 1 << 20, Time);
         _files = new(Registry, Units, new(credentials, cache, Registry, Id, Time, Log), open, Time);
-        Publisher = new(Registry, Watch, Manager, Units, Containers, Health, Runs, Repairs, Id, Ttl, Time, Log);
+        Publisher = new(Registry, Watch, Manager, Units, Containers, Health, Runs, Repairs, Retries, Id, Ttl, Time, Log);
     }
 
     public AgentLoop NewAgent(TimeSpan? fence = null) => new(
         Registry, Watch, Manager, Units, Publisher, new(Registry, Publisher, fence is null ? null : new(Registry, Units, Id, fence.Value), Id),
-        new(Watch, Manager, Units, Health, Publisher, Runs, Time, Log), _files, Runs, Repairs, Known, new(Id, fence), Time, Log);
+        new(Watch, Manager, Units, Health, Publisher, Runs, Time, Log), _files, Runs, Repairs, Retries,
+        Known, new(Id, fence), Time, Log);
 
     /// <summary>agent_ttl.</summary>
     public static TimeSpan Ttl { get; } = TimeSpan.FromSeconds(30);
@@ -78,6 +80,8 @@ internal sealed class FakeMachine : IAsyncDisposable
     public UnitRuns Runs { get; }
 
     public UnitRepairs Repairs { get; }
+
+    public UnitRetries Retries { get; }
 
     public MachineContainers Containers { get; }
 

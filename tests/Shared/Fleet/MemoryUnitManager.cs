@@ -87,6 +87,8 @@ internal sealed class MemoryUnitManager(TimeProvider time) : IUnitManager
     /// <summary>True while the host shuts down.</summary>
     public bool IsHostStopping { get; set; }
 
+    public Task<UnitEnd> ReadEndAsync(string name, CancellationToken cancel) => Task.FromResult(UnitEnd.Unknown);
+
     public Task<LastRun> ReadLastRunAsync(string service, CancellationToken cancel) => Task.FromResult(default(LastRun));
 
     public Task<bool> WasSkippedAsync(string name, DateTimeOffset requested, CancellationToken cancel) => Task.FromResult(false);

@@ -285,8 +285,8 @@ public sealed class UnitStatePublisherTests : IAsyncLifetime
         var m = _machine;
         var promise = new FencePromise(m.Registry, m.Units, FakeMachine.Id, TimeSpan.FromSeconds(10));
         var publisher = new UnitStatePublisher(
-            m.Registry, m.Watch, m.Manager, m.Units, m.Containers, m.Health, m.Runs, m.Repairs, FakeMachine.Id, FakeMachine.Ttl, m.Time,
-            m.Log)
+            m.Registry, m.Watch, m.Manager, m.Units, m.Containers, m.Health, m.Runs, m.Repairs, m.Retries, FakeMachine.Id,
+            FakeMachine.Ttl, m.Time, m.Log)
         {
             Promise = promise,
         };

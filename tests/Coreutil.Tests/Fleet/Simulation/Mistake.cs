@@ -37,6 +37,12 @@ internal enum Mistake
     /// <summary>A command that never ran is reported as one that ended well.</summary>
     ReportEveryStartAsDone,
 
+    /// <summary>The unit manager cannot tell why a unit is down.</summary>
+    ForgetWhyUnitsEnd,
+
+    /// <summary>The unit manager says of each unit that is down that it has stopped with another one.</summary>
+    BlameTheDependency,
+
     /// <summary>A stop also stops units that do not depend on the stopped one.</summary>
     StopTheNeighbours,
 

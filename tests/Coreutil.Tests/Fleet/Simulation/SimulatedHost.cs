@@ -17,6 +17,11 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
     /// <summary>The start of a unit fails if it gets a secret with this value.</summary>
     public const string BadValue = "bad";
 
+    /// <summary>The service of the host, after <see cref="InstallDocker"/>.</summary>
+    public const string Docker = "docker.service";
+
+    private const int DefaultStartLimit = 5;
+
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(2);
     private readonly Dictionary<string, SimulatedUnit> _units = new(StringComparer.Ordinal);
     private readonly SimulatedTimers _timers = new(time, mistake);
@@ -50,7 +55,8 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
     public string? Fault { get; private set; }
 
     /// <summary>Units with a process, including those that are being stopped.</summary>
-    public IEnumerable<(string Name, string Text)> Running => Units.Where(unit => unit.HasProcess).Select(unit => (unit.Name, unit.Text));
+    public IEnumerable<(string Name, string Text)> Running =>
+        Units.Where(unit => unit is { HasProcess: true, IsOfHost: false }).Select(unit => (unit.Name, unit.Text));
 
     public Dictionary<string, SimulatedUnit>.ValueCollection Units => _units.Values;
 
@@ -94,6 +100,28 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
         Change();
     }
 
+    /// <summary>Gives the host a service of its own, which starts now and at each boot.</summary>
+    public void InstallDocker()
+    {
+        _units[Docker] = new(Docker, "[Service]\nExecStart=/bin/dockerd\n") { IsOfHost = true };
+        StartByHand(Docker);
+    }
+
+    /// <summary>An administrator's <c>systemctl start</c>.</summary>
+    public void StartByHand(string name)
+    {
+        Start(_units[name]);
+        Change();
+    }
+
+    /// <summary>An administrator's <c>systemctl stop</c>.</summary>
+    public void StopByHand(string name)
+    {
+        Stop(_units[name], isRequested: false);
+        _units[name].LastEnd = EndCause.Stopped;
+        Change();
+    }
+
     /// <summary>Simulates a power failure of the host.</summary>
     public void LoseEverything()
     {
@@ -102,7 +130,13 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
             unit.Enter(UnitPhase.Dead);
         }
 
+        bool hasDocker = Find(Docker) is { IsOfHost: true };
         _units.Clear();
+        if (hasDocker)
+        {
+            InstallDocker();
+        }
+
         OnChange?.Invoke();
     }
 
@@ -183,6 +217,7 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
         {
             SimulatedUnit[] stopped = mistake == Mistake.StopTheNeighbours ? [.. Units] : [unit];
             Array.ForEach(stopped, one => Stop(one, isRequested: true));
+            unit.LastEnd = EndCause.Stopped;
         }
     }
 
@@ -190,7 +225,7 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
         Task.FromResult(names.ToImmutableDictionary(name => name, name => Find(name) is { } unit ? StateOf(unit) : UnitState.NotFound));
 
     public Task<ImmutableDictionary<string, string>> ReadLoadedUnitsAsync(CancellationToken cancel) =>
-        Task.FromResult(_units.Where(unit => !unit.Value.IsForgotten).ToImmutableDictionary(unit => unit.Key, unit => FileOf(unit.Value)));
+        Task.FromResult(Units.Where(unit => !unit.IsForgotten && !unit.IsOfHost).ToImmutableDictionary(unit => unit.Name, FileOf));
 
     public Task<LastRun> ReadLastRunAsync(string service, CancellationToken cancel) =>
         Task.FromResult(new LastRun(Find(service)?.Began, Find(service) is { HasFailed: true } ? 1 : 0));
@@ -202,6 +237,9 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
 
     public Task<bool> WasSkippedAsync(string name, DateTimeOffset requested, CancellationToken cancel) =>
         Task.FromResult(Find(name)?.Skipped >= requested);
+
+    public Task<UnitEnd> ReadEndAsync(string name, CancellationToken cancel) =>
+        Task.FromResult(Find(name) is { } unit ? new(CauseOf(unit), unit.StopsWith, unit.RestartsAlways) : UnitEnd.Unknown);
 
     public Task<UnitStatusText> ReadStatusAsync(string name, CancellationToken cancel) => throw new NotSupportedException("the simulation reads no status");
 
@@ -226,6 +264,7 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
         else if (unit.Phase == UnitPhase.Dead)
         {
             (unit.LastStart, unit.Restarts) = (StartResult.Pending, 0);
+            (unit.LastEnd, unit.FailedStarts) = (EndCause.Other, 0);
             unit.Enter(UnitPhase.Waiting);
             foreach (var needed in unit.Needs.Select(Find).OfType<SimulatedUnit>())
             {
@@ -247,6 +286,7 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
         StartResult[] needed = [.. unit.Needs.Select(name => Find(name)?.LastStart ?? StartResult.Failed)];
         if (needed.Contains(StartResult.Failed))
         {
+            unit.LastEnd = EndCause.Dependency;
             unit.Enter(UnitPhase.Dead);
             Report(unit, StartResult.Failed);
         }
@@ -338,6 +378,19 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
     private void FinishStart(SimulatedUnit unit)
     {
         bool hasFailed = unit.Program == "/bin/false" || unit.Contains(Poison) || unit.Credentials.ContainsValue(BadValue);
+        unit.FailedStarts = hasFailed ? unit.FailedStarts + 1 : 0;
+        if (hasFailed && unit.RestartsAlways && unit.FailedStarts < (unit.OwnStartLimit ?? DefaultStartLimit))
+        {
+            unit.Restarts++;
+            After(TimeSpan.FromMilliseconds(100), unit, () => FinishStart(unit));
+            return;
+        }
+
+        if (hasFailed)
+        {
+            unit.LastEnd = unit.OwnStartLimit is null ? EndCause.StartFailed : EndCause.OwnLimit;
+        }
+
         if (hasFailed || unit.IsOneshot)
         {
             End(unit, hasFailed);
@@ -386,6 +439,12 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
         foreach (var dependent in Units.Where(other => other.StopsWith.Contains(unit.Name)))
         {
             Stop(dependent, isRequested);
+        }
+
+        if (unit.IsStartQueued || unit.Phase is not (UnitPhase.Dead or UnitPhase.Stopping))
+        {
+            // The caller corrects this for the unit that was named.
+            unit.LastEnd = EndCause.Dependency;
         }
 
         bool isStartCancelled = unit.LastStart == StartResult.Pending && (unit.IsStartQueued || unit.Phase != UnitPhase.Dead);
@@ -443,6 +502,15 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
         var state = isWaiting ? unit.State with { SubState = "waiting" } : unit.State;
         return mistake == Mistake.ReportEveryStartAsDone ? state with { LastStart = StartResult.Done } : state;
     }
+
+    private EndCause CauseOf(SimulatedUnit unit) => unit.Phase switch
+    {
+        UnitPhase.Running => EndCause.None,
+        not UnitPhase.Dead => EndCause.Pending,
+        _ when mistake == Mistake.ForgetWhyUnitsEnd => EndCause.Other,
+        _ when mistake == Mistake.BlameTheDependency => EndCause.Dependency,
+        _ => unit.LastEnd,
+    };
 
     private string FileOf(SimulatedUnit unit) =>
         mistake == Mistake.MisreadAUnitFile ? $"{unit.Loaded}\n[Unit]\nDescription=other\n" : unit.Loaded;

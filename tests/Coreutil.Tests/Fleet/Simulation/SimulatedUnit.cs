@@ -94,6 +94,19 @@ internal sealed class SimulatedUnit
 
     public int Restarts { get; set; }
 
+    public EndCause LastEnd { get; set; }
+
+    /// <summary>The unit belongs to the host, and not to fleet.</summary>
+    public bool IsOfHost { get; init; }
+
+    /// <summary>The starts that have failed since the last one that was requested or has succeeded.</summary>
+    public int FailedStarts { get; set; }
+
+    public bool RestartsAlways => Values("Restart").Contains("always");
+
+    public int? OwnStartLimit =>
+        Values("StartLimitBurst").LastOrDefault() is { } burst ? int.Parse(burst, CultureInfo.InvariantCulture) : null;
+
     public UnitState State => BareState with { LastStart = LastStart, Restarts = Restarts };
 
     private UnitState BareState => Phase switch

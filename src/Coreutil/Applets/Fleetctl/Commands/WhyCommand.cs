@@ -3,6 +3,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Output;
 using Coreutil.Units;
@@ -45,7 +46,7 @@ internal static class WhyCommand
             else if (await api.ExplainAsync(name, cancel) is { } report)
             {
                 var state = (await api.FindStatesAsync(name, cancel)).FirstOrDefault(state => state.MachineId == report.MachineId);
-                string there = state is { Activity: not Activity.Active, Trouble: null }
+                string there = state is { Activity: not Activity.Active, TroubleCode: null or TroubleCode.WaitsForRetry }
                     ? $"\nThere it is {state.ActiveState} ({state.SubState}): see 'fleetctl journal {name}'."
                     : "";
                 string text = Write(report with { Summary = report.Summary + there }, machines, context.OutTerminal);

@@ -34,7 +34,7 @@ function urgency(row) {
   const tone = toneOf(row.state);
   if (tone === 'bad') return 0;
   if (tone === 'busy') return 1;
-  return row.restarts || row.state === 'inactive' || row.running < row.wanted ? 2 : 3;
+  return row.restarts || row.running < row.wanted ? 2 : 3;
 }
 
 export function applyChange(change, isComplete) {

@@ -1,7 +1,7 @@
 // Words, numbers and colours that the tables and dialogs share.
 const tones = {
   bad: ['failed', 'halted', 'lost', 'restored', 'unknown'],
-  busy: ['away', 'drained', 'pending', 'restarting', 'restoring', 'skipped', 'starting', 'stopping', 'unready'],
+  busy: ['away', 'drained', 'inactive', 'pending', 'restarting', 'restoring', 'skipped', 'starting', 'stopping', 'unready'],
   good: ['done', 'running', 'succeeded', 'up'],
 };
 const toneByState = new Map(Object.entries(tones).flatMap(([tone, states]) => states.map(state => [state, tone])));

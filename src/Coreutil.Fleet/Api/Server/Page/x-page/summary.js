@@ -9,13 +9,13 @@ function drawCounts(counts) {
     ['Machines', 'up', cluster.machines.length - lost - away],
     ['Machines', 'lost', lost],
     ['Machines', 'away', away],
-    ...['wanted', 'running', 'pending', 'restarting', 'unready', 'failed', 'lost'].map(state => ['Units', state, counts[state]]),
+    ...['wanted', 'running', 'pending', 'restarting', 'unready', 'failed', 'lost', 'inactive'].map(state => ['Units', state, counts[state]]),
   ];
   tiles.forEach(([subject, state, value], index) => {
     const tile = $('counts').children[index] ?? $('counts').appendChild(make('div'));
     if (!tile.firstChild) tile.append(make('dt', { textContent: `${subject} ${state}` }), make('dd'));
     write(tile.lastChild, number(value), value ? toneOf(state) : '');
-    tile.hidden = state === 'away' && value === 0;
+    tile.hidden = ['away', 'inactive'].includes(state) && value === 0;
   });
 }
 
