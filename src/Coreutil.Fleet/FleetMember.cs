@@ -127,9 +127,10 @@ internal sealed class FleetMember
             Promise = _promise,
         };
         var stops = new UnitStops(Watch, ground.Manager, Units, health, _publisher, runs, _time, _log);
+        var userStops = new UserStops(ground.Manager, Units, Path.Combine(config.StateDirectory, "stopped"));
         Agent = new(
             Registry, Watch, ground.Manager, Units, _publisher, new(Registry, _publisher, _promise, _id), stops, files, runs, repairs,
-            retries, known, new(_id, config.Fence ? config.AgentTtl + config.FenceMargin : null), _time, _log);
+            retries, userStops, known, new(_id, config.Fence ? config.AgentTtl + config.FenceMargin : null), _time, _log);
     }
 
     public EngineMetrics Metrics { get; } = new();

@@ -18,7 +18,7 @@ public sealed record AgentSettings(string MachineId, TimeSpan? Fence);
 /// </summary>
 public sealed class AgentLoop(
     IRegistry registry, AssignmentWatch watch, IUnitManager manager, LocalUnits units, UnitStatePublisher publisher, UnitClaims claims,
-    UnitStops stops, UnitFiles files, UnitRuns runs, UnitRepairs repairs, UnitRetries retries, KnownRegistry known,
+    UnitStops stops, UnitFiles files, UnitRuns runs, UnitRepairs repairs, UnitRetries retries, UserStops userStops, KnownRegistry known,
     AgentSettings settings, TimeProvider time, ILogger log)
 {
     private const int Writers = 32;
@@ -205,7 +205,8 @@ public sealed class AgentLoop(
         }
 
         bool isNew = !ReferenceEquals(Interlocked.Exchange(ref _orders, orders), orders);
-        var planned = AgentTasks.Plan(orders.Units, local);
+        await _failures.TryAsync(new("record the stops"), () => userStops.Notice(orders));
+        var planned = AgentTasks.Plan(orders.Units, units.Current);
         var possible = await files.PostponeAsync(planned, orders, _failures, Wake, cancel);
         AgentTask[] tasks = [.. possible.Where(task => !busy.ContainsKey(task.UnitName))];
         _hasFailedStop = false;
@@ -216,8 +217,10 @@ public sealed class AgentLoop(
         BeginAll(tasks.OfType<AgentTask.Unload>(), stopping, cancel);
         var skipped = new HashSet<string>(stopping, StringComparer.Ordinal);
         await RunAllAsync(tasks.OfType<AgentTask.Load>(), skipped, cancel);
+        var loaded = tasks.OfType<AgentTask.Load>().Select(load => load.UnitName).Except(skipped).ToHashSet();
+        await RunAllAsync(userStops.PlanBars(orders, loaded), skipped, cancel);
         await ReloadIfDueAsync(cancel);
-        await RetryTriggersAsync(tasks.OfType<AgentTask.Load>().Select(load => load.UnitName).Except(skipped).ToHashSet());
+        await RetryTriggersAsync(loaded);
 
         // A stop that waits for no delay is queued before the starts, because they may need the ports of its unit.
         var stopsByDelay = tasks.OfType<AgentTask.Stop>().ToLookup(task => stops.HasKeys(task.UnitName));
@@ -380,7 +383,7 @@ public sealed class AgentLoop(
             bool isDone = await RunAsync(task, cancel);
             lock (_lock)
             {
-                _isReloadDue |= task is AgentTask.Load;
+                _isReloadDue |= task is AgentTask.Load or AgentTask.Bar;
                 if (!isDone)
                 {
                     skipped.Add(task.UnitName);
@@ -444,6 +447,9 @@ public sealed class AgentLoop(
             case AgentTask.Repair:
                 await stops.RestartAsync(name, cancel);
                 return true;
+            case AgentTask.Bar bar:
+                await userStops.SetBarAsync(bar, cancel);
+                return true;
             case AgentTask.Retry:
                 return IsLaunchWanted(name) && !IsCutOff && await retries.RetryAsync(name, cancel);
             case AgentTask.Start:
@@ -494,6 +500,12 @@ public sealed class AgentLoop(
         if (IsCutOff)
         {
             throw new InvalidDataException("this machine is cut off from the cluster");
+        }
+
+        if (userStops.FindStoppedNeeds(name, _orders!) is [_, ..] stopped)
+        {
+            units.Hold(name, stopped);
+            return false;
         }
 
         bool isAwaited = units.Current.Values.Any(other => other.Interruption?.WaitsFor.Contains(name) == true);

@@ -35,6 +35,9 @@ public sealed record LocalUnit(string Hash, bool IsLaunched, ContainerReference?
     /// <summary>The units whose stop also stops this unit.</summary>
     public ImmutableArray<string> Needs { get; init; } = [];
 
+    /// <summary>The units that this one starts, although it can run without them.</summary>
+    public ImmutableArray<string> Wants { get; init; } = [];
+
     /// <summary>The unit is a command that ends, such as a migration.</summary>
     public bool IsOneTime { get; init; }
 

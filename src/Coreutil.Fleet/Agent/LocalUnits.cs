@@ -23,10 +23,14 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
     /// </summary>
     public ImmutableSortedDictionary<string, LocalUnit> Current => Volatile.Read(ref _units);
 
+    /// <summary>The units whose file had a <see cref="StartBar"/> at the last read.</summary>
+    public ImmutableArray<string> Barred { get; private set; } = [];
+
     public async Task<ImmutableSortedDictionary<string, LocalUnit>> ReadAsync(CancellationToken cancel)
     {
         var before = Current;
         var texts = await manager.ReadLoadedUnitsAsync(cancel);
+        Barred = [.. texts.Where(unit => StartBar.IsIn(unit.Value)).Select(unit => unit.Key)];
         ImmutableArray<string> unknown;
         lock (_lock)
         {
@@ -42,7 +46,7 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
             var known = Current;
             var units = texts.Where(unit => known.ContainsKey(unit.Key) || !before.ContainsKey(unit.Key)).ToImmutableSortedDictionary(
                 unit => unit.Key,
-                unit => Recall(unit.Key, LoadedText.SourceOf(unit.Value), states.GetValueOrDefault(unit.Key, UnitState.NotFound)),
+                unit => Recall(unit.Key, SourceOf(unit.Value), states.GetValueOrDefault(unit.Key, UnitState.NotFound)),
                 StringComparer.Ordinal);
             bool isSame = units.Count == known.Count && units.All(unit => ReferenceEquals(unit.Value, known.GetValueOrDefault(unit.Key)));
             Volatile.Write(ref _units, isSame ? known : units);
@@ -51,6 +55,8 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
             ChangeInterruptions(units.Keys, waitsFor => waitsFor?.RemoveAll(IsStarted));
             return Current;
         }
+
+        static string SourceOf(string loaded) => LoadedText.SourceOf(StartBar.RemoveFrom(loaded));
 
         bool IsStarted(string name) => Current.GetValueOrDefault(name) is { IsStarted: true };
     }
@@ -70,6 +76,7 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
             Triggered = requirements.Triggered,
             IsPersistent = TimerSchedule.IsPersistent(file),
             Needs = requirements.Needs,
+            Wants = Dependents.ReadWants(name, file),
             IsOneTime = requirements.IsOneTime,
             LongestStop = StopTime.LongestOf(file) + (requirements.Service.Key is null ? TimeSpan.Zero : UnitHealth.LongestRemoval + requirements.Service.Delay),
         };
@@ -138,6 +145,20 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
             if (Current.TryGetValue(name, out var unit))
             {
                 Set(name, unit with { IsLaunched = isLaunched, Interruption = null });
+            }
+        }
+    }
+
+    /// <summary>Records a unit as launched without a start. It waits for the start of these stopped units.</summary>
+    /// <exception cref="IOException">The launch record cannot be written.</exception>
+    public void Hold(string name, ImmutableArray<string> stopped)
+    {
+        lock (_lock)
+        {
+            if (Current.TryGetValue(name, out var unit))
+            {
+                Volatile.Write(ref _units, Current.SetItem(name, unit with { IsLaunched = true, Interruption = null }));
+                ChangeInterruptions([name], _ => stopped);
             }
         }
     }

@@ -160,14 +160,14 @@ public sealed class UnitStops(
             states.TryGetValue(name, out var state) && state.Activity.IsDown() && state.LastStart != StartResult.Pending;
     }
 
-    /// <summary>Stops the unit for a restart. Returns its record when it is down, or null if it is not launched or does not stop.</summary>
+    /// <summary>Stops the unit for a restart. Returns its record when it is down, or null if it must not start or does not stop.</summary>
     private async Task<LocalUnit?> InterruptAsync(string name, CancellationToken cancel)
     {
         using var retirement = await health.RetireAsync(GroupOf(name), cancel);
         LocalUnit interrupted;
         using (await _turns.TakeAsync(cancel))
         {
-            if (units.Current.GetValueOrDefault(name) is not { IsLaunched: true })
+            if (units.Current.GetValueOrDefault(name) is not { IsLaunched: true, IsWaiting: false })
             {
                 return null;
             }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units.Files;
@@ -8,6 +9,11 @@ namespace Coreutil.Fleet.Api;
 /// <summary>A change of a unit. <see cref="Unit"/> is the new unit file, or null to keep the present one.</summary>
 internal sealed record UnitChange(StoredUnit? Unit, TargetState Target)
 {
+    /// <summary>Also ends a unit that is only loaded, and runs because another unit has started it.</summary>
+    public static UnitChange Stop { get; } = new(null, TargetState.Loaded) { IsStop = true };
+
+    private bool IsStop { get; init; }
+
     /// <summary>Decides what a PUT changes, or why it is refused. The checks have upstream fleet's order.</summary>
     public static UnitChange? Judge(string name, UnitBody body, RegistrySnapshot snapshot, out Refusal? refusal)
     {
@@ -68,6 +74,29 @@ internal sealed record UnitChange(StoredUnit? Unit, TargetState Target)
         return new(isNew ? unit : null, target ?? TargetState.Inactive);
     }
 
+    /// <summary>Writes the change. A user's start also ends the stops of the units that it starts, as in upstream fleet.</summary>
+    public async Task WriteAsync(string name, IRegistry registry, RegistrySnapshot before, CancellationToken cancel)
+    {
+        var job = before.Jobs.GetValueOrDefault(name);
+        bool wasLaunched = job?.TargetState == TargetState.Launched;
+        bool isStop = IsStop || (wasLaunched && Target == TargetState.Loaded);
+        if (isStop)
+        {
+            await registry.MarkStoppedAsync(name, cancel);
+        }
+
+        foreach (string need in Target == TargetState.Launched && !wasLaunched ? FindStoppedNeeds(name, before) : [])
+        {
+            await registry.ClearStoppedAsync(need, cancel);
+        }
+
+        await (Unit is null ? registry.SetTargetStateAsync(name, Target, cancel) : registry.CreateJobAsync(name, Unit, Target, cancel));
+        if (!isStop && job is { StopId: not null } && job.TargetState != Target)
+        {
+            await registry.ClearStoppedAsync(name, cancel);
+        }
+    }
+
     /// <summary>Names the change by the commands of fleetctl that have its effect.</summary>
     /// <param name="before">The desired state of the unit before the change. Null if it did not exist.</param>
     public string Describe(TargetState? before)
@@ -85,6 +114,18 @@ internal sealed record UnitChange(StoredUnit? Unit, TargetState Target)
 
         string file = before is null ? "submit" : "replace";
         return Target == (before ?? TargetState.Inactive) ? file : $"{file} and {command}";
+    }
+
+    private IEnumerable<string> FindStoppedNeeds(string name, RegistrySnapshot snapshot)
+    {
+        return Dependents.NeedsOf(name, StartedBy).Where(need => snapshot.Jobs.GetValueOrDefault(need) is { IsStopped: true });
+
+        ImmutableArray<string> StartedBy(string unit)
+        {
+            var stored = unit == name && Unit is not null ? Unit : snapshot.Jobs.GetValueOrDefault(unit)?.Unit;
+            var file = new UnitFile(stored is null ? [] : UnitText.Read(stored.Text));
+            return [.. Dependents.ReadNeeds(unit, file), .. Dependents.ReadWants(unit, file)];
+        }
     }
 }
 

@@ -115,7 +115,8 @@ public static class Readiness
     /// </summary>
     public static bool WaitsForStoppedUnit(ClusterState state, Job job, string? machineId)
     {
-        if (state.StateOf(job, machineId) is not { } published)
+        // A job that waits is not excused, because the services of its deployment rely on its run.
+        if (job.Application.IsJob || state.StateOf(job, machineId) is not { } published)
         {
             return false;
         }

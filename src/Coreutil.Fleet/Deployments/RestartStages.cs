@@ -62,6 +62,13 @@ public static class RestartStages
 
     private static Restart Admit(Restart restart, Job job, ClusterState state)
     {
+        var needs = Dependents.NeedsOf(job.Name, name => state.Jobs.GetValueOrDefault(name)?.Requirements.Needs ?? []);
+        if (needs.FirstOrDefault(name => state.Jobs.GetValueOrDefault(name) is { IsStopped: true }) is { } stopped)
+        {
+            string text = $"{job.Name} needs {stopped}, which is stopped: 'fleetctl start {stopped}' starts both";
+            return Halt(restart, new(ReasonCode.Conflict, text));
+        }
+
         var rule = new StopRule(state);
         if (WhyNot(job, restart.Machine, rule, restart.Limits.MaxUnavailable) is { } reason)
         {

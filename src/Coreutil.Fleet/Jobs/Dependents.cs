@@ -10,6 +10,9 @@ internal static class Dependents
     public static ImmutableArray<string> ReadNeeds(string name, UnitFile file) =>
         [.. ReadNames(name, file, "Requires", "Requisite", "BindsTo", "BindTo", "PartOf")];
 
+    /// <summary>Returns the units that this one starts, although it can run without them.</summary>
+    public static ImmutableArray<string> ReadWants(string name, UnitFile file) => [.. ReadNames(name, file, "Wants", "Upholds")];
+
     /// <summary>Returns the units that these settings of [Unit] name.</summary>
     public static IEnumerable<string> ReadNames(string name, UnitFile file, params string[] settings) =>
         file.Options.Where(option => option.Section == "Unit" && settings.Contains(option.Name))

@@ -30,6 +30,12 @@ public sealed record Job
 
     public RepairRecord? Repairs { get; init; }
 
+    /// <summary>Differs for each stop by a user. An earlier release leaves it when it starts the unit.</summary>
+    public string? StopId { get; init; }
+
+    /// <summary>A user has stopped the unit. A unit that was only loaded has the same desired state, but others may start it.</summary>
+    public bool IsStopped => TargetState == TargetState.Loaded && StopId is not null;
+
     public ApplicationSettings Application => Requirements.Application;
 
     /// <summary>The run of the present file of a unit with <c>Once=true</c>. Null if it has not begun, and for other units.</summary>

@@ -1,4 +1,5 @@
 using Coreutil.Core.Tasks;
+using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
@@ -81,7 +82,7 @@ internal sealed class StepRunner(IRegistry registry)
     private async Task<ulong> RelaunchAsync(OperationAction.Relaunch relaunch, CancellationToken cancel)
     {
         await ForgetRunAsync(relaunch.Job, cancel);
-        await registry.SetTargetStateAsync(relaunch.Job.Name, TargetState.Launched, cancel);
+        await LaunchAsync(relaunch.Job.Name, cancel);
         return await registry.ChangeOperationAsync(relaunch.Next, cancel);
     }
 
@@ -99,9 +100,13 @@ internal sealed class StepRunner(IRegistry registry)
             await registry.ChangeFileAsync(name, present: null, file, cancel);
         }
 
-        await Waiting.EachAsync(change.Launched, Writers, name => registry.SetTargetStateAsync(name, TargetState.Launched, cancel));
+        await Waiting.EachAsync(change.Launched, Writers, name => LaunchAsync(name, cancel));
         return await registry.ChangeOperationAsync(change.Next, cancel);
     }
+
+    /// <summary>A user has asked for this start, so it ends an earlier stop.</summary>
+    private Task LaunchAsync(string name, CancellationToken cancel) =>
+        new UnitChange(Unit: null, TargetState.Launched).WriteAsync(name, registry, registry.Snapshot, cancel);
 
     /// <summary>A job runs again only because its run is removed here, while it is stopped.</summary>
     private async Task ForgetRunAsync(Job job, CancellationToken cancel)

@@ -17,7 +17,11 @@ public sealed record Assignment(bool IsStandby, ImmutableArray<DesiredUnit> Unit
 /// <summary>A unit that should be on a machine, with the hash of its unit file.</summary>
 public sealed record DesiredUnit(string Name, string Hash, TargetState TargetState)
 {
-    public static DesiredUnit Of(Job job, string machineId) => new(job.Name, job.Version.On(machineId), job.TargetState);
+    /// <summary>Null unless a user has stopped the unit.</summary>
+    public string? StopId { get; init; }
+
+    public static DesiredUnit Of(Job job, string machineId) =>
+        new(job.Name, job.Version.On(machineId), job.TargetState) { StopId = job.IsStopped ? job.StopId : null };
 }
 
 /// <summary>The desired state of a unit, and the machine that it is scheduled to.</summary>

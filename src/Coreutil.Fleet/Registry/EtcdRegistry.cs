@@ -66,6 +66,16 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
     public Task SetTargetStateAsync(string name, TargetState target, CancellationToken cancel) =>
         EchoAsync(keys.SetAsync(paths.TargetState(name), target.ToWireName(), new(), cancel), cancel);
 
+    public async Task MarkStoppedAsync(string name, CancellationToken cancel)
+    {
+        if ((await ReadJobKeysAsync(name, cancel)).GetValueOrDefault(paths.TargetState(name)) is { } target)
+        {
+            await keys.SetAsync(paths.Stopped(name), target.ModifiedIndex.ToString(CultureInfo.InvariantCulture), new(), cancel);
+        }
+    }
+
+    public Task ClearStoppedAsync(string name, CancellationToken cancel) => TryDeleteAsync(paths.Stopped(name), new(), cancel);
+
     public Task<bool> DestroyJobAsync(string name, CancellationToken cancel) =>
         TryDeleteAsync(paths.Job(name), new(IsRecursive: true), cancel);
 

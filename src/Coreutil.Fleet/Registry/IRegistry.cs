@@ -50,6 +50,11 @@ public interface IRegistry : IApplicationRegistry
 
     Task SetTargetStateAsync(string name, TargetState target, CancellationToken cancel);
 
+    /// <summary>Gives the job a new <see cref="Job.StopId"/>. The caller then writes its desired state.</summary>
+    Task MarkStoppedAsync(string name, CancellationToken cancel);
+
+    Task ClearStoppedAsync(string name, CancellationToken cancel);
+
     /// <summary>Returns false if the job did not exist.</summary>
     Task<bool> DestroyJobAsync(string name, CancellationToken cancel);
 

@@ -252,6 +252,11 @@ internal static class RegistryJson
             json.WriteString("name", unit.Name);
             json.WriteString("hash", unit.Hash);
             json.WriteString("state", unit.TargetState.ToWireName());
+            if (unit.StopId is { } stopId)
+            {
+                json.WriteString("stopped", stopId);
+            }
+
             json.WriteEndObject();
         }
 
@@ -269,14 +274,19 @@ internal static class RegistryJson
 
     public static Assignment? ReadAssignment(string text) => Read(text, root => new Assignment(
         root.GetProperty("standby").GetBoolean(),
-        [.. root.GetProperty("units").EnumerateArray().Select(unit => new DesiredUnit(
-            Text(unit, "name") ?? throw new FormatException("a unit without a name"),
-            Text(unit, "hash") ?? throw new FormatException("a unit without a hash"),
-            TargetStateNames.Parse(Text(unit, "state")) ?? throw new FormatException("a unit without a state")))])
+        [.. root.GetProperty("units").EnumerateArray().Select(ReadDesiredUnit)])
     {
         Leaving = ReadNames(root, "leaving") ?? [],
         Epoch = Text(root, "epoch"),
     });
+
+    private static DesiredUnit ReadDesiredUnit(JsonElement unit) => new(
+        Text(unit, "name") ?? throw new FormatException("a unit without a name"),
+        Text(unit, "hash") ?? throw new FormatException("a unit without a hash"),
+        TargetStateNames.Parse(Text(unit, "state")) ?? throw new FormatException("a unit without a state"))
+    {
+        StopId = Text(unit, "stopped"),
+    };
 
     private static RegistryLayout? ReadLayout(JsonElement lease)
     {

@@ -137,6 +137,9 @@ public sealed class RegistryKeys(string prefix)
 
     public string Heartbeat(string name) => $"{Root}/job/{name}/job-state";
 
+    /// <summary>Exists from a user's stop of the unit until its start or unload.</summary>
+    public string Stopped(string name) => $"{Root}/job/{name}/x-stopped";
+
     /// <summary>The runs of a job or a timer. The key is destroyed together with the unit.</summary>
     public string Runs(string name) => $"{Root}/job/{name}/x-runs";
 

@@ -342,6 +342,7 @@ internal sealed class RegistryView
             TargetState = target,
             TargetMachine = requirements.IsGlobal ? null : Value("target"),
             LaunchedOn = Value("job-state"),
+            StopId = Value("x-stopped"),
             CreatedIndex = stored.CreatedIndex,
             Requirements = requirements,
             Runs = OperationJson.ReadRuns(Value("x-runs")),

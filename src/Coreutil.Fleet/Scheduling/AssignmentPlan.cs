@@ -51,7 +51,7 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
         var stopping = state.Restarts.Where(restart => restart.Stage == RestartStage.Stopping && restart.Machine == machineId);
         string[] stopped = [.. stopping.Select(restart => restart.Unit)];
         var units = board.UnitsOn(machineId);
-        return [.. units.Select(job => IsHeld(job) ? job with { TargetState = TargetState.Loaded } : job)];
+        return [.. units.Select(job => IsHeld(job) && !job.IsStopped ? job with { TargetState = TargetState.Loaded, StopId = null } : job)];
 
         bool IsHeld(Job job) => stopped.Contains(job.Name) || Ties.FindAbsentService(job, machineId, state, board) is not null;
     }

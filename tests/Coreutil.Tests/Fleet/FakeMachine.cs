@@ -50,7 +50,7 @@ internal sealed class FakeMachine : IAsyncDisposable
     public AgentLoop NewAgent(TimeSpan? fence = null) => new(
         Registry, Watch, Manager, Units, Publisher, new(Registry, Publisher, fence is null ? null : new(Registry, Units, Id, fence.Value), Id),
         new(Watch, Manager, Units, Health, Publisher, Runs, Time, Log), _files, Runs, Repairs, Retries,
-        Known, new(Id, fence), Time, Log);
+        new(Manager, Units, Path.Combine(_directory, "stopped")), Known, new(Id, fence), Time, Log);
 
     /// <summary>agent_ttl.</summary>
     public static TimeSpan Ttl { get; } = TimeSpan.FromSeconds(30);

@@ -92,6 +92,18 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
         await EnsureSuccessAsync(reply, cancel);
     }
 
+    public async Task<bool> StopLoadedAsync(string name, CancellationToken cancel)
+    {
+        using var reply = await SendAsync(HttpMethod.Post, $"x-units/{Uri.EscapeDataString(name)}/stop", null, cancel);
+        if (reply.StatusCode == HttpStatusCode.NotFound)
+        {
+            return false;
+        }
+
+        await EnsureSuccessAsync(reply, cancel);
+        return true;
+    }
+
     public async Task<bool> DeleteUnitAsync(string name, CancellationToken cancel)
     {
         using var reply = await SendAsync(HttpMethod.Delete, $"units/{Uri.EscapeDataString(name)}", null, cancel);

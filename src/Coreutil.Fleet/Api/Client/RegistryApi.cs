@@ -96,11 +96,21 @@ public sealed class RegistryApi : IFleetApi, IDisposable
 
     public async Task PutUnitAsync(string name, string desiredState, ImmutableArray<UnitOption>? options, CancellationToken cancel)
     {
-        var change = UnitChange.Judge(name, new(name, desiredState, options ?? []), await ReadAsync(cancel), out var refusal)
+        var snapshot = await ReadAsync(cancel);
+        var change = UnitChange.Judge(name, new(name, desiredState, options ?? []), snapshot, out var refusal)
             ?? throw new FleetApiException(refusal!.Message);
-        await RegistryCall.RunAsync(() => change.Unit is { } unit
-            ? _registry.CreateJobAsync(name, unit, change.Target, cancel)
-            : _registry.SetTargetStateAsync(name, change.Target, cancel));
+        await RegistryCall.RunAsync(() => change.WriteAsync(name, _registry, snapshot, cancel));
+    }
+
+    public async Task<bool> StopLoadedAsync(string name, CancellationToken cancel)
+    {
+        var snapshot = await ReadAsync(cancel);
+        if (snapshot.Jobs.GetValueOrDefault(name) is { TargetState: not TargetState.Inactive })
+        {
+            await RegistryCall.RunAsync(() => UnitChange.Stop.WriteAsync(name, _registry, snapshot, cancel));
+        }
+
+        return true;
     }
 
     public Task<bool> DeleteUnitAsync(string name, CancellationToken cancel) => RegistryCall.RunAsync(_registry.DestroyJobAsync(name, cancel));

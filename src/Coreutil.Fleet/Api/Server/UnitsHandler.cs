@@ -1,6 +1,7 @@
 using System.Net.Http.Headers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Units;
 using Coreutil.Units.Files;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
@@ -50,11 +51,12 @@ internal sealed class UnitsHandler(IRegistry registry, int tokenLimit, ILogger l
             return;
         }
 
-        if (isStart || job is { TargetState: TargetState.Launched })
+        bool isRunning = registry.Snapshot.StatesOf(name).Any(state => !state.State.Activity.IsDown());
+        if (isStart || job is { TargetState: TargetState.Launched } || (isRunning && job is { TargetState: TargetState.Loaded }))
         {
-            var target = isStart ? TargetState.Launched : TargetState.Loaded;
-            await registry.SetTargetStateAsync(name, target, http.RequestAborted);
-            log.TargetStateSet(name, target.ToWireName());
+            var change = isStart ? new(Unit: null, TargetState.Launched) : UnitChange.Stop;
+            await change.WriteAsync(name, registry, registry.Snapshot, http.RequestAborted);
+            log.TargetStateSet(name, change.Target.ToWireName());
             Caller.Of(http).Record(isStart ? "start" : "stop", name);
         }
 
@@ -101,14 +103,14 @@ internal sealed class UnitsHandler(IRegistry registry, int tokenLimit, ILogger l
             case null:
                 await ApiReply.RefuseAsync(http, refusal!.Status, refusal.Message);
                 break;
-            case { Unit: { } unit }:
-                await registry.CreateJobAsync(name, unit, change.Target, http.RequestAborted);
+            case { Unit: not null }:
+                await change.WriteAsync(name, registry, registry.Snapshot, http.RequestAborted);
                 log.JobCreated(name, change.Target.ToWireName());
                 Caller.Of(http).Record(change.Describe(before), name);
                 await ApiReply.WriteStatusAsync(http, StatusCodes.Status201Created);
                 break;
             default:
-                await registry.SetTargetStateAsync(name, change.Target, http.RequestAborted);
+                await change.WriteAsync(name, registry, registry.Snapshot, http.RequestAborted);
                 log.TargetStateSet(name, change.Target.ToWireName());
                 Caller.Of(http).Record(change.Describe(before), name);
                 await ApiReply.WriteStatusAsync(http, StatusCodes.Status204NoContent);

@@ -78,6 +78,8 @@ internal sealed class FakeFleetApi : IFleetApi
         return Task.CompletedTask;
     }
 
+    public Task<bool> StopLoadedAsync(string name, CancellationToken cancel) => Task.FromResult(false);
+
     public Task<bool> DeleteUnitAsync(string name, CancellationToken cancel) => Task.FromResult(_units.Remove(name));
 
     /// <summary>False simulates upstream fleetd, which lacks coreutil's additions to the API.</summary>

@@ -318,13 +318,13 @@ public sealed class FleetctlTests : IDisposable
     }
 
     [Fact]
-    public async Task Stop_says_so_if_a_loaded_unit_runs_for_another_one()
+    public async Task Stop_fails_if_fleetd_cannot_end_a_unit_that_runs_for_another_one()
     {
         _api.Add("a.service", "loaded", Service);
         _api.FindActiveState = _ => "active";
         var request = new ReverseCommand.Request("stop", "stopped", "loaded", ["a"], new(0, false));
 
-        Assert.Equal(0, await ReverseCommand.RunAsync(_api, _context, request, TestContext.Current.CancellationToken));
+        Assert.Equal(1, await ReverseCommand.RunAsync(_api, _context, request, TestContext.Current.CancellationToken));
         Assert.StartsWith("Unit a.service still runs, because another unit has started it", _error.ToString(), StringComparison.Ordinal);
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Core.Tasks;
+using Coreutil.Fleet.Agent;
 using Coreutil.Tests.Raft.Simulation;
 using Coreutil.Units;
 
@@ -148,6 +149,12 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
             await Task.Delay(TimeSpan.FromSeconds(random.Next(90)), time, cancel);
         }
 
+        if (Find(name) is { } present && (StartBar.IsIn(present.Loaded) || StartBar.IsIn(normalisedText)))
+        {
+            present.Loaded = normalisedText;
+            return;
+        }
+
         Fault ??= IsRunning(name) ? $"{name} is replaced while it runs" : null;
         _units[name] = new(name, normalisedText);
         Change();
@@ -266,7 +273,7 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
             (unit.LastStart, unit.Restarts) = (StartResult.Pending, 0);
             (unit.LastEnd, unit.FailedStarts) = (EndCause.Other, 0);
             unit.Enter(UnitPhase.Waiting);
-            foreach (var needed in unit.Needs.Select(Find).OfType<SimulatedUnit>())
+            foreach (var needed in unit.Needs.Concat(unit.Wants).Select(Find).OfType<SimulatedUnit>())
             {
                 Start(needed);
             }
@@ -303,6 +310,13 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
             unit.Skipped = time.GetUtcNow();
             unit.Enter(UnitPhase.Dead);
             Report(unit, StartResult.Done);
+            return;
+        }
+
+        if (unit.Values("AssertPathExists").Contains("!/"))
+        {
+            unit.Enter(UnitPhase.Dead);
+            Report(unit, StartResult.Failed);
             return;
         }
 

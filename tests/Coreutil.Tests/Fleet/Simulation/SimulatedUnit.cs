@@ -38,7 +38,7 @@ internal sealed class SimulatedUnit
     public string Name { get; }
 
     /// <summary>The file that fleetd has given to the host.</summary>
-    public string Loaded { get; }
+    public string Loaded { get; set; }
 
     /// <summary>The file in the registry.</summary>
     public string Text { get; }
@@ -67,6 +67,9 @@ internal sealed class SimulatedUnit
 
     /// <summary>The units that start with this one, and before it.</summary>
     public ImmutableArray<string> Needs { get; }
+
+    /// <summary>The units that start with this one, whatever becomes of them.</summary>
+    public ImmutableArray<string> Wants => Names("Wants");
 
     /// <summary>The units whose requested stop also stops this one.</summary>
     public ImmutableArray<string> StopsWith { get; }

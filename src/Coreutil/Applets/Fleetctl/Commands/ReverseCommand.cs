@@ -77,6 +77,16 @@ internal static class ReverseCommand
         }
 
         var sent = await UnitTargets.SetAsync(api, context, moving, request.TargetState, request.Verb, cancel);
+        var loaded = known.Where(unit => request.Verb == "stop" && unit.DesiredState == "loaded" && !sent.Contains(unit.Name));
+        foreach (var unit in loaded)
+        {
+            if (await IsRunningAsync(api, unit.Name, cancel))
+            {
+                code = await TryStopLoadedAsync(api, context, unit.Name, request.Policy, cancel) ? code : ExitCode.Failure;
+                sent = code == ExitCode.Success && !UnitWaiter.IsGlobal(unit) ? sent.Add(unit.Name) : sent;
+            }
+        }
+
         if (request.Policy.IsNotWaiting)
         {
             foreach (string name in sent)
@@ -93,7 +103,6 @@ internal static class ReverseCommand
             return ExitCode.Failure;
         }
 
-        await TellPulledInAsync(api, context, known.Where(unit => !UnitWaiter.IsGlobal(unit) && !sent.Contains(unit.Name)), cancel);
         if (code == ExitCode.Success)
         {
             await context.Error.WriteLineAsync($"Successfully {request.Past} units [{string.Join(' ', sent)}].".AsMemory(), cancel);
@@ -102,17 +111,25 @@ internal static class ReverseCommand
         return code;
     }
 
-    /// <summary>A machine stops only the units that it has launched, and not those that were started for another unit.</summary>
-    private static async Task TellPulledInAsync(
-        IFleetApi api, AppletContext context, IEnumerable<UnitEntry> units, CancellationToken cancel)
+    private static async Task<bool> IsRunningAsync(IFleetApi api, string name, CancellationToken cancel) =>
+        (await api.FindStatesAsync(name, cancel)).Any(state => !state.Activity.IsDown());
+
+    /// <summary>Stops a unit that another one has started. The wait has a limit, because an older fleetd ignores the request.</summary>
+    private static async Task<bool> TryStopLoadedAsync(
+        IFleetApi api, AppletContext context, string name, WaitPolicy policy, CancellationToken cancel)
     {
-        foreach (var unit in units.Where(unit => unit.DesiredState == "loaded"))
+        const int MostAttempts = 60;
+        var limited = policy.Attempts > 0 ? policy : policy with { Attempts = MostAttempts };
+        var waiter = new UnitWaiter(api, context);
+        string[] awaited = policy.IsNotWaiting ? [] : [name];
+        bool isAsked = await api.StopLoadedAsync(name, cancel);
+        if (isAsked && await waiter.TryAllAsync(awaited, unit => waiter.WaitForStopAsync(unit, limited, cancel), cancel))
         {
-            if ((await api.FindStatesAsync(unit.Name, cancel)).Any(state => state.Activity == Activity.Active))
-            {
-                string advice = $"'fleetctl unload {unit.Name}' ends it";
-                await context.Error.WriteLineAsync($"Unit {unit.Name} still runs, because another unit has started it: {advice}");
-            }
+            return true;
         }
+
+        string advice = $"'fleetctl unload {name}' ends it";
+        await context.Error.WriteLineAsync($"Unit {name} still runs, because another unit has started it: {advice}");
+        return false;
     }
 }
