@@ -30,6 +30,7 @@ public sealed class EngineLoop(
     private readonly EngineWrites _writes = new(registry, metrics, log);
     private readonly WaitingUnits _waiting = new(log);
     private readonly AssignmentPace _pace = new(settings.Interval, time);
+    private readonly SettlingPeriod _settling = new(registry, EtcdRegistry.LimitSettling(settings.AgentTtl), time);
     private readonly OlderEngines _olderEngines = new(registry, time);
     private readonly OperationRunner _operations = new(registry, time, log);
     private readonly LateMachines _lateMachines = new(settings.RescheduleGrace, settings.AgentTtl, settings.AgentTtl);
@@ -282,6 +283,7 @@ public sealed class EngineLoop(
             return;
         }
 
+        await _settling.FollowAsync(snapshot, _leaderships + _lapses + reading, cancel);
         var late = _lateMachines.Judge(
             planner.Registry,
             reading + _lapses,

@@ -216,8 +216,7 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
     {
         if (settling > TimeSpan.Zero)
         {
-            // An adoption counts only after this time, so it must last longer.
-            await keys.SetAsync(paths.Settling, "true", new(Ttl: settling < _adoption / 2 ? settling : _adoption / 2), cancel);
+            await BeginSettlingAsync(LimitSettling(settling), cancel);
         }
 
         try
@@ -230,11 +229,23 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
         }
     }
 
+    /// <summary>An adoption counts only after the settling, so it must last longer.</summary>
+    public static TimeSpan LimitSettling(TimeSpan period) => period < _adoption / 2 ? period : _adoption / 2;
+
+    public async Task BeginSettlingAsync(TimeSpan period, CancellationToken cancel)
+    {
+        await keys.SetAsync(paths.Unsettled, MachineState.CurrentRevision.ToString(CultureInfo.InvariantCulture), new(), cancel);
+        await keys.SetAsync(paths.Settling, "true", new(Ttl: period), cancel);
+    }
+
+    public Task EndSettlingAsync(CancellationToken cancel) => TryDeleteAsync(paths.Unsettled, new(), cancel);
+
     public Task AdoptAsync(CancellationToken cancel) => keys.SetAsync(paths.Adopted, "true", new(Ttl: _adoption), cancel);
 
     public async Task<bool> IsAdoptedAsync(CancellationToken cancel) =>
         await TryReadAsync(paths.Adopted, new(IsQuorum: true), cancel) is not null
-        && await TryReadAsync(paths.Settling, new(IsQuorum: true), cancel) is null;
+        && await TryReadAsync(paths.Settling, new(IsQuorum: true), cancel) is null
+        && !await IsUnsettledAsync(cancel);
 
     public Task SetMachineMetadataAsync(string machineId, string key, string value, CancellationToken cancel) =>
         EchoAsync(keys.SetAsync(paths.MachineMetadata(machineId, key), value, new(), cancel), cancel);
@@ -258,6 +269,19 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
             // Another engine wrote at the same moment. The next read shows its value.
             return false;
         }
+    }
+
+    /// <summary>The key does not count under an older leader, because that one would never remove it.</summary>
+    private async Task<bool> IsUnsettledAsync(CancellationToken cancel)
+    {
+        string? mark = await TryReadAsync(paths.Unsettled, new(IsQuorum: true), cancel);
+        if (!int.TryParse(mark, CultureInfo.InvariantCulture, out int revision))
+        {
+            return false;
+        }
+
+        string? lease = await TryReadAsync(paths.Lease, new(IsQuorum: true), cancel);
+        return lease is null || RegistryJson.ReadLeaseRevision(lease) >= revision;
     }
 
     private async Task<string?> TryReadAsync(string key, GetOptions options, CancellationToken cancel)

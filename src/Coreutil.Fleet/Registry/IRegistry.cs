@@ -155,6 +155,11 @@ public interface IRegistry : IApplicationRegistry
     /// <param name="cancel">Cancels the requests.</param>
     Task NameRegistryAsync(string epoch, TimeSpan settling, CancellationToken cancel);
 
+    /// <summary>The registry is settling for at least this time, and until <see cref="EndSettlingAsync"/>.</summary>
+    Task BeginSettlingAsync(TimeSpan period, CancellationToken cancel);
+
+    Task EndSettlingAsync(CancellationToken cancel);
+
     /// <summary>Records an operator's confirmation that this registry is the right one. Machines that know another registry then follow it.</summary>
     Task AdoptAsync(CancellationToken cancel);
 

@@ -242,6 +242,9 @@ internal static class RegistryJson
         })
         ?? new(text, 0, RegistryLayout.Original);
 
+    /// <summary>Returns 0 for a leader before revision 3.</summary>
+    public static int ReadLeaseRevision(string text) => Read(text, root => root.GetProperty(RevisionMember).GetInt32());
+
     public static string WriteAssignment(Assignment assignment) => Write(json =>
     {
         json.WriteBoolean("standby", assignment.IsStandby);

@@ -42,6 +42,9 @@ public sealed class RegistryKeys(string prefix)
     /// <summary>Exists for a while after the registry lost its data, so that machines can publish the units that they run.</summary>
     public string Settling => $"{Root}/x-registry/settling";
 
+    /// <summary>Prolongs <see cref="Settling"/> until a leader removes it. It has the revision of its writer.</summary>
+    public string Unsettled => $"{Root}/x-registry/unsettled";
+
     /// <summary>Exists for a short time after an operator confirmed this registry.</summary>
     public string Adopted => $"{Root}/x-registry/adopted";
 

@@ -251,7 +251,8 @@ internal sealed class RegistryView
             Move = move,
             Deployments = deployments,
             Epoch = _branches.GetValueOrDefault(new("x-registry", "epoch"))?.GetValueOrDefault("").Value,
-            IsSettling = _branches.GetValueOrDefault(new("x-registry", "settling")) is { Count: > 0 },
+            IsSettling = _branches.GetValueOrDefault(new("x-registry", "settling")) is { Count: > 0 }
+                || _branches.GetValueOrDefault(new("x-registry", "unsettled")) is { Count: > 0 },
             Layout = registered == _snapshot.Machines ? _snapshot.Layout : RegistryLayouts.Select([.. registered.Values]),
         };
     }
