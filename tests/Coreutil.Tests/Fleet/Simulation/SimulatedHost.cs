@@ -19,7 +19,7 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
     public const string BadValue = "bad";
 
     /// <summary>The service of the host, after <see cref="InstallDocker"/>.</summary>
-    public const string Docker = "docker.service";
+    public const string Dockerd = "docker.service";
 
     private const int DefaultStartLimit = 5;
 
@@ -40,6 +40,9 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
 
     /// <summary>Called before a unit stops because fleetd has asked for its stop, or for that of a unit that it stops with.</summary>
     public Action<SimulatedUnit>? OnRequestedStop { get; set; }
+
+    /// <summary>Called before fleetd starts a unit again that it has not stopped.</summary>
+    public Action<SimulatedUnit>? OnRetry { get; set; }
 
     /// <summary>Called when the program of a service begins.</summary>
     public Action<SimulatedUnit>? OnRun { get; set; }
@@ -104,8 +107,8 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
     /// <summary>Gives the host a service of its own, which starts now and at each boot.</summary>
     public void InstallDocker()
     {
-        _units[Docker] = new(Docker, "[Service]\nExecStart=/bin/dockerd\n") { IsOfHost = true };
-        StartByHand(Docker);
+        _units[Dockerd] = new(Dockerd, "[Service]\nExecStart=/bin/dockerd\n") { IsOfHost = true };
+        StartByHand(Dockerd);
     }
 
     /// <summary>An administrator's <c>systemctl start</c>.</summary>
@@ -131,7 +134,7 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
             unit.Enter(UnitPhase.Dead);
         }
 
-        bool hasDocker = Find(Docker) is { IsOfHost: true };
+        bool hasDocker = Find(Dockerd) is { IsOfHost: true };
         _units.Clear();
         if (hasDocker)
         {
@@ -213,6 +216,12 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
             throw new IOException($"Unit {missing} not found.");
         }
 
+        if (unit.IsLaunched)
+        {
+            OnRetry?.Invoke(unit);
+        }
+
+        unit.IsLaunched = true;
         Start(unit);
         Change();
     }
@@ -461,6 +470,7 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
             unit.LastEnd = EndCause.Dependency;
         }
 
+        unit.IsLaunched &= !isRequested;
         bool isStartCancelled = unit.LastStart == StartResult.Pending && (unit.IsStartQueued || unit.Phase != UnitPhase.Dead);
         unit.LastStart = isStartCancelled ? StartResult.Failed : unit.LastStart;
         unit.IsStartQueued = false;

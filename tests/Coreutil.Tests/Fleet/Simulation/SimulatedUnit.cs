@@ -99,6 +99,9 @@ internal sealed class SimulatedUnit
 
     public EndCause LastEnd { get; set; }
 
+    /// <summary>fleetd has asked for the start, and for no stop since.</summary>
+    public bool IsLaunched { get; set; }
+
     /// <summary>The unit belongs to the host, and not to fleet.</summary>
     public bool IsOfHost { get; init; }
 

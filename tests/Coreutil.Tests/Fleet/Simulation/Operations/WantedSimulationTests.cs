@@ -1,0 +1,17 @@
+namespace Coreutil.Tests.Fleet.Simulation.Operations;
+
+/// <summary>Simulates fleets whose services are stopped, fail and lose their dependencies, each from one seed (../README.md).</summary>
+public sealed class WantedSimulationTests(ITestOutputHelper output)
+{
+    private readonly SeedRuns _seeds = new("wanted", cluster => new WantedWorld(cluster), output);
+
+    [Fact]
+    public void No_seed_leaves_a_wanted_service_down_or_starts_a_stopped_one() => _seeds.AssertNoneFails(seedsByDefault: 10);
+
+    [Theory]
+    [InlineData("back", nameof(Mistake.ForgetWhyUnitsEnd))]
+    [InlineData("held", nameof(Mistake.BlameTheDependency))]
+    [InlineData("pulled", nameof(Mistake.BlameTheDependency))]
+    public void Each_invariant_detects_a_planted_mistake(string invariant, string name) =>
+        _seeds.AssertDetects(invariant, Enum.Parse<Mistake>(name), first: 1, seedsAtMost: 100);
+}
