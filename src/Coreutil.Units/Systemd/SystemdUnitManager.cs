@@ -38,6 +38,9 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
     // By object path, with the last count of restarts that systemd reported. A unit is watched from its first read until it is unloaded.
     private readonly ConcurrentDictionary<string, (string Name, int Restarts)> _watched = new(StringComparer.Ordinal);
 
+    // For each watched unit: the time of its last change of state, and its job.
+    private readonly ConcurrentDictionary<string, (ulong Time, uint Job)> _lastChanges = new(StringComparer.Ordinal);
+
     public SystemdUnitManager(SystemdOptions options, TimeProvider time)
     {
         _options = options;
@@ -101,6 +104,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
         _ends.Forget(name);
         File.Delete(PathOf(name));
         _watched.TryRemove(SystemdManagerCalls.ObjectPath(name), out _);
+        _lastChanges.TryRemove(SystemdManagerCalls.ObjectPath(name), out _);
     }
 
     public Task ReloadAsync(CancellationToken cancel) => CallAsync("reload unit files", "", () => _calls.ReloadAsync(cancel));
@@ -256,17 +260,13 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
         string path = signal.MemberAsString == "JobRemoved" ? OnJobRemoved(signal) : signal.PathAsString!;
         bool isNews = signal.MemberAsString switch
         {
-            "PropertiesChanged" or "JobRemoved" => _watched.ContainsKey(path),
+            "PropertiesChanged" => _watched.ContainsKey(path) && OnPropertiesChanged(path, signal),
+            "JobRemoved" => _watched.ContainsKey(path),
             "Reloading" or "NameOwnerChanged" => true,
             _ => false,
         };
         if (isNews)
         {
-            if (signal.MemberAsString == "PropertiesChanged" && ReadRestarts(signal) is { } restarts)
-            {
-                CountRestarts(path, restarts);
-            }
-
             _changed.TrySetResult();
         }
     }
@@ -279,13 +279,31 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
         }
     }
 
-    /// <summary>Reads a changed state. systemd sends all properties of a unit that can change together. Returns null for other signals.</summary>
-    private static int? ReadRestarts(Message signal)
+    /// <summary>
+    /// Returns true if the unit has really changed. systemd loads an inactive unit anew for each read, and then sends this signal for all
+    /// units that it depends on. So each read would cause the next one.
+    /// </summary>
+    private bool OnPropertiesChanged(string path, Message signal)
     {
         var reader = signal.GetBodyReader();
-        return reader.ReadString() == "org.freedesktop.systemd1.Service" && reader.ReadDictionaryOfStringToVariantValue().TryGetValue("NRestarts", out var restarts)
-            ? (int)restarts.GetUInt32()
-            : null;
+        bool isGeneric = reader.ReadString() == "org.freedesktop.systemd1.Unit";
+        var properties = reader.ReadDictionaryOfStringToVariantValue();
+        if (properties.TryGetValue("NRestarts", out var restarts))
+        {
+            int before = _watched.GetValueOrDefault(path).Restarts;
+            CountRestarts(path, (int)restarts.GetUInt32());
+            return restarts.GetUInt32() != before;
+        }
+
+        if (!properties.TryGetValue("StateChangeTimestampMonotonic", out var time) || !properties.TryGetValue("Job", out var job))
+        {
+            return isGeneric;
+        }
+
+        var change = (time.GetUInt64(), job.GetItem(0).GetUInt32());
+        bool isNew = _lastChanges.GetValueOrDefault(path) != change;
+        _lastChanges[path] = change;
+        return isNew;
     }
 
     /// <summary>Returns the object path of the job's unit.</summary>

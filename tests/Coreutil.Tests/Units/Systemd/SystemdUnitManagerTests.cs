@@ -12,6 +12,35 @@ public sealed class SystemdUnitManagerTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
+    [Fact]
+    public async Task The_read_of_an_inactive_unit_is_no_change_of_the_unit_that_it_needs()
+    {
+        await using var systemd = await SystemdUser.StartAsync();
+        using var manager = ManagerOf(systemd, true);
+        await manager.LoadAsync("db.service", "[Service]\nExecStart=/bin/sleep 1000\n", Cancel);
+        await manager.LoadAsync("app.service", "[Unit]\nRequires=db.service\n[Service]\nExecStart=/bin/sleep 1000\n", Cancel);
+        await manager.ReloadAsync(Cancel);
+        await manager.StartAsync("db.service", Cancel);
+        await UntilAsync(manager, "db.service", new("loaded", "active", "running"));
+
+        // The last signals of the start may still arrive.
+        int changes = 0;
+        var changed = manager.WaitForChangeAsync(TimeSpan.FromMinutes(2), Cancel);
+        for (int read = 0; read < 50; read++)
+        {
+            await StateOfAsync(manager, "app.service");
+            if (changed.IsCompleted)
+            {
+                changes++;
+                changed = manager.WaitForChangeAsync(TimeSpan.FromMinutes(2), Cancel);
+            }
+        }
+
+        Assert.InRange(changes, 0, 5);
+        await manager.StopAsync("db.service", Cancel);
+        await changed;
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
