@@ -10,7 +10,7 @@ namespace Coreutil.Fleet.Agent;
 
 /// <summary>
 /// The fleet units on this machine. The launched units are also recorded in a file, so a new fleetd does not start them again. A unit without a record counts
-/// as launched unless its state is "inactive" or "deactivating".
+/// as launched unless its state is "inactive" or "deactivating", or a recorded unit may have started it.
 /// </summary>
 public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, SpecifierContext specifiers)
 {
@@ -48,6 +48,11 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
                 unit => unit.Key,
                 unit => Recall(unit.Key, SourceOf(unit.Value), states.GetValueOrDefault(unit.Key, UnitState.NotFound)),
                 StringComparer.Ordinal);
+            foreach (string name in unknown.IsEmpty ? [] : FindStartedByOthers(units).Intersect(unknown))
+            {
+                units = units.SetItem(name, units[name] with { IsLaunched = record.Contains(name) });
+            }
+
             bool isSame = units.Count == known.Count && units.All(unit => ReferenceEquals(unit.Value, known.GetValueOrDefault(unit.Key)));
             Volatile.Write(ref _units, isSame ? known : units);
 
@@ -222,6 +227,19 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
 
             record.Set(changed);
         }
+    }
+
+    /// <summary>Returns the units that the recorded ones start, directly or through others.</summary>
+    private string[] FindStartedByOthers(ImmutableSortedDictionary<string, LocalUnit> units)
+    {
+        return [.. units.Keys.Where(record.Contains).SelectMany(name => Dependents.NeedsOf(name, StartedBy))];
+
+        ImmutableArray<string> StartedBy(string name) => units.GetValueOrDefault(name) switch
+        {
+            null => [],
+            { Triggered: { } service } unit => [service, .. unit.Needs, .. unit.Wants],
+            var unit => [.. unit.Needs, .. unit.Wants],
+        };
     }
 
     private LocalUnit Recall(string name, string text, UnitState state)

@@ -53,6 +53,8 @@ public sealed class StoppedUnitTests : IDisposable
 
         _fleet.Type("load app");
         _fleet.Type($"drain {Machine.Id}");
+        _fleet.RestartFleetd(Machine);
+        _fleet.Pass(30);
 
         Assert.Equal((true, true), Running);
     }
