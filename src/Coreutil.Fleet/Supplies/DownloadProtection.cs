@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Supplies;
@@ -16,9 +17,17 @@ internal static partial class DownloadProtection
         return (ulong.Parse(line.AsSpan(Label.Length), NumberStyles.HexNumber, CultureInfo.InvariantCulture) & SystemAdministration) != 0;
     }
 
-    /// <summary>The mount needs a namespace, which hides a command's own mounts from the host. So a unit that mounts gets none.</summary>
-    public static bool AppliesTo(UnitFile file)
+    /// <summary>
+    /// The mount needs a namespace, which hides a command's own mounts from the host. Any service that 0.3.0 has run may rely on such
+    /// mounts, so only jobs and units with later settings get one, unless their commands show that they mount.
+    /// </summary>
+    public static bool AppliesTo(UnitFile file, ApplicationSettings settings)
     {
+        if (!settings.IsJob && settings.NeededRevision <= ApplicationSettings.Revision)
+        {
+            return false;
+        }
+
         string user = file.Value("Service", "User") ?? "";
         bool mayBeRoot = user is "" or "root" or "0" || user.Contains('%', StringComparison.Ordinal);
         var commands = file.Options.Where(option => option.Name.StartsWith("Exec", StringComparison.Ordinal));

@@ -42,7 +42,7 @@ public static partial class LoadedText
         options.AddRange(CredentialSettings(paths));
         if (paths.FetchDirectory is { } directory)
         {
-            if (paths.CanProtectDownloads && DownloadProtection.AppliesTo(new([.. options])))
+            if (paths.CanProtectDownloads && DownloadProtection.AppliesTo(new([.. options]), settings))
             {
                 // The dash is for a unit whose own settings hide the directory.
                 options.Add(Service("ReadOnlyPaths", $"-{directory}"));

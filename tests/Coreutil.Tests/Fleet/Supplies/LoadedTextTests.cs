@@ -86,7 +86,15 @@ public sealed class LoadedTextTests
     [InlineData("ExecStart=$FETCH_DIRECTORY/rclone mount files: /mnt", null)]
     [InlineData("ExecStartPre=/bin/mount /data", null)]
     public void Root_sees_the_downloads_read_only_unless_that_would_hide_its_mounts(string lines, string? paths) =>
-        Assert.Equal(paths, Parse(Load("a.service", $"[Service]\n{lines}\n[X-Fleet]\n{_fetch}\n")).Value("Service", "ReadOnlyPaths"));
+        Assert.Equal(paths, ReadOnlyPathsOf($"[Service]\n{lines}\n[X-Fleet]\nOnce=true\n{_fetch}\n"));
+
+    [Theory]
+    [InlineData("", null)]
+    [InlineData(" dir=app", "-/cache/tree")]
+    public void A_service_of_an_earlier_release_keeps_the_mounts_of_its_host(string option, string? paths) =>
+        Assert.Equal(paths, ReadOnlyPathsOf($"[Service]\nExecStart=/usr/bin/s3fs b /mnt\n[X-Fleet]\n{_fetch}{option}\n"));
+
+    private static string? ReadOnlyPathsOf(string text) => Parse(Load("a.service", text)).Value("Service", "ReadOnlyPaths");
 
     private static UnitFile Parse(string text) => new(UnitText.Read(text));
 
