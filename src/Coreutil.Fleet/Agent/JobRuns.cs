@@ -43,6 +43,11 @@ internal sealed class JobRuns(
 
         RunRecord Claim(RunRecord found)
         {
+            if (found.Withdrawn == hash)
+            {
+                throw new InvalidDataException("its deployment has failed, so it does not begin");
+            }
+
             if (found.RunOf(hash) is not { } earlier)
             {
                 return new(_unanswered[name] = new(machineId, time.GetUtcNow(), RunResult.Running), hash);

@@ -15,23 +15,32 @@ public sealed class UnitFiles(IRegistry registry, LocalUnits units, UnitSupplies
     private const int Readers = 32;
     private static readonly TimeSpan _cleanPeriod = TimeSpan.FromHours(1);
 
-    // The texts that the present pass loads, by hash. The instances of a template share one.
+    // The texts that the present pass loads or prepares, by hash. The instances of a template share one.
     private ImmutableDictionary<string, string> _texts = ImmutableDictionary<string, string>.Empty;
     private (HashSet<ApplicationSettings> Needs, Assignment Orders, long Stamp)? _cleaned;
+    private DesiredUnit[] _wanted = [];
 
     /// <summary>Removes the tasks that must wait, because a unit lacks something. A stop that a user wants does not wait.</summary>
     /// <param name="wake">Called when a unit has got what it waited for.</param>
     public async Task<ImmutableArray<AgentTask>> PostponeAsync(
         ImmutableArray<AgentTask> tasks, Assignment orders, TaskFailures failures, Action wake, CancellationToken cancel)
     {
-        await ReadTextsAsync([.. tasks.OfType<AgentTask.Load>()], failures, cancel);
+        var loads = tasks.OfType<AgentTask.Load>().Select(load => (load.UnitName, load.Hash));
+        await ReadTextsAsync([.. loads, .. orders.Preparations.Select(one => (one.Name, one.Hash))], failures, cancel);
         var local = units.Current;
         DesiredUnit[] wanted = [.. orders.Units.Where(unit => unit.TargetState != TargetState.Inactive)];
 
         // The files of a unit that stops are checked again for its next start, because somebody may have removed them.
         var stopped = tasks.OfType<AgentTask.Stop>().Select(stop => stop.UnitName);
-        supplies.Keep(wanted.Select(unit => unit.Name).Except(stopped).ToHashSet(StringComparer.Ordinal));
-        var lacking = wanted.Where(unit => !IsSupplied(unit, local.GetValueOrDefault(unit.Name), wake, cancel))
+        var prepared = orders.Preparations.Select(one => one.Name);
+        supplies.Keep(wanted.Select(unit => unit.Name).Except(stopped).Concat(prepared).ToHashSet(StringComparer.Ordinal));
+        RetryChanged(wanted);
+        foreach (var order in orders.Preparations.Where(one => _texts.ContainsKey(one.Hash)))
+        {
+            supplies.Prepare(order, SettingsOf(order.Unit, _texts[order.Hash]), wake, cancel);
+        }
+
+        var lacking = wanted.Where(unit => !IsSupplied(unit, local.GetValueOrDefault(unit.Name), orders, wake, cancel))
             .ToDictionary(unit => unit.Name, StringComparer.Ordinal);
         var stops =
             from unit in lacking.Values
@@ -67,12 +76,28 @@ public sealed class UnitFiles(IRegistry registry, LocalUnits units, UnitSupplies
     private static ApplicationSettings SettingsOf(string name, string text) =>
         ApplicationSettings.Read(name, new(UnitText.Read(text))).Settings;
 
-    private bool IsSupplied(DesiredUnit wanted, LocalUnit? present, Action wake, CancellationToken cancel)
+    /// <summary>A user who stops or starts a unit has probably mended what it waits for.</summary>
+    private void RetryChanged(DesiredUnit[] wanted)
+    {
+        foreach (var unit in wanted.Except(_wanted))
+        {
+            supplies.Retry(unit.Name);
+        }
+
+        _wanted = wanted;
+    }
+
+    private bool IsSupplied(DesiredUnit wanted, LocalUnit? present, Assignment orders, Action wake, CancellationToken cancel)
     {
         var needs = present?.Hash == wanted.Hash ? present.Application : null;
         if (needs is null && _texts.TryGetValue(wanted.Hash, out string? text))
         {
             needs = SettingsOf(wanted.Name, text);
+        }
+
+        if (needs is not null && orders.Finished.Contains(wanted.Name))
+        {
+            needs = needs with { Fetches = [] };
         }
 
         if (needs is { HasSupplies: true })
@@ -84,7 +109,7 @@ public sealed class UnitFiles(IRegistry registry, LocalUnits units, UnitSupplies
         return needs is not null;
     }
 
-    private async Task ReadTextsAsync(AgentTask.Load[] loads, TaskFailures failures, CancellationToken cancel)
+    private async Task ReadTextsAsync((string UnitName, string Hash)[] loads, TaskFailures failures, CancellationToken cancel)
     {
         var earlier = _texts;
         var present = (loads.Length == 0 ? [] : units.Current.Values).ToLookup(unit => unit.Hash, unit => unit.Text);

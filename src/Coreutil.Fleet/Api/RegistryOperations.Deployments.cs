@@ -2,6 +2,7 @@ using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
 using Coreutil.Units.Files;
 
 using static Coreutil.Fleet.Api.FleetApiException;
@@ -48,9 +49,10 @@ internal sealed partial class RegistryOperations
         if (plan.Steps.IsEmpty)
         {
             await RegistryCall.RunAsync(() => Task.WhenAll(secrets.Select(secret => registry.SetCurrentSecretAsync(secret, cancel))));
-            return deployment;
+            return deployment with { Operation = hasOperations ? await BeginCheckAsync(plan, snapshot, cancel) : null };
         }
 
+        await RestartKeptAsync(deployment, snapshot, cancel);
         bool hasBegun = await RegistryCall.RunAsync(registry.BeginDeploymentAsync(deployment, files.Values.Distinct(), cancel));
         ThrowIfRefused(hasBegun ? null : "another deployment has just begun: see 'fleetctl history'");
         return deployment with { Operation = hasOperations ? DeploymentStatus.IdOf(deployment.Number) : null };
@@ -105,6 +107,7 @@ internal sealed partial class RegistryOperations
         var (steps, refusal) = OperationRules.PlanDeployment(
             snapshot, files, isRollback: !plan.IsOfGivenFiles, request.IsDryRun, request.Pace.MaxUnavailable);
         ThrowIfRefused(refusal);
+        steps = secrets.Length > 0 ? DeploySteps.ExcuseDown(steps, ClusterState.Of(snapshot)) : steps;
         if (!request.IsSurge)
         {
             return plan with { Steps = steps };
@@ -113,6 +116,32 @@ internal sealed partial class RegistryOperations
         var (extras, obstacle) = SurgePlan.Plan(snapshot, steps, files, request.Pace);
         ThrowIfRefused(obstacle);
         return plan with { Steps = steps, Surge = extras };
+    }
+
+    /// <summary>Returns the ID of an operation that waits for the units of a plan without steps, or null if they are healthy.</summary>
+    private async Task<string?> BeginCheckAsync(DeployPlan plan, RegistrySnapshot snapshot, CancellationToken cancel)
+    {
+        var state = ClusterState.Of(snapshot);
+        string[] units = [.. DeployResult.UnchangedOf(plan, state)];
+        if (DeployResult.FindDown(units, state) is null)
+        {
+            return null;
+        }
+
+        var request = new OperationRequest(OperationKind.Deploy) { Units = units, Limits = new(MaxUnavailable: 1, plan.Pace.Timeout) };
+        var check = new Operation($"check-{Guid.NewGuid():N}", request, DeployPhase.Running, Finished: [], Pending: [], plan.Time);
+        await RegistryCall.RunAsync(() => registry.BeginOperationAsync(check, files: [], cancel));
+        return check.Id;
+    }
+
+    /// <summary>This comes before the plan, so that the engine never judges the failure of the earlier attempt.</summary>
+    private async Task RestartKeptAsync(Deployment deployment, RegistrySnapshot snapshot, CancellationToken cancel)
+    {
+        var limits = new StopLimits(deployment.Plan.Pace.MaxUnavailable, deployment.Plan.Pace.Timeout);
+        foreach (var job in OperationRules.HasRestarts(snapshot) ? Leftovers.FindFailed(deployment.Plan, ClusterState.Of(snapshot)) : [])
+        {
+            await RestartAsync(job.Name, new(DeploymentStatus.IdOf(deployment.Number), job.TargetMachine!, limits), cancel);
+        }
     }
 
     private static SecretChange ChangeOf(SecretVersion wanted, RegistrySnapshot snapshot) =>

@@ -110,6 +110,7 @@ internal sealed partial class RegistryOperations
         { Kind: OperationKind.Restart, Units.Length: 0 or > OperationRequest.MaxUnits } =>
             $"a restart needs 1 to {OperationRequest.MaxUnits} units",
         { Kind: OperationKind.Drain, Machines: [] } => "a drain needs machines",
+        { Kind: not OperationKind.Drain, Limits.IsSurge: true } => "only a drain takes isSurge",
         { Kind: OperationKind.Rebalance, Count: < 1 } => "the count of a rebalance must be at least 1",
         { Kind: OperationKind.Restart or OperationKind.Scale or OperationKind.Rebalance or OperationKind.Drain } =>
             request.Units.Select(UnitName.Refusal).FirstOrDefault(reason => reason is not null),
@@ -135,10 +136,18 @@ internal sealed partial class RegistryOperations
     {
         string[] ids = [.. request.Machines.Distinct()];
         Array.ForEach(ids, id => ThrowIfRefused(OperationRules.WhyUnknown(snapshot, id)));
+        ThrowIfRefused(request.Limits.IsSurge && !OperationRules.HasOperations(snapshot) ? OperationRules.TooOld : null);
+        var moves = PlanDrain(state with { Drains = state.Drains.RemoveRange(ids) }, ids, int.MaxValue, request.Limits).Planned;
+        var rule = new StopRule(state);
+        foreach (var move in moves)
+        {
+            ThrowIfRefused(MoveStages.WhyLast(move, state, rule) ?? MoveSurge.WhyImpossible(move, state));
+        }
+
         if (request.IsDryRun)
         {
-            var moves = PlanDrain(state, ids, int.MaxValue, request.Limits).Planned;
-            return new(MoveStatus.IdOfDrain(ids), OperationKind.Drain, DeployPhase.Done, [.. moves.Select(OperationStep.Of)]);
+            var steps = moves.Select(move => OperationStep.Of(move with { Extra = MoveSurge.ChooseName(move, state) }));
+            return new(MoveStatus.IdOfDrain(ids), OperationKind.Drain, DeployPhase.Done, [.. steps]);
         }
 
         foreach (string id in ids)
@@ -159,7 +168,7 @@ internal sealed partial class RegistryOperations
     }
 
     private static OperationStatus StatusOf(Deployment deployment, RegistrySnapshot snapshot) =>
-        DeploymentStatus.Of(deployment, OperationRules.WhyWaiting(snapshot, deployment));
+        DeploymentStatus.Of(deployment, OperationRules.WhyWaiting(snapshot, deployment), snapshot.Jobs);
 
     private static OperationStatus StatusOf(Operation operation, RegistrySnapshot snapshot)
     {

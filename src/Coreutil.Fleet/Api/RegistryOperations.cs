@@ -55,7 +55,7 @@ internal sealed partial class RegistryOperations(
             return Report(state, [.. new Rebalancer(state, request.Limits, request.Moved).Plan().Take(1)]);
         }
 
-        var move = next with { IsProposed = true };
+        var move = next with { IsProposed = true, Attempt = $"{time.GetUtcNow().UtcTicks}" };
         if (await RegistryCall.RunAsync(registry.ChangeMoveAsync(null, move, cancel)) == 0)
         {
             throw new FleetApiException("another move has just begun: run the command again");
@@ -81,7 +81,7 @@ internal sealed partial class RegistryOperations(
         const string Occupied = "somebody else is restarting it";
         string? obstacle = present?.Stage is RestartStage.Proposed or RestartStage.Stopping
             ? Occupied
-            : RestartStages.WhyNot(state.Jobs[unit], request.Machine, new(state), request.Limits.MaxUnavailable);
+            : RestartStages.WhyNot(state.Jobs[unit], request.Machine, state, new(state), request.Limits.MaxUnavailable);
         if (obstacle is null && await RegistryCall.RunAsync(registry.ChangeRestartAsync(present, restart, cancel)) > 0)
         {
             return restart;
@@ -103,15 +103,17 @@ internal sealed partial class RegistryOperations(
 
     private static MoveReport PlanDrain(ClusterState state, string[] machineIds, int most, StopLimits limits)
     {
-        var imagined = machineIds.Except(state.Drains.Keys).Select(id => KeyValuePair.Create(id, new Drain(limits)));
-        var drained = state with { Drains = state.Drains.AddRange(imagined) };
+        // The next attempt begins a halted drain anew.
+        var running = state.Drains.Where(drain => drain.Value.Failure is null).Select(drain => drain.Key);
+        var imagined = machineIds.Except(running).Select(id => KeyValuePair.Create(id, new Drain(limits)));
+        var drained = state with { Drains = state.Drains.SetItems(imagined) };
         var (moves, stays) = Drains.Plan(drained);
         return Report(state) with
         {
             Planned = [.. moves.Where(move => machineIds.Contains(move.From)).Take(most)],
             Stays = [.. stays.Where(stay => machineIds.Contains(state.Jobs[stay.Unit].TargetMachine))],
             Waiting = OperationRules.WhyNoNextMove(drained),
-            Stopping = Drains.FindStopping(state, machineIds),
+            Stopping = Drains.FindStopping(state, machineIds) ?? MoveSurge.FindLeftover(state),
         };
     }
 

@@ -68,12 +68,12 @@ internal sealed class BatchChooser(Deployment deployment, ClusterState state)
     {
         foreach (var step in candidates.TakeWhile(_ => _chosen.Count < most))
         {
-            var effect = Foresee(step);
+            var effect = _changes.Foresee(step, _forecast);
 
             // A restore destroys the units that the deployment has created, so their instances are not wanted. Nor are extra ones.
             var stops = effect.Stops.Where(instance => !(deployment.IsRestoring && _created.Contains(instance.Unit)))
                 .Where(instance => state.Jobs.GetValueOrDefault(instance.Unit)?.IsExtra != true).ToArray();
-            string? obstacle = FindLoss(effect);
+            string? obstacle = FindLoss(effect) ?? _rule.WhyBusy(effect.Stops);
             obstacle ??= stops.Length == 0 ? null : _rule.WhyNot([.. _stops, .. stops], _pace.MaxUnavailable, deployment.IsRestoring);
             if (obstacle is null)
             {
@@ -86,28 +86,6 @@ internal sealed class BatchChooser(Deployment deployment, ClusterState state)
                 _obstacle ??= obstacle;
             }
         }
-    }
-
-    /// <summary>A step whose file is missing has no effect here, because the deployment fails before it changes anything.</summary>
-    private StepEffect Foresee(DeployStep step)
-    {
-        if (!_changes.Changes(step))
-        {
-            return new();
-        }
-
-        if (_changes.WantedFile(step) is not { } hash)
-        {
-            return _forecast.Apply(step, next: null);
-        }
-
-        if (state.FindFile(hash) is not { } file)
-        {
-            return new();
-        }
-
-        var job = state.Jobs.GetValueOrDefault(step.Unit) ?? DeploySteps.NewJob(step.Unit, file, step.Target);
-        return _forecast.Apply(step, step.WasSticky ? job.With(file).AsSticky() : job.With(file));
     }
 
     /// <summary>A restore gives a broken instance its old file even if no machine fits that file at present.</summary>

@@ -2,6 +2,7 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
+using Coreutil.Units;
 
 namespace Coreutil.Fleet.Deployments;
 
@@ -39,6 +40,55 @@ public static class DeployResult
             // The instance has secrets of its own if their names have %i.
             return state.FindFile(hash) is { } template && WithoutPins(template) != WithoutPins(job.Unit);
         }
+    }
+
+    /// <summary>Returns the launched services that the files cover, and that have no step.</summary>
+    internal static IEnumerable<string> UnchangedOf(DeployPlan plan, ClusterState state)
+    {
+        if (plan is not { IsOfGivenFiles: true, Files: { } files })
+        {
+            return [];
+        }
+
+        // The service of a timer, socket or path is down most of the time.
+        var triggered = state.Jobs.Values.Select(job => job.Requirements.Triggered).OfType<string>();
+        return state.Jobs.Values.Where(job => files.ContainsKey(job.Name) || files.ContainsKey(job.Service))
+            .Where(job => job is { TargetState: TargetState.Launched, IsExtra: false, RunsOnce: false })
+            .Select(job => job.Name).Except(plan.Steps.Select(step => step.Unit).Concat(triggered));
+    }
+
+    /// <summary>Returns the worst state among the units, or null if all are healthy.</summary>
+    internal static WaitReason? FindDown(IEnumerable<string> units, ClusterState state)
+    {
+        var board = new Board(state);
+        var placed = state.Jobs.Values.Where(job => job.TargetMachine is not null).Select(job => job.Service).ToHashSet();
+        var found = new List<WaitReason?>();
+        foreach (var job in units.Select(state.Jobs.GetValueOrDefault).OfType<Job>())
+        {
+            // As in a step, an instance for which no machine fits is excused if its service runs.
+            bool hasNoPlace = Schedule.HasNoPlace(job, state, board);
+            if (!hasNoPlace || !placed.Contains(job.Service))
+            {
+                found.AddRange(board.MachinesOf(job).DefaultIfEmpty().Select(id => FindDown(job, id, state, hasNoPlace)));
+            }
+        }
+
+        return found.OfType<WaitReason>().MaxBy(down => down.IsFinal);
+    }
+
+    private static WaitReason? FindDown(Job job, string? machineId, ClusterState state, bool hasNoPlace)
+    {
+        var instance = Instance.Of(job, machineId);
+        if (Readiness.FindTrouble(state, job, machineId) is not { } trouble || Readiness.IsLeftBehind(state, instance))
+        {
+            return null;
+        }
+
+        bool isChanging = state.Restarts.Any(restart => restart.Units.Contains(job.Name)) || state.Move?.Units.Contains(job.Name) == true;
+        bool isUp = state.StateOf(job, machineId)?.State.Activity.IsUp() == true;
+        bool isFinal = hasNoPlace || (!isChanging && !isUp && Readiness.FindFailure(state, job, machineId) is not null);
+        string text = $"{instance} has this file already, but {trouble}: see 'fleetctl why {job.Name}', or restart it";
+        return new(new(ReasonCode.Incomplete, text, job.Name, machineId), HasFailed: isFinal, isFinal);
     }
 
     private static string WithoutPins(StoredUnit file) => SecretPins.Remove(new(UnitText.Read(file.Text))).Serialise();

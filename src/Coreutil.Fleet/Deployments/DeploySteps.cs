@@ -12,13 +12,14 @@ public static class DeploySteps
 {
     /// <summary>
     /// Returns the steps in their order. New units come first, because the others may need them. Then follows one service after the other,
-    /// with its unhealthy instances first. Templates come last, so that no new instance gets an untested file. Jobs divide this order into
-    /// stages (<see cref="JobStages"/>).
+    /// with its unhealthy instances first. Templates come last, so that no new instance gets an untested file. <see cref="JobStages"/> and
+    /// <see cref="AfterStages"/> divide this order into stages.
     /// </summary>
     /// <param name="files">The new files by unit name. A template stands for each of its instances that has no file of its own.</param>
     /// <param name="isRollback">A template stands only for the instances that have its present file.</param>
+    /// <param name="unproven">The units of <see cref="Leftovers.FindUnproven"/>.</param>
     public static (ImmutableArray<DeployStep> Steps, string? Refusal) Plan(
-        ClusterState state, IReadOnlyDictionary<string, StoredUnit> files, bool isRollback, int maxUnavailable)
+        ClusterState state, IReadOnlyDictionary<string, StoredUnit> files, bool isRollback, int maxUnavailable, ISet<string> unproven)
     {
         var board = new Board(state);
         var steps = new List<DeployStep>();
@@ -46,6 +47,15 @@ public static class DeploySteps
             {
                 steps.AddRange([.. OnMachines(old, changed, board), Replacing(old, changed)]);
             }
+            else if (!isRollback && Leftovers.NeedsCheck(old, state, unproven.Contains(name)))
+            {
+                steps.Add(DeployStep.Replacing(old, file.Hash) with { IsCheck = true });
+            }
+        }
+
+        if (!isRollback && WhyOvertaking(steps, files.Keys.Select(name => jobs[name])) is { } overtaking)
+        {
+            return ([], overtaking);
         }
 
         if (Forecast.FindLoss(state, state with { Jobs = jobs.ToImmutable() }) is { } loss)
@@ -58,11 +68,27 @@ public static class DeploySteps
             return ([], tooMany);
         }
 
-        var preferred = new JobStages(jobs).Assign(steps)
+        var preferred = new AfterStages(jobs).Refine([.. new JobStages(jobs).Assign(steps)])
             .OrderBy(step => step.Target == TargetState.Inactive).ThenBy(step => step.Stage).ThenBy(step => step.From is not null)
             .ThenBy(step => Instance.ServiceOf(step.Unit), StringComparer.Ordinal).ThenBy(step => step.Machine is null)
             .ThenBy(step => !Readiness.IsDown(state, new(step.Unit, step.Machine)));
         return new StepOrder(state, jobs, maxUnavailable).Find(preferred);
+    }
+
+    /// <summary>Excuses the units that are down before a secret changes, unless no other unit would test the new value.</summary>
+    internal static ImmutableArray<DeployStep> ExcuseDown(ImmutableArray<DeployStep> steps, ClusterState state)
+    {
+        return steps.Any(step => IsInstance(step) && !IsDown(step))
+            ? [.. steps.Select(step => step with { IsExcused = IsLastOfGlobal(step) ? IsDownAnywhere(step) : IsDown(step) })]
+            : steps;
+
+        bool IsLastOfGlobal(DeployStep step) => step.Machine is null && state.Jobs[step.Unit].IsGlobal;
+
+        bool IsInstance(DeployStep step) => step is { Target: TargetState.Launched, RunsOnce: false } && !IsLastOfGlobal(step);
+
+        bool IsDown(DeployStep step) => IsInstance(step) && Readiness.IsDown(state, new(step.Unit, step.Machine));
+
+        bool IsDownAnywhere(DeployStep step) => steps.Any(other => other.Unit == step.Unit && IsDown(other));
     }
 
     /// <summary>Returns a job that is not in the registry yet. It counts as later than all others.</summary>
@@ -111,6 +137,20 @@ public static class DeploySteps
         }
 
         return triggered.Contains(name) ? TargetState.Loaded : TargetState.Launched;
+    }
+
+    /// <summary>A deployment starts no job that a user has stopped, so its services would run without that job.</summary>
+    private static string? WhyOvertaking(List<DeployStep> steps, IEnumerable<Job> named)
+    {
+        var stopped = named.Where(job => job is { Application.IsJob: true, TargetState: not TargetState.Launched, Runs.Last: not null });
+        if (stopped.FirstOrDefault(job => job.OnlyRun?.Result != RunResult.Succeeded) is not { Name: var name })
+        {
+            return null;
+        }
+
+        return steps.Exists(step => step.Target == TargetState.Launched)
+            ? $"{name}: it is stopped, and this file has not succeeded: run 'fleetctl start {name}' and deploy again, or leave the file out"
+            : null;
     }
 
     private static string? WhyUnusable(Job job, HashSet<string> triggered)

@@ -53,7 +53,7 @@ internal sealed class JobStages(IReadOnlyDictionary<string, Job> planned)
         }
     }
 
-    private static IEnumerable<string> NeedsOf(Job job) =>
+    public static IEnumerable<string> NeedsOf(Job job) =>
         Dependents.ReadNames(job.Name, new UnitFile(UnitText.Read(job.Unit.Text)), "After", "Wants")
             .Concat(job.Requirements.Needs).Concat(job.Requirements.Peers);
 }

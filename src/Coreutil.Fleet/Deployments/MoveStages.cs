@@ -23,20 +23,28 @@ public static class MoveStages
     {
         if (move.IsProposed)
         {
-            bool isAdmitted = state.Deployment is null && WhyNot(move, state, new(state)) is null;
-            return isAdmitted ? move with { IsProposed = false } : null;
+            return MoveAdmission.Next(move, state, times);
         }
 
         return move.HasLeft ? Arrive(move, state, times) : Leave(move, state, times);
     }
 
     /// <summary>Returns why the units of the move may not stop now, or null.</summary>
-    public static string? WhyNot(Move move, ClusterState state, StopRule rule) =>
-        rule.WhyNot(MovePlanner.StopsOf(move.Units, move.From, state, rule), LimitsOf(move).MaxUnavailable);
+    public static string? WhyNot(Move move, ClusterState state, StopRule rule) => WhyLast(move, state, rule)
+        ?? rule.WhyNot(MovePlanner.StopsOf(move.Units, move.From, state, rule), LimitsOf(move).MaxUnavailable);
+
+    /// <inheritdoc cref="StopRule.WhyLast"/>
+    public static string? WhyLast(Move move, ClusterState state, StopRule rule) =>
+        LimitsOf(move).KeepsLastInstance ? rule.WhyLast(MovePlanner.StopsOf(move.Units, move.From, state, rule)) : null;
 
     /// <summary>Returns why the move is not over, or null.</summary>
     public static string? WhyOpen(Move move, ClusterState state)
     {
+        if (move.IsProposed)
+        {
+            return MoveAdmission.FindMissing(move, state)?.Reason.Text;
+        }
+
         if (!move.HasLeft)
         {
             return $"{string.Join(", ", move.Units)} has not left its old machine yet";
@@ -46,10 +54,15 @@ public static class MoveStages
     }
 
     /// <summary>Returns the part that the move plays for a unit, or null.</summary>
-    public static string? Explain(ClusterState state, Job job) =>
-        state.Move is { HasLeft: true, Failure: null } move && move.Healthy.Contains(job.Name)
-            ? $"it has left Machine({move.From}), and no other unit moves until it is healthy"
-            : null;
+    public static string? Explain(ClusterState state, Job job) => state.Move switch
+    {
+        { HasLeft: true, Failure: null } move when move.Healthy.Contains(job.Name) =>
+            $"it has left Machine({move.From}), and no other unit moves until it is healthy",
+        { IsProposed: true } move when move.Units.Contains(job.Name) && WhyOpen(move, state) is { } reason =>
+            $"its move waits because {reason}",
+        { } move when move.Extra == job.Name => $"it is an extra instance, and is removed when {move.Units[0]} has moved",
+        _ => null,
+    };
 
     private static StopLimits LimitsOf(Move move) => move.Limits ?? StopLimits.Default;
 
@@ -105,8 +118,8 @@ public static class MoveStages
         return canGoBack ? back : StayOn(move, present, failure);
     }
 
-    private static Move StayOn(Move move, string machineId, OperationReason failure) =>
-        move with { From = machineId, To = machineId, HasLeft = true, Failure = failure.Text, Code = failure.Code };
+    internal static Move StayOn(Move move, string machineId, OperationReason failure) =>
+        move with { From = machineId, To = machineId, HasLeft = true, IsProposed = false, Failure = failure.Text, Code = failure.Code };
 
     /// <summary>Returns the first finding among the units that were healthy before the move.</summary>
     private static (Job Job, string Finding)? FindFirst(Move move, ClusterState state, Func<ClusterState, Job, string?, string?> find)

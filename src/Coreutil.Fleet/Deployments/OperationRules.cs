@@ -25,7 +25,7 @@ internal static class OperationRules
         }
 
         var state = Surge.WithoutExtras(ClusterState.Of(snapshot));
-        var (steps, impossible) = DeploySteps.Plan(state, files, isRollback, maxUnavailable);
+        var (steps, impossible) = DeploySteps.Plan(state, files, isRollback, maxUnavailable, Leftovers.FindUnproven(snapshot));
         string? busy = isDryRun ? null : WhyBusy(state);
         return (steps, impossible ?? busy);
     }

@@ -133,15 +133,8 @@ public static class Readiness
     /// </summary>
     public static string? WhyBusy(ClusterState state, Instance instance)
     {
-        if (state.Jobs.GetValueOrDefault(instance.Unit) is not { Requirements.IsOneTime: true } job)
-        {
-            return null;
-        }
-
-        var unit = state.StateOf(job, instance.Machine ?? job.TargetMachine)?.State;
-        bool isClaimed = state.AsSeen(job, job.OnlyRun)?.Result == RunResult.Running;
-        bool isRunning = isClaimed || unit is { Activity: Activity.Activating, SubState: not "auto-restart" };
-        return isRunning ? $"{job.Name} has not finished its command" : null;
+        bool isRunning = state.Jobs.TryGetValue(instance.Unit, out var job) && RunningJobs.IsRunning(state, job, instance.Machine);
+        return isRunning ? $"{instance.Unit} has not finished its command" : null;
     }
 
     /// <summary>Returns a trouble that makes further waiting useless, or null.</summary>

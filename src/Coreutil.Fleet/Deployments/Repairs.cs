@@ -6,23 +6,39 @@ using Coreutil.Units;
 namespace Coreutil.Fleet.Deployments;
 
 /// <summary>
-/// Decides whether a unit with <c>MoveAfterRestarts=</c> leaves its machine. A move helps only if the machine is the cause. So a unit stays
-/// while its service fails on the other machines too, never returns to a machine that it has left, and moves at most three times. The
-/// registry forgets these machines a day after the last move, or with the next file.
+/// Decides whether a unit leaves its machine because of <c>MoveAfterRestarts=</c>, or because it cannot get its downloads there.
+/// A move helps only if the machine is the cause. So a unit stays while its service fails on the other machines too, never returns to a
+/// machine that it has left, and moves at most three times. The registry forgets these machines a day after the last move, or with the
+/// next file.
 /// </summary>
 internal static class Repairs
 {
     private const int MostMoves = 3;
     private static readonly TimeSpan _secondPause = TimeSpan.FromMinutes(1);
 
-    /// <summary>True if the unit has used up its restarts, or if the unit manager has given up on it.</summary>
-    public static bool KeepsFailing(ClusterState state, Job job) =>
-        job is { TargetState: TargetState.Launched, Application.MoveAfterRestarts: { } most, TargetMachine: { } machineId }
-        && state.HasAgent(machineId) && state.StateOf(job, machineId) is { } published
-        && (published.Failures >= most || published.State.Activity == Activity.Failed);
+    /// <summary>True if the unit has used up its restarts, if the unit manager has given up on it, or if it cannot be loaded.</summary>
+    public static bool KeepsFailing(ClusterState state, Job job)
+    {
+        if (job is not { TargetState: not TargetState.Inactive, TargetMachine: { } machineId } || !state.HasAgent(machineId))
+        {
+            return false;
+        }
 
-    /// <summary>Returns for how long the unit must have kept failing. The first move is not held back.</summary>
-    public static TimeSpan PauseOf(Job job) => LeftBy(job).Length is > 0 and var moves ? _secondPause * (1 << (moves - 1)) : TimeSpan.Zero;
+        if (state.StateOf(job, machineId) is { } published)
+        {
+            return job is { TargetState: TargetState.Launched, Application.MoveAfterRestarts: { } most }
+                && (published.Failures >= most || published.State.Activity == Activity.Failed);
+        }
+
+        return !job.Application.Fetches.IsEmpty && state.NoteOf(job, machineId) is { HasFailed: true };
+    }
+
+    /// <summary>Returns for how long the unit must have kept failing. The first attempt is not held back.</summary>
+    public static TimeSpan PauseOf(Job job)
+    {
+        bool hasTried = job.Repairs?.Hash == job.Unit.Hash;
+        return hasTried ? _secondPause * (1 << Math.Max(0, LeftBy(job).Length - 1)) : TimeSpan.Zero;
+    }
 
     /// <summary>Returns the record that a move of the unit needs first.</summary>
     public static RepairRecord RecordOf(Job job) => new(job.Unit.Hash, [.. LeftBy(job), job.TargetMachine!]);
@@ -43,21 +59,31 @@ internal static class Repairs
             return (null, hindrance);
         }
 
-        if (planner.Choose(group, machine => machine.Id != from && !LeftBy(job).Contains(machine.Id)) is not { } to)
+        bool mayTryAny = job.Application.MoveAfterRestarts is not null;
+        var to = planner.Choose(group, machine => IsNew(machine.Id) && HasDownloads(machine.Id));
+        to ??= mayTryAny ? planner.Choose(group, machine => IsNew(machine.Id)) : null;
+        if (to is null)
         {
-            return (null, "no machine fits where it has not failed already");
+            return (null, mayTryAny ? "no machine fits where it has not failed already" : "no machine fits that has its downloads");
         }
 
         // The unit need not recover on the new machine, because the way back would lead to the one where it has failed.
         var move = planner.Apply(group, from, to.Id, StopLimits.Default);
         move = move with { Healthy = move.Healthy.Remove(job.Name), IsDrain = false, IsRepair = true };
         return MoveStages.WhyNot(move, state, new(state)) is { } obstacle ? (null, obstacle) : (move, null);
+
+        bool IsNew(string machineId) => machineId != from && !LeftBy(job).Contains(machineId);
+
+        // Only a unit that is not loaded has a reason to join its like.
+        bool HasDownloads(string machineId) => state.StateOf(job, from) is null && planner.Board.UnitsOn(machineId)
+            .Where(other => !other.HasRun && state.StateOf(other, machineId) is not null)
+            .Any(other => other.Application.Fetches.SequenceEqual(job.Application.Fetches));
     }
 
     /// <summary>Returns the part that the repair plays for a unit, or null.</summary>
     public static string? Explain(ClusterState state, Job job)
     {
-        if (!KeepsFailing(state, job) || state.Move?.Units.Contains(job.Name) == true)
+        if (!KeepsFailing(state, job) || Readiness.IsHealthy(state, job) || state.Move?.Units.Contains(job.Name) == true)
         {
             return null;
         }

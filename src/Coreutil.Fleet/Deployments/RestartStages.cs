@@ -54,10 +54,11 @@ public static class RestartStages
     /// <summary>
     /// A restart interrupts its own unit's command, because the user has named it. It waits for the command of any other unit.
     /// </summary>
-    public static string? WhyNot(Job job, string machineId, StopRule rule, int maxUnavailable)
+    public static string? WhyNot(Job job, string machineId, ClusterState state, StopRule rule, int maxUnavailable)
     {
         var stops = rule.StopsWith(job, machineId);
-        return rule.WhyNot(job.Requirements.IsOneTime ? stops[1..] : stops, maxUnavailable);
+        bool isCommand = job.Requirements.IsOneTime || RunningJobs.IsRunning(state, job, machineId);
+        return rule.WhyNot(isCommand ? stops[1..] : stops, maxUnavailable);
     }
 
     private static Restart Admit(Restart restart, Job job, ClusterState state)
@@ -70,7 +71,7 @@ public static class RestartStages
         }
 
         var rule = new StopRule(state);
-        if (WhyNot(job, restart.Machine, rule, restart.Limits.MaxUnavailable) is { } reason)
+        if (WhyNot(job, restart.Machine, state, rule, restart.Limits.MaxUnavailable) is { } reason)
         {
             return restart with { Stage = RestartStage.Refused, Reason = reason };
         }

@@ -15,8 +15,8 @@ namespace Coreutil.Fleet.Deployments;
 /// <para>
 /// Three invariants hold in both directions. The steps before <c>Applied</c> have the new file, and the others the old one, except those
 /// between <c>Applied</c> and <c>Checked</c>: they are the batch, whose files are being changed. The progress names a batch before any of
-/// its units is touched, and only after <see cref="StopRule"/> has allowed it. A batch is always next to <c>Applied</c>, so the engine
-/// first reorders the plan if other steps should go first.
+/// its units is touched, and only after <see cref="StopRule"/> has allowed it and its machines are prepared. A batch is always
+/// next to <c>Applied</c>, so the engine first reorders the plan if other steps should go first.
 /// </para>
 /// <para>In this example w@3 breaks under its old file, and later the new file fails in w@2:</para>
 /// <code>
@@ -44,6 +44,11 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
     private readonly StepChanges _changes = new(deployment, state);
     private readonly StepHealth _health = new(deployment, state);
     private readonly Surge _surge = new(deployment, state);
+    private readonly StepPreparations _preparations = new(deployment, state);
+    private Preparation[] _awaited = [];
+
+    /// <summary>What the machines must have for the answer of <see cref="Next"/>, and for the steps before.</summary>
+    public IEnumerable<Preparation> Preparations => _awaited.Concat(_preparations.Stored);
 
     private ImmutableArray<DeployStep> Applied => _steps[.._progress.Applied];
 
@@ -131,9 +136,7 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
 
         if (Unapplied.IsEmpty)
         {
-            return WhyNotRelease() is { } obstacle
-                ? new RolloutAction.Wait(ReasonCode.StopRefused, $"without Sticky=true, {obstacle}")
-                : _surge.End(_progress with { Phase = DeployPhase.Done, Error = DeployResult.FindMissed(deployment.Plan, state) });
+            return WaitForRelease() ?? Finish();
         }
 
         if (state.Move is { } move)
@@ -141,12 +144,18 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
             return new RolloutAction.WaitForMove($"{string.Join(", ", move.Units)} is being moved");
         }
 
+        // A missing file of the last step must not show only after a migration, or after other units have stopped.
+        if (Applied.IsEmpty && WaitFor(_preparations.Of(_steps)) is { } unprepared)
+        {
+            return unprepared;
+        }
+
         var next = new BatchChooser(deployment, state).Choose(Unapplied);
         return Begin(next, [.. Applied, .. next.Batch, .. next.Rest], _progress.Applied + next.Batch.Length);
     }
 
     /// <summary>The end of a deployment can move the units that were sticky, so it needs the same permission as a batch.</summary>
-    private string? WhyNotRelease()
+    private RolloutAction? WaitForRelease()
     {
         if (!_steps.Any(step => step.WasSticky))
         {
@@ -154,11 +163,41 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
         }
 
         var end = new StepForecast(state).End(_steps);
-        return end.Loss ?? new StopRule(state).WhyNot(end.Stops, deployment.Plan.Pace.MaxUnavailable);
+        if ((end.Loss ?? new StopRule(state).WhyNot(end.Stops, deployment.Plan.Pace.MaxUnavailable)) is { } obstacle)
+        {
+            return new RolloutAction.Wait(ReasonCode.StopRefused, $"without Sticky=true, {obstacle}");
+        }
+
+        return WaitFor(_preparations.OfEnd());
+    }
+
+    private RolloutAction Finish()
+    {
+        var down = DeployResult.FindDown(DeployResult.UnchangedOf(deployment.Plan, state), state);
+        var error = DeployResult.FindMissed(deployment.Plan, state) ?? down?.Reason;
+        var end = _surge.End(_progress with { Phase = DeployPhase.Done, Error = error });
+        return end is RolloutAction.Advance && down is { IsFinal: false } ? new RolloutAction.WaitForUnchanged(down.Reason.Text) : end;
+    }
+
+    /// <summary>Returns null if the machines have all these files.</summary>
+    private RolloutAction? WaitFor(Preparation[] preparations)
+    {
+        _awaited = [.. preparations, .. _awaited];
+        if (Preparation.FindMissing(preparations, state) is not { Reason: var reason } missing)
+        {
+            return null;
+        }
+
+        return missing.IsFinal ? Fail(reason.Code, reason.Text) : new RolloutAction.Wait(reason.Code, reason.Text);
     }
 
     private RolloutAction StepBack()
     {
+        if (_changes.FindUnbegun(Applied) is { } job)
+        {
+            return new RolloutAction.Withdraw(job.Name, job.Application.OnceHash!);
+        }
+
         // Instances that have got the new file in another way join the applied steps, so that they are restored too.
         if (new Latecomers(deployment, state).FindWithNewFile() is { IsEmpty: false } late)
         {
@@ -190,9 +229,12 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
             return new RolloutAction.Wait(ReasonCode.StopRefused, obstacle);
         }
 
-        return steps.SequenceEqual(_steps)
-            ? _surge.Before(next.Batch, new(_progress with { Applied = applied }), Observation)
-            : Replan(steps);
+        if (!steps.SequenceEqual(_steps))
+        {
+            return Replan(steps);
+        }
+
+        return WaitFor(_preparations.Of(next.Batch)) ?? _surge.Before(next.Batch, new(_progress with { Applied = applied }), Observation);
     }
 
     private RolloutAction Replan(ImmutableArray<DeployStep> steps) =>

@@ -20,6 +20,12 @@ public abstract record RolloutAction
     /// <summary>The deployment fails with this reason if it lasts until the timeout.</summary>
     public record Wait(string Code, string Reason) : RolloutAction;
 
+    /// <summary>A unit without a step is not healthy. At the timeout the deployment ends without a restore.</summary>
+    public sealed record WaitForUnchanged(string Reason) : Wait(ReasonCode.Incomplete, Reason);
+
+    /// <summary>Marks the record of a job, unless a machine has claimed its run by then.</summary>
+    public sealed record Withdraw(string Unit, string OnceHash) : RolloutAction;
+
     /// <summary>The timeout does not run meanwhile, because the move has a limit of its own.</summary>
     public sealed record WaitForMove(string Reason) : Wait(ReasonCode.Conflict, Reason);
 

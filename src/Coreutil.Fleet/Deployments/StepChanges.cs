@@ -10,6 +10,8 @@ namespace Coreutil.Fleet.Deployments;
 /// </summary>
 internal sealed class StepChanges(Deployment deployment, ClusterState state)
 {
+    private readonly HashSet<string> _kept = deployment.IsRestoring ? Leftovers.FindKept(deployment.Plan, state.Jobs) : [];
+
     /// <summary>True if a user has given the unit another file since the plan was made.</summary>
     public static bool IsForeign(DeployStep step, Job job) => step.FileOf(job) != step.From && step.FileOf(job) != step.To;
 
@@ -20,6 +22,30 @@ internal sealed class StepChanges(Deployment deployment, ClusterState state)
 
     /// <summary>Returns the hash that the step gives its unit. Null: the step destroys the unit.</summary>
     public string? WantedFile(DeployStep step) => deployment.IsRestoring ? step.From : step.To;
+
+    /// <summary>True if a restore leaves the step as it is, because its command has begun or its unit has data.</summary>
+    public bool IsKept(DeployStep step)
+    {
+        if (!deployment.IsRestoring || !state.Jobs.TryGetValue(step.Unit, out var job))
+        {
+            return false;
+        }
+
+        if (!step.RunsOnce)
+        {
+            return _kept.Contains(step.Unit);
+        }
+
+        // Without Once=true there is no record, so only a command that no machine has loaded is known not to have begun.
+        bool isUnloaded = !job.Application.IsJob && step.From is null && !state.HoldersOf(job.Name).Any();
+        return !isUnloaded && job.Runs.Withdrawn is null;
+    }
+
+    /// <summary>Returns a job of the steps that has not begun and can still do so, or null.</summary>
+    public Job? FindUnbegun(IEnumerable<DeployStep> steps) => steps
+        .Where(step => step is { RunsOnce: true, IsCheck: false, Target: TargetState.Launched })
+        .Select(step => state.Jobs.GetValueOrDefault(step.Unit) is { } job && job.Unit.Hash == step.To && CanGoBack(step) ? job : null)
+        .FirstOrDefault(job => job is { Application.IsJob: true, OnlyRun: null, Runs.Withdrawn: null });
 
     public bool Changes(DeployStep step) => !Of([step]).IsEmpty;
 
@@ -39,9 +65,35 @@ internal sealed class StepChanges(Deployment deployment, ClusterState state)
         return changes.ToImmutable();
     }
 
+    /// <summary>A step whose file is missing has no effect here, because the deployment fails before it changes anything.</summary>
+    public StepEffect Foresee(DeployStep step, StepForecast forecast)
+    {
+        if (!Changes(step))
+        {
+            return new();
+        }
+
+        if (WantedFile(step) is not { } hash)
+        {
+            return forecast.Apply(step, next: null);
+        }
+
+        if (state.FindFile(hash) is not { } file)
+        {
+            return new();
+        }
+
+        var job = state.Jobs.GetValueOrDefault(step.Unit) ?? DeploySteps.NewJob(step.Unit, file, step.Target);
+        return forecast.Apply(step, step.WasSticky ? job.With(file).AsSticky() : job.With(file));
+    }
+
+    /// <summary>An old file without <c>Once=true</c> would run again.</summary>
+    private bool CanGoBack(DeployStep step) =>
+        step.From is null || (state.FindFile(step.From) is { } old && state.Jobs[step.Unit].With(old).Application.IsJob);
+
     private bool Applies(DeployStep step, Job? job)
     {
-        if (deployment.IsRestoring && step.RunsOnce)
+        if (step.IsCheck || IsKept(step))
         {
             return false;
         }

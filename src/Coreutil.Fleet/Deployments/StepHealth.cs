@@ -8,6 +8,7 @@ namespace Coreutil.Fleet.Deployments;
 internal sealed class StepHealth(Deployment deployment, ClusterState state)
 {
     private readonly Lazy<Board> _board = new(() => new(state));
+    private readonly StepChanges _changes = new(deployment, state);
 
     /// <summary>Returns what a user has done that keeps the steps from their goal, or null.</summary>
     public string? FindConflict(IEnumerable<DeployStep> steps) => FirstOf(steps.Select(FindConflict));
@@ -19,12 +20,30 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
     public string? FindTrouble(IEnumerable<DeployStep> steps) =>
         FirstOf(steps.Where(step => !IsSkipped(step)).Select(step => FindOwnTrouble(step) ?? FindOthersTrouble(step)));
 
-    private string? FindConflict(DeployStep step) =>
-        FindJob(step) is { } job && StepChanges.IsForeign(step, job) ? $"{step.Unit} was replaced by somebody else" : null;
+    private string? FindConflict(DeployStep step)
+    {
+        var job = state.Jobs.GetValueOrDefault(step.Unit);
+        if (job is not null && StepChanges.IsForeign(step, job))
+        {
+            return $"{step.Unit} was replaced by somebody else";
+        }
+
+        // The later steps rely on a command, so it cannot be left out.
+        bool isAwaited = step is { RunsOnce: true, Target: TargetState.Launched } && deployment.Batch.Contains(step);
+        bool isEnded = job is null ? !_changes.Changes(step) : job.TargetState != TargetState.Launched;
+        bool hasSucceeded = job?.Unit.Hash == step.To && job.OnlyRun?.Result == RunResult.Succeeded;
+        return isAwaited && isEnded && !hasSucceeded ? $"somebody has stopped or destroyed {step.Unit} before it had succeeded" : null;
+    }
 
     private string? FindFailure(DeployStep step)
     {
-        if (FindJob(step) is not { } job)
+        if (FindJob(step) is not { } job || step.IsExcused)
+        {
+            return null;
+        }
+
+        // The restarts and the failure of an earlier attempt say nothing about this one.
+        if (step.IsCheck && (Readiness.IsHealthy(state, job) || state.Restarts.Any(restart => restart.Unit == job.Name)))
         {
             return null;
         }
@@ -45,7 +64,7 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
 
     private bool IsSkipped(DeployStep step)
     {
-        if (deployment.IsRestoring && step.RunsOnce)
+        if (deployment.IsRestoring && (step.RunsOnce || step.IsCheck || _changes.IsKept(step)))
         {
             return true;
         }
@@ -75,8 +94,8 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
             return isStopping ? $"{step.Unit} is still stopping" : null;
         }
 
-        bool wasHealthy = step.Healthy.Contains(step.Unit);
-        if (!deployment.IsRestoring)
+        bool wasHealthy = step.Healthy.Contains(step.Unit) && !step.IsExcused;
+        if (!deployment.IsRestoring && !step.IsExcused)
         {
             // An instance for which no machine fits cannot show its health. It is excused if another instance tests the file.
             bool isExcused = !wasHealthy && step.From is not null && HasNoPlace(job) && IsTestedByOthers(step);

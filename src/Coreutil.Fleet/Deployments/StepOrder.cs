@@ -67,7 +67,7 @@ internal sealed class StepOrder(ClusterState state, IReadOnlyDictionary<string, 
 
     private bool TryTake(DeployStep step)
     {
-        var effect = _forecast.Apply(step, planned[step.Unit]);
+        var effect = step.IsCheck ? new() : _forecast.Apply(step, planned[step.Unit]);
         if ((effect.Loss ?? _rule.WhyNever(effect.Stops, maxUnavailable)) is { } obstacle)
         {
             _forecast.Undo(effect);

@@ -67,8 +67,7 @@ public sealed class StopRule
     /// </param>
     public string? WhyNot(IReadOnlyCollection<Instance> stops, int maxUnavailable, bool isRestoring = false)
     {
-        string? busy = stops.Select(instance => Readiness.WhyBusy(_state, instance)).FirstOrDefault(reason => reason is not null);
-        if ((busy ?? WhyNever(stops, maxUnavailable)) is { } obstacle)
+        if ((WhyBusy(stops) ?? WhyNever(stops, maxUnavailable)) is { } obstacle)
         {
             return obstacle;
         }
@@ -90,11 +89,30 @@ public sealed class StopRule
         return null;
     }
 
+    /// <inheritdoc cref="Readiness.WhyBusy"/>
+    public string? WhyBusy(IEnumerable<Instance> stops) =>
+        stops.Select(instance => Readiness.WhyBusy(_state, instance)).FirstOrDefault(reason => reason is not null);
+
     /// <summary>Returns why the instances may not stop together even when all others are healthy, or null.</summary>
     public string? WhyNever(IReadOnlyCollection<Instance> stops, int maxUnavailable) => ServingIn(stops)
         .Select(service => service.Instances).Where(instances => instances.Length > maxUnavailable)
         .Select(instances => $"{string.Join(", ", instances)} would stop together, which needs --max-unavailable {instances.Length}")
         .FirstOrDefault();
+
+    /// <summary>Returns a reason if the stops take all healthy instances of a service that has others too.</summary>
+    public string? WhyLast(IReadOnlyCollection<Instance> stops)
+    {
+        foreach (var (service, stopping) in ServingIn(stops))
+        {
+            var others = UnavailableOf(service).Where(other => !stopping.Contains(other.Instance)).ToArray();
+            if (others is [var first, ..] && InstancesOf(service).Count() <= stopping.Length + others.Length)
+            {
+                return $"{stopping[0]} is the last healthy instance of its service, because {first.Instance} {first.Reason}";
+            }
+        }
+
+        return null;
+    }
 
     /// <summary>A command and a unit that is only loaded have no instances that could be missing.</summary>
     private static bool Serves(Job job) => job is { TargetState: TargetState.Launched, Requirements.IsOneTime: false };

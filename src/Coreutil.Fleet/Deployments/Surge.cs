@@ -25,16 +25,17 @@ internal sealed class Surge(Deployment deployment, ClusterState state)
     private readonly Job[] _extras =
         deployment.Plan.Surge is null ? [] : [.. state.Jobs.Values.Where(job => job.Requirements.ExtraOf == deployment.Number)];
 
-    /// <summary>Returns the removal of an extra instance that a halted or damaged deployment has left, or null.</summary>
-    public static RolloutAction.ChangeExtra? RemoveLeftover(ClusterState state, IEnumerable<string> extras) =>
-        Remove(extras.Select(name => state.Jobs[name]).FirstOrDefault(job => job.Requirements.ExtraOf != state.Deployment?.Number));
+    /// <summary>Returns the removal of an extra instance that a move, or a halted or damaged deployment, has left, or null.</summary>
+    public static RolloutAction.ChangeExtra? RemoveLeftover(ClusterState state, IEnumerable<string> extras) => Remove(extras
+        .Where(name => name != state.Move?.Extra).Select(name => state.Jobs[name])
+        .FirstOrDefault(job => job.Requirements.ExtraOf != state.Deployment?.Number));
 
     public static ClusterState WithoutExtras(ClusterState state) =>
         state with { Jobs = state.Jobs.RemoveRange(state.Jobs.Values.Where(job => job.IsExtra).Select(job => job.Name)) };
 
     /// <summary>Returns why the new version has failed for good in an extra instance, or null.</summary>
     public string? FindFailure() => _extras
-        .Select(extra => Describe(extra.Name, Readiness.FindFailure(state, extra, extra.TargetMachine)))
+        .Select(extra => Describe(extra.Name, Readiness.FindFailure(state, extra, extra.TargetMachine) ?? FindRelapse(extra)))
         .FirstOrDefault(failure => failure is not null);
 
     /// <summary>Returns what must happen before the batch begins, or <paramref name="begin"/> if its extra instance is ready.</summary>
@@ -101,6 +102,21 @@ internal sealed class Surge(Deployment deployment, ClusterState state)
         && state.Jobs.TryGetValue(step.Unit, out var job) && SurgePlan.CanSurge(job)
         && _changes.Changes(step)
         && (!deployment.IsRestoring || (step.Healthy.Contains(step.Unit) && !Readiness.IsDown(state, new(step.Unit))));
+
+    /// <summary>
+    /// An extra instance was healthy before any instance got its file. It has run longest, so it is the first to show a late failure.
+    /// </summary>
+    private string? FindRelapse(Job extra)
+    {
+        var last = deployment.Plan.Steps.Take(deployment.Progress.Applied)
+            .Where(step => step is { From: not null, Target: TargetState.Launched })
+            .LastOrDefault(step => Instance.ServiceOf(step.Unit) == extra.Service);
+        bool hasPassed = last is not null && state.FindFile(last.To) is { } file
+            && SurgeMark.Add(file, extra.Name, deployment.Number) == extra.Unit;
+        return hasPassed && state.StateOf(extra, extra.TargetMachine) is { TroubleCode: TroubleCode.CheckFailed } failing
+            ? failing.Trouble
+            : null;
+    }
 
     private string? FindPlanned(string service) => _planned.FirstOrDefault(name => Instance.ServiceOf(name) == service);
 

@@ -24,7 +24,7 @@ internal static class SurgePlan
         var forecast = new StepForecast(state);
         var followers = FindFollowers(state, steps, files);
         var extras = new OrderedDictionary<string, string>(StringComparer.Ordinal);
-        foreach (var step in steps)
+        foreach (var step in steps.Where(step => !step.IsCheck))
         {
             var file = FileOf(step, files);
             var old = state.Jobs.GetValueOrDefault(step.Unit);
@@ -33,7 +33,8 @@ internal static class SurgePlan
             {
                 bool isFirst = !extras.TryGetValue(old.Service, out string? name);
                 extras[old.Service] = name ??= ChooseName(old.Service, [.. snapshot.BrokenJobs.Keys, .. state.Jobs.Keys, .. extras.Values]);
-                string? obstacle = WhyPointless(old, name, state, followers) ?? WhyPointless(changed, name, state, followers);
+                string? follower = followers[old.Name].FirstOrDefault();
+                string? obstacle = WhyPointless(old, name, state, follower) ?? WhyPointless(changed, name, state, follower);
                 obstacle ??= isFirst ? Place(name, file, step, forecast) : null;
                 if (obstacle is not null)
                 {
@@ -96,7 +97,8 @@ internal static class SurgePlan
     }
 
     /// <summary>Returns why a unit with the same file and another name could not stand in for the instance, or null.</summary>
-    private static string? WhyPointless(Job instance, string name, ClusterState state, ILookup<string, string> followers)
+    /// <param name="follower">A unit that cannot do without the instance, or null.</param>
+    public static string? WhyPointless(Job instance, string name, ClusterState state, string? follower)
     {
         var own = instance.Requirements;
         var extra = UnitText.ReadRequirements(name, UnitText.Read(instance.Unit.Text));
@@ -105,7 +107,7 @@ internal static class SurgePlan
             return "Sticky=true ties it to the data on its machine";
         }
 
-        if (followers[instance.Name].FirstOrDefault() is { } follower)
+        if (follower is not null)
         {
             return $"{follower} is tied to it, and {name} would have no such unit";
         }

@@ -23,7 +23,7 @@ public sealed record ApplicationSettings
     /// <summary>The versions of those secrets. A secret that was not set when the unit was stored has none.</summary>
     public ImmutableArray<SecretVersion> Secrets { get; private init; } = [];
 
-    public ImmutableArray<FetchItem> Fetches { get; private init; } = [];
+    public ImmutableArray<FetchItem> Fetches { get; internal init; } = [];
 
     /// <summary>The secrets of <c>login=</c>. A download takes their present values, so a new one restarts no unit.</summary>
     public IEnumerable<string> Logins => Fetches.Select(item => item.Login).OfType<string>();

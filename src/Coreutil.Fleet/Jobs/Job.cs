@@ -41,6 +41,12 @@ public sealed record Job
     /// <summary>The run of the present file of a unit with <c>Once=true</c>. Null if it has not begun, and for other units.</summary>
     public UnitRun? OnlyRun => Application.OnceHash is { } hash ? Runs.RunOf(hash) : null;
 
+    /// <summary>The unit is a job whose file has had its run, so it needs its downloads no more.</summary>
+    public bool HasRun => OnlyRun is { Result: not RunResult.Running };
+
+    /// <summary>A halted deployment has taken <c>Sticky=true</c> from the file. The unit stays sticky until one is done.</summary>
+    public bool StaysSticky { get; init; }
+
     public JobVersion Version => new(Unit.Hash, Exceptions);
 
     public bool IsGlobal => Requirements.IsGlobal;
@@ -48,7 +54,7 @@ public sealed record Job
     /// <summary>The job waits for the engine.</summary>
     public bool NeedsMachine => !IsGlobal && TargetMachine is null && TargetState != TargetState.Inactive;
 
-    /// <summary>The job is an extra instance of <c>deploy --surge</c>, so no user wants it to stay.</summary>
+    /// <summary>The job is an extra instance of <c>--surge</c>, so no user wants it to stay.</summary>
     public bool IsExtra => Requirements.ExtraOf is not null;
 
     public string Service => Instance.ServiceOf(Name);

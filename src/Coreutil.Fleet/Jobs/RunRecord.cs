@@ -17,6 +17,9 @@ public sealed record RunRecord(
     public static RunRecord Damaged { get; } =
         new(new UnitRun("", default, RunResult.Running).Lose("its record in the registry is damaged"));
 
+    /// <summary>The file of a job that no machine may claim, because its deployment has failed and takes it back.</summary>
+    public string? Withdrawn { get; init; }
+
     /// <summary>The end of the last run of a timer that succeeded before <see cref="Last"/>.</summary>
     public DateTimeOffset? EarlierSuccess { get; init; }
 
@@ -126,4 +129,10 @@ public sealed record RepairRecord(string Hash, string[] Left);
 /// <summary>Why a machine cannot load a file of a unit yet.</summary>
 /// <param name="Text">Continues a sentence that begins with the name of the unit.</param>
 /// <param name="IsFinal">True if waiting is useless.</param>
-public sealed record SupplyNote(string Hash, string Text, bool IsFinal);
+public sealed record SupplyNote(string Hash, string Text, bool IsFinal)
+{
+    public bool HasFailed { get; init; }
+
+    /// <summary>Only the answer to a <see cref="Operations.Preparation"/> says this.</summary>
+    public bool IsReady { get; init; }
+}

@@ -1,6 +1,7 @@
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Fleet.Operations;
@@ -26,8 +27,10 @@ internal sealed class DeploymentRunner(IRegistry registry, ILogger log)
         var rollout = new Rollout(deployment, pass.State);
         if (ApplyTimes(rollout.Next(), deployment, pass) is { } action)
         {
-            pass.Add(cancel => CarryOutAsync(action, deployment, cancel));
+            pass.Add(cancel => CarryOutAsync(action, deployment, pass.State, cancel));
         }
+
+        pass.Preparations.AddRange(rollout.Preparations);
     }
 
     /// <summary>Returns the action, a failure if it takes too long, or null if there is nothing to do yet.</summary>
@@ -41,32 +44,38 @@ internal sealed class DeploymentRunner(IRegistry registry, ILogger log)
         return action switch
         {
             RolloutAction.Advance advance when steady < advance.After => null,
-            RolloutAction.Wait wait => isLate ? Fail(new OperationReason(wait.Code, wait.Reason).After(timeout)) : null,
+            RolloutAction.WaitForUnchanged wait when isLate =>
+                new RolloutAction.Advance(deployment.Progress with { Phase = DeployPhase.Done, Error = TimeOut(wait) }),
+            RolloutAction.Wait wait => isLate ? Fail(TimeOut(wait)) : null,
             RolloutAction.Change stuck when isLate => FailToWrite(stuck.Units[0].Unit),
             RolloutAction.ChangeExtra stuck when steady >= timeout => FailToWrite(stuck.Unit),
             _ => action,
         };
+
+        OperationReason TimeOut(RolloutAction.Wait wait) => new OperationReason(wait.Code, wait.Reason).After(timeout);
 
         RolloutAction FailToWrite(string unit) => Fail(new(ReasonCode.RegistryError, $"{unit} cannot be written to the registry"));
 
         RolloutAction Fail(OperationReason reason) => new RolloutAction.Advance(deployment.Progress.Fail(reason));
     }
 
-    private Task<ulong> CarryOutAsync(RolloutAction action, Deployment deployment, CancellationToken cancel) => action switch
+    private Task<ulong> CarryOutAsync(
+        RolloutAction action, Deployment deployment, ClusterState state, CancellationToken cancel) => action switch
     {
-        RolloutAction.Advance advance => AdvanceAsync(deployment, advance.Progress, cancel),
+        RolloutAction.Advance advance => AdvanceAsync(deployment, advance.Progress, state, cancel),
+        RolloutAction.Withdraw job => WithdrawAsync(job, cancel),
         RolloutAction.Change change => ChangeVersionsAsync(change, cancel),
         RolloutAction.ChangeExtra change => ChangeExtraAsync(change, cancel),
         RolloutAction.Replan replan => registry.ReplanDeploymentAsync(deployment, replan.Steps, cancel),
         _ => throw new InvalidOperationException("unknown action"),
     };
 
-    private async Task<ulong> AdvanceAsync(Deployment deployment, DeployProgress next, CancellationToken cancel)
+    private async Task<ulong> AdvanceAsync(Deployment deployment, DeployProgress next, ClusterState state, CancellationToken cancel)
     {
         if (next.IsOver)
         {
             // This comes first, because no engine looks at a deployment that is over. After an abort in between, it is written again.
-            await ConcludeAsync(deployment.Plan, next.Phase, cancel);
+            await ConcludeAsync(deployment.Plan, next.Phase, state, cancel);
         }
 
         ulong index = await registry.AdvanceDeploymentAsync(deployment, next, cancel);
@@ -78,12 +87,35 @@ internal sealed class DeploymentRunner(IRegistry registry, ILogger log)
         return index;
     }
 
-    private async Task ConcludeAsync(DeployPlan plan, DeployPhase phase, CancellationToken cancel)
+    private async Task ConcludeAsync(DeployPlan plan, DeployPhase phase, ClusterState state, CancellationToken cancel)
     {
         foreach (var secret in plan.AllSecrets)
         {
             await registry.SetCurrentSecretAsync(phase == DeployPhase.Done ? secret.To : secret.From, cancel);
         }
+
+        foreach (var step in plan.Steps.Where(step => state.Jobs.ContainsKey(step.Unit)))
+        {
+            var job = state.Jobs[step.Unit];
+            if (step.WasSticky && phase != DeployPhase.Restored)
+            {
+                bool hasLostSetting = phase == DeployPhase.Halted && !job.With(job.Unit).Requirements.IsSticky;
+                await registry.KeepStickyAsync(job.Name, hasLostSetting ? job.Unit.Hash : null, cancel);
+            }
+
+            if (job.Runs.Withdrawn is not null)
+            {
+                await registry.ChangeRunsAsync(job.Name, found => found with { Withdrawn = null }, cancel);
+            }
+        }
+    }
+
+    /// <summary>The mark and a machine's claim swap the same key, so exactly one of them wins.</summary>
+    private async Task<ulong> WithdrawAsync(RolloutAction.Withdraw job, CancellationToken cancel)
+    {
+        string hash = job.OnceHash;
+        await registry.ChangeRunsAsync(job.Unit, found => found.RunOf(hash) is null ? found with { Withdrawn = hash } : found, cancel);
+        return 0;
     }
 
     /// <summary>Returns 0, because the batch has claimed these units already.</summary>

@@ -1,6 +1,7 @@
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Fleet.Operations;
@@ -9,7 +10,7 @@ namespace Coreutil.Fleet.Operations;
 /// Writes the decisions of <see cref="MoveStages"/>, <see cref="Drains"/> and <see cref="Repairs"/>. A drain or a rebalance learns the
 /// result of its move before the move changes, so no engine can lose that result or try the same move for ever.
 /// </summary>
-internal sealed class MoveRunner(IRegistry registry, ILogger log)
+internal sealed class MoveRunner(IRegistry registry, TimeProvider time, ILogger log)
 {
     public void Continue(OperationPass pass)
     {
@@ -20,10 +21,23 @@ internal sealed class MoveRunner(IRegistry registry, ILogger log)
         }
 
         pass.IsBusy = true;
-        var stage = (string.Join(' ', move.Units), move.From, move.To, move.HasLeft, move.IsProposed);
+        bool isAborted = move.Operation is { } id && pass.Index.Snapshot.Operations.GetValueOrDefault(id) is not { IsOpen: true };
+        if (move.IsProposed && isAborted)
+        {
+            pass.Add(cancel => registry.ChangeMoveAsync(move, null, cancel));
+            return;
+        }
+
+        pass.Preparations.AddRange(MoveAdmission.PreparationsOf(move, state));
+        var stage = (string.Join(' ', move.Units), move.From, move.To, move.HasLeft, move.IsProposed, move.Attempt);
         var next = MoveStages.Next(move, state, pass.MeasureStage("move", stage, isHealthy: MoveStages.WhyOpen(move, state) is null));
         if (ReferenceEquals(next, move))
         {
+            if (MoveSurge.FindUncreated(move, state) is { } file)
+            {
+                pass.Add(cancel => registry.ChangeFileAsync(move.Extra!, present: null, file, cancel));
+            }
+
             return;
         }
 
@@ -54,10 +68,10 @@ internal sealed class MoveRunner(IRegistry registry, ILogger log)
 
         if (next is not null)
         {
-            pass.Add(cancel => registry.ChangeMoveAsync(null, next, cancel));
+            pass.Add(cancel => BeginAsync(next, state, cancel));
         }
 
-        var troubled = pass.Index.Troubled.Select(state.Jobs.GetValueOrDefault).OfType<Job>();
+        var troubled = pass.Index.Troubled.Union(state.SupplyNotes.Keys).Select(state.Jobs.GetValueOrDefault).OfType<Job>();
         foreach (var job in troubled.Where(job => Repairs.KeepsFailing(state, job)))
         {
             Repair(job, pass);
@@ -116,7 +130,8 @@ internal sealed class MoveRunner(IRegistry registry, ILogger log)
 
     private void Repair(Job job, OperationPass pass)
     {
-        if (pass.Measure($"repair {job.Name}", job.TargetMachine!) < Repairs.PauseOf(job))
+        bool isMoving = pass.State.Move?.Units.Contains(job.Name) == true;
+        if (pass.Measure($"repair {job.Name}", (job.TargetMachine, isMoving)) < Repairs.PauseOf(job))
         {
             pass.IsBusy = true;
             return;
@@ -130,9 +145,12 @@ internal sealed class MoveRunner(IRegistry registry, ILogger log)
         pass.Add(async cancel =>
         {
             await registry.NoteRepairAsync(job.Name, Repairs.RecordOf(job), cancel);
-            return await registry.ChangeMoveAsync(null, move, cancel);
+            return await BeginAsync(move, pass.State, cancel);
         });
     }
+
+    private Task<ulong> BeginAsync(Move planned, ClusterState state, CancellationToken cancel) =>
+        registry.ChangeMoveAsync(null, MoveAdmission.Propose(planned, state, attempt: $"{time.GetUtcNow().UtcTicks}"), cancel);
 
     private async Task<ulong> HaltAsync(string machineId, Drain drain, OperationReason reason, CancellationToken cancel)
     {

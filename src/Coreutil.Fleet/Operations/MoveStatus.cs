@@ -59,7 +59,7 @@ public static class MoveStatus
     /// <param name="waiting">Why the move is not over, or null if its units are healthy.</param>
     public static OperationStatus With(OperationStatus status, Move? move, string? waiting)
     {
-        if (move is null || move.From == move.To)
+        if (move is null || move.From == move.To || (move.IsProposed && status.Reason is not null))
         {
             return status;
         }

@@ -10,6 +10,9 @@ internal abstract record OperationAction
     {
     }
 
+    /// <summary>What a machine must have for the present step.</summary>
+    public Preparation? Preparation { get; init; }
+
     /// <param name="Timeout">The operation fails with the reason after this time. Null: the awaited work has its own limit.</param>
     public sealed record Wait(OperationReason Reason, TimeSpan? Timeout = null) : OperationAction;
 

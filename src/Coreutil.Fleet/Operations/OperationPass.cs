@@ -15,6 +15,9 @@ internal sealed class OperationPass(ClusterState state, RegistryIndex index, Ste
     /// <summary>True if an operation waits for time to pass.</summary>
     public bool IsBusy { get; set; }
 
+    /// <summary>All that the operations need now. The machines forget any other preparation.</summary>
+    public List<Preparation> Preparations { get; } = [];
+
     /// <summary>Returns for how long the named value has been the same.</summary>
     public TimeSpan Measure(string name, object value) => timers.Measure(name, value);
 

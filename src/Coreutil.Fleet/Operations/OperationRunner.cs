@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
@@ -10,7 +11,7 @@ internal sealed class OperationRunner(IRegistry registry, TimeProvider time, ILo
 {
     private readonly Steadiness _timers = new(time);
     private readonly DeploymentRunner _deployments = new(registry, log);
-    private readonly MoveRunner _moves = new(registry, log);
+    private readonly MoveRunner _moves = new(registry, time, log);
     private readonly StepRunner _steps = new(registry);
 
     /// <inheritdoc cref="OperationPass.IsBusy"/>
@@ -27,6 +28,7 @@ internal sealed class OperationRunner(IRegistry registry, TimeProvider time, ILo
         _steps.Continue(pass);
         _moves.BeginNext(pass);
         IsBusy = pass.IsBusy;
-        return pass.WriteAsync(cancel);
+        ImmutableArray<Preparation> needed = [.. pass.Preparations.DistinctBy(one => (one.Name, one.Machine))];
+        return needed.ToHashSet().SetEquals(state.Preparations) ? pass.WriteAsync(cancel) : registry.SetPreparationsAsync(needed, cancel);
     }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 
@@ -31,6 +32,7 @@ internal static class OperationStages
             OperationKind.Restart => new RestartOperation(operation, snapshot, state).Next(),
             OperationKind.Scale => new ScaleOperation(operation, snapshot, state).Next(),
             OperationKind.Rebalance => RebalanceOperation.Next(operation, state),
+            OperationKind.Deploy => Check(operation, state),
             _ => Halt(operation, new(ReasonCode.RegistryError, "its record in the registry is damaged")),
         };
     }
@@ -39,6 +41,17 @@ internal static class OperationStages
 
     public static OperationAction Finish(Operation operation, TimeSpan after = default) =>
         new OperationAction.Advance(operation with { Phase = DeployPhase.Done }, after);
+
+    /// <summary>A deployment without steps is in no history, and only waits until its units are healthy.</summary>
+    private static OperationAction Check(Operation operation, ClusterState state)
+    {
+        if (DeployResult.FindDown(operation.Request.Units, state) is not { } down)
+        {
+            return Finish(operation);
+        }
+
+        return new OperationAction.Wait(down.Reason, down.IsFinal ? TimeSpan.Zero : operation.Request.Limits.Timeout);
+    }
 
     private static OperationAction Begin(Operation operation, RegistrySnapshot snapshot, ClusterState state)
     {

@@ -12,6 +12,9 @@ public sealed record OperationStep(string Action, ImmutableArray<string> Units, 
     /// <summary>The machine that a move leaves.</summary>
     public string? From { get; init; }
 
+    /// <inheritdoc cref="Move.Extra"/>
+    public string? Extra { get; init; }
+
     /// <summary>A remark for people, such as the reason why a unit is skipped.</summary>
     public string? Note { get; init; }
 
@@ -25,7 +28,7 @@ public sealed record OperationStep(string Action, ImmutableArray<string> Units, 
     public static OperationStep Skip(string unit, string reason) => new(StepAction.Skip, [unit]) { Note = reason };
 
     public static OperationStep Of(Move move) =>
-        new(move.Failure is null ? StepAction.Move : StepAction.Return, move.Units, move.To) { From = move.From };
+        new(move.Failure is null ? StepAction.Move : StepAction.Return, move.Units, move.To) { From = move.From, Extra = move.Extra };
 }
 
 /// <summary>These are texts and no enumeration, so that a client can read the steps of a later release.</summary>

@@ -37,6 +37,6 @@ internal static class RebalanceOperation
             return new OperationAction.Wait(new(ReasonCode.StopRefused, obstacle), limits.Timeout);
         }
 
-        return new OperationAction.BeginMove(next with { Operation = operation.Id });
+        return new OperationAction.BeginMove(MoveAdmission.Propose(next with { Operation = operation.Id }, state, attempt: operation.Id));
     }
 }

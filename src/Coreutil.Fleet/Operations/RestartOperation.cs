@@ -140,6 +140,16 @@ internal sealed class RestartOperation(Operation operation, RegistrySnapshot sna
             return Schedule.HasNoPlace(job, state, new(state)) ? Halt(ReasonCode.NoMachine, text) : Wait(ReasonCode.NoMachine, text);
         }
 
+        // A job needs its files although it has had its run, because the restart forgets that run.
+        var preparation = Preparation.Of(job with { Runs = RunRecord.Empty }, machineId, state, "restart", operation.Id);
+        var action = preparation is not null && Preparation.FindMissing([preparation], state) is { } missing
+            ? new OperationAction.Wait(missing.Reason, missing.IsFinal ? TimeSpan.Zero : _request.Limits.Timeout)
+            : BeginOn(machineId, step, job);
+        return action with { Preparation = preparation };
+    }
+
+    private OperationAction BeginOn(string machineId, OperationStep step, Job job)
+    {
         var present = snapshot.Restarts.GetValueOrDefault(Restart.NameOf(job.Name, machineId));
         if (present is not null && IsOccupied(present))
         {

@@ -125,6 +125,11 @@ internal sealed class ScaleOperation(Operation operation, RegistrySnapshot snaps
             return new(failure, TimeSpan.Zero);
         }
 
+        if (state.NoteOf(job, machineId) is { IsFinal: true } note)
+        {
+            return new(new(ReasonCode.NotPrepared, $"{job.Name} {note.Text}", job.Name, machineId), _startTimeout);
+        }
+
         var unit = state.StateOf(job, machineId)?.State;
         bool isLaunched = snapshot.CurrentStateOf(job) == TargetState.Launched;
         string? trouble = Readiness.FindTrouble(state, job, machineId);

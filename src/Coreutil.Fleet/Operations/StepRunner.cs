@@ -24,6 +24,11 @@ internal sealed class StepRunner(IRegistry registry)
         {
             pass.IsBusy = true;
             var next = OperationStages.Next(operation, snapshot, pass.State);
+            if (next.Preparation is { } preparation)
+            {
+                pass.Preparations.Add(preparation);
+            }
+
             if (ApplyTimes(next, operation, pass) is { } action)
             {
                 pass.Add(cancel => CarryOutAsync(action, cancel));

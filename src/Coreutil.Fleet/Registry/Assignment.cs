@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -9,6 +10,11 @@ public sealed record Assignment(bool IsStandby, ImmutableArray<DesiredUnit> Unit
 {
     /// <summary>Units that do not belong on this machine but have a state of it. The agent must remove the state as soon as the unit has stopped.</summary>
     public ImmutableArray<string> Leaving { get; init; } = [];
+
+    public ImmutableArray<Preparation> Preparations { get; init; } = [];
+
+    /// <summary>The jobs with downloads that have had their run. The agent loads them without the downloads.</summary>
+    public ImmutableArray<string> Finished { get; init; } = [];
 
     /// <summary>The name of the registry that the orders come from. Null if no coreutil engine has led yet.</summary>
     public string? Epoch { get; init; }

@@ -80,7 +80,7 @@ public sealed record DeployPace(int Batch, int MaxUnavailable, TimeSpan Wait, Ti
 /// The units that were healthy before the step, among this unit and those that are tied to it or stop with it.
 /// </param>
 /// <param name="Target">The desired state of the unit when the plan was made.</param>
-/// <param name="RunsOnce">The unit is a command, such as a migration. The step is never undone, because that would run a command again.</param>
+/// <param name="RunsOnce">The unit is a command, such as a migration. Once it has begun, the step is never undone.</param>
 /// <param name="From">The hash of the old file. Null: the step creates the unit.</param>
 /// <param name="Machine">The machine, if the step changes a global unit only there.</param>
 /// <param name="WasSticky">The old file has <c>Sticky=true</c>. The unit then keeps its machine until the deployment is over.</param>
@@ -88,9 +88,17 @@ public sealed record DeployStep(
     string Unit, string To, ImmutableArray<string> Healthy, TargetState Target, bool RunsOnce, string? From = null, string? Machine = null,
     bool WasSticky = false)
 {
-    /// <summary>No step begins before the steps of lower stages are healthy. Only a deployment with jobs has several stages.</summary>
+    /// <summary>No step begins before the steps of lower stages are healthy. Jobs and <c>After=</c> make stages.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int Stage { get; init; }
+
+    /// <summary>The unit has the file already, but an earlier attempt has left it unfinished. The step only waits for it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsCheck { get; init; }
+
+    /// <summary>The unit gets a secret, and was down before. Its health does not count, because healthy units test the value.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsExcused { get; init; }
 
     public static DeployStep Replacing(Job job, string to) =>
         new(job.Name, to, Healthy: [], job.TargetState, job.RunsOnce, job.Unit.Hash, WasSticky: job.Requirements.IsSticky);

@@ -80,6 +80,12 @@ public sealed partial class EtcdRegistry
         wanted is null ? null : JsonSerializer.Serialize(wanted, OperationJson.Default.Move),
         cancel);
 
+    public async Task<ulong> SetPreparationsAsync(ImmutableArray<Preparation> preparations, CancellationToken cancel) =>
+        (await keys.SetAsync(paths.Preparations, OperationJson.WritePreparations(preparations), new(), cancel)).Node.ModifiedIndex;
+
+    public Task KeepStickyAsync(string name, string? hash, CancellationToken cancel) =>
+        hash is null ? TryDeleteAsync(paths.Sticky(name), new(), cancel) : keys.SetAsync(paths.Sticky(name), hash, new(), cancel);
+
     public Task SetDrainAsync(string machineId, Drain? drain, CancellationToken cancel)
     {
         if (drain is null)

@@ -281,7 +281,7 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
         }
 
         string? lease = await TryReadAsync(paths.Lease, new(IsQuorum: true), cancel);
-        return lease is null || RegistryJson.ReadLeaseRevision(lease) >= revision;
+        return lease is null || RegistryJson.ReadLease(lease).Revision >= revision;
     }
 
     private async Task<string?> TryReadAsync(string key, GetOptions options, CancellationToken cancel)

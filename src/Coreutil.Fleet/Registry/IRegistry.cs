@@ -85,6 +85,12 @@ public interface IRegistry : IApplicationRegistry
     /// <summary>Begins, continues or ends a move. Returns the index of the write, or 0 if the registry has another move.</summary>
     Task<ulong> ChangeMoveAsync(Move? present, Move? wanted, CancellationToken cancel);
 
+    /// <summary>Returns the index of the write.</summary>
+    Task<ulong> SetPreparationsAsync(ImmutableArray<Preparation> preparations, CancellationToken cancel);
+
+    /// <summary>Keeps a job sticky while it has this file. Null ends that.</summary>
+    Task KeepStickyAsync(string name, string? hash, CancellationToken cancel);
+
     /// <summary>Begins a drain anew, or ends it with null.</summary>
     Task SetDrainAsync(string machineId, Drain? drain, CancellationToken cancel);
 

@@ -9,13 +9,19 @@ namespace Coreutil.Fleet.Registry;
 /// <param name="Healthy">The units that were healthy before. The move ends when they are healthy again.</param>
 /// <param name="HasLeft">The old machine has released all units. They may return to it if no other machine fits any more.</param>
 /// <param name="Failure">Why the move has failed. It is then the way back of the units, or To equals From if they stay.</param>
-/// <param name="IsProposed">A client has asked for the move. Nothing stops until the engine has admitted it.</param>
-/// <param name="IsRepair">A unit has reached its <c>MoveAfterRestarts=</c>.</param>
+/// <param name="IsProposed">Nothing stops until the new machine is ready and the engine has admitted the move.</param>
+/// <param name="IsRepair">A unit has reached its <c>MoveAfterRestarts=</c>, or cannot get its downloads.</param>
 public sealed record Move(
     ImmutableArray<string> Units, ImmutableArray<string> Healthy, string From, string To, bool IsDrain, bool HasLeft = false,
     string? Failure = null, StopLimits? Limits = null, bool IsProposed = false,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool IsRepair = false)
 {
+    /// <inheritdoc cref="Preparation.Attempt"/>
+    public string? Attempt { get; init; }
+
+    /// <summary>The extra instance that serves during the move.</summary>
+    public string? Extra { get; init; }
+
     /// <summary>The ID of the rebalance that has begun the move.</summary>
     public string? Operation { get; init; }
 
@@ -29,7 +35,7 @@ public sealed record Move(
     [JsonIgnore]
     public string Purpose => this switch
     {
-        { IsRepair: true } => "a unit keeps failing there, and has MoveAfterRestarts=",
+        { IsRepair: true } => "a unit keeps failing there, and has MoveAfterRestarts= or lacks its downloads",
         { IsDrain: true } => "its machine is drained",
         _ => "a rebalance moves it",
     };

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -13,6 +14,7 @@ namespace Coreutil.Fleet.Registry;
 [JsonSerializable(typeof(DeployPlan))]
 [JsonSerializable(typeof(DeployProgress))]
 [JsonSerializable(typeof(Operation))]
+[JsonSerializable(typeof(Preparation[]))]
 [JsonSerializable(typeof(Move))]
 [JsonSerializable(typeof(Drain))]
 [JsonSerializable(typeof(Restart))]
@@ -49,6 +51,11 @@ internal sealed partial class OperationJson : JsonSerializerContext
 
         return AreWhole([.. operation.Finished, .. operation.Pending]) && !request.HasNull ? operation : null;
     }
+
+    public static ImmutableArray<Preparation> ReadPreparations(string? text) =>
+        [.. (TryRead(text, Default.PreparationArray) ?? []).OfType<Preparation>()];
+
+    public static string WritePreparations(ImmutableArray<Preparation> all) => JsonSerializer.Serialize([.. all], Default.PreparationArray);
 
     public static Restart? ReadRestart(string? text) =>
         TryRead(text, Default.Restart) is { } restart && !restart.Units.Contains(null!) ? restart : null;

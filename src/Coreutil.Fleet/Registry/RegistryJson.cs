@@ -242,9 +242,6 @@ internal static class RegistryJson
         })
         ?? new(text, 0, RegistryLayout.Original);
 
-    /// <summary>Returns 0 for a leader before revision 3.</summary>
-    public static int ReadLeaseRevision(string text) => Read(text, root => root.GetProperty(RevisionMember).GetInt32());
-
     public static string WriteAssignment(Assignment assignment) => Write(json =>
     {
         json.WriteBoolean("standby", assignment.IsStandby);
@@ -269,6 +266,17 @@ internal static class RegistryJson
             WriteNames(json, "leaving", assignment.Leaving);
         }
 
+        if (!assignment.Finished.IsEmpty)
+        {
+            WriteNames(json, "finished", assignment.Finished);
+        }
+
+        if (!assignment.Preparations.IsEmpty)
+        {
+            json.WritePropertyName("prepare");
+            json.WriteRawValue(OperationJson.WritePreparations(assignment.Preparations));
+        }
+
         if (assignment.Epoch is { } epoch)
         {
             json.WriteString("epoch", epoch);
@@ -280,6 +288,8 @@ internal static class RegistryJson
         [.. root.GetProperty("units").EnumerateArray().Select(ReadDesiredUnit)])
     {
         Leaving = ReadNames(root, "leaving") ?? [],
+        Finished = ReadNames(root, "finished") ?? [],
+        Preparations = root.TryGetProperty("prepare", out var list) ? OperationJson.ReadPreparations(list.GetRawText()) : [],
         Epoch = Text(root, "epoch"),
     });
 

@@ -116,6 +116,8 @@ public sealed class RegistryKeys(string prefix)
 
     public string Move => $"{Root}/x-moves/current";
 
+    public string Preparations => $"{Root}/x-preparations/current";
+
     public string Operations => $"{Root}/x-operations";
 
     public string Operation(string id) => $"{Operations}/{id}";
@@ -137,6 +139,9 @@ public sealed class RegistryKeys(string prefix)
     public string TargetState(string name) => $"{Root}/job/{name}/target-state";
 
     public string Target(string name) => $"{Root}/job/{name}/target";
+
+    /// <summary>Has the hash of the file for which <see cref="Jobs.Job.StaysSticky"/> holds.</summary>
+    public string Sticky(string name) => $"{Root}/job/{name}/x-sticky";
 
     public string Heartbeat(string name) => $"{Root}/job/{name}/job-state";
 

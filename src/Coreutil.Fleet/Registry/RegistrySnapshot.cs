@@ -49,6 +49,8 @@ public sealed record RegistrySnapshot
     /// <summary>The operations by their IDs, including those that have ended recently.</summary>
     public ImmutableSortedDictionary<string, Operation> Operations { get; init; } = Sorted<Operation>();
 
+    public ImmutableArray<Preparation> Preparations { get; init; } = [];
+
     public Move? Move { get; init; }
 
     public ImmutableSortedDictionary<string, StoredSecret> Secrets { get; init; } = Sorted<StoredSecret>();

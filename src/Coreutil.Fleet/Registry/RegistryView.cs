@@ -154,7 +154,7 @@ internal sealed class RegistryView
         var assignments = _snapshot.Assignments.ToBuilder();
         var secrets = _snapshot.Secrets.ToBuilder();
         var notes = _snapshot.SupplyNotes.ToBuilder();
-        var (move, deployments) = (_snapshot.Move, _snapshot.Deployments);
+        var (move, deployments, preparations) = (_snapshot.Move, _snapshot.Deployments, _snapshot.Preparations);
         foreach (var branch in _dirty)
         {
             var leaves = _branches.GetValueOrDefault(branch) ?? [];
@@ -210,6 +210,9 @@ internal sealed class RegistryView
                 case "x-supplies":
                     Put(notes, branch.Name, leaves.Count > 0 ? ReadAll(leaves, OperationJson.Default.SupplyNote) : null);
                     break;
+                case "x-preparations" when branch.Name == "current":
+                    preparations = OperationJson.ReadPreparations(leaves.GetValueOrDefault("").Value);
+                    break;
                 case "x-moves" when branch.Name == "current":
                     move = OperationJson.ReadMove(leaves.GetValueOrDefault("").Value);
                     break;
@@ -248,6 +251,7 @@ internal sealed class RegistryView
             Secrets = secrets.ToImmutable(),
             SupplyNotes = notes.ToImmutable(),
             HasNewerUnits = _branches.GetValueOrDefault(new("x-registry", "newer-units")) is { Count: > 0 },
+            Preparations = preparations,
             Move = move,
             Deployments = deployments,
             Epoch = _branches.GetValueOrDefault(new("x-registry", "epoch"))?.GetValueOrDefault("").Value,
@@ -332,9 +336,10 @@ internal sealed class RegistryView
         }
 
         // Reuse the parsed requirements, because the text rarely changes while the states change often.
-        var requirements = _snapshot.Jobs.TryGetValue(name, out var before) && before.Unit.Hash == hash
+        var requirements = _snapshot.Jobs.TryGetValue(name, out var before) && before.Unit.Hash == hash && !before.StaysSticky
             ? before.Requirements
             : UnitText.ReadRequirements(name, UnitText.Read(text));
+        bool staysSticky = Value("x-sticky") == hash;
         return (new()
         {
             Name = name,
@@ -345,7 +350,8 @@ internal sealed class RegistryView
             LaunchedOn = Value("job-state"),
             StopId = Value("x-stopped"),
             CreatedIndex = stored.CreatedIndex,
-            Requirements = requirements,
+            Requirements = staysSticky ? requirements with { IsSticky = true } : requirements,
+            StaysSticky = staysSticky,
             Runs = OperationJson.ReadRuns(Value("x-runs")),
             Repairs = OperationJson.TryRead(Value("x-repairs"), OperationJson.Default.RepairRecord),
         }, null);

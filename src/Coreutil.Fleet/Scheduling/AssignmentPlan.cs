@@ -28,14 +28,18 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
         }
 
         string[] standbys = [.. StandbysOf(snapshot)];
+        var preparations = after.Preparations.ToLookup(one => one.Machine, StringComparer.Ordinal);
         var byPresence = machineIds.Order(StringComparer.Ordinal).ToLookup(snapshot.Machines.ContainsKey);
         var wanted = byPresence[true].Select(id => KeyValuePair.Create(id, OrdersOf(id)));
         return new(
             [.. wanted.Where(pair => !IsTold(snapshot.Assignments.GetValueOrDefault(pair.Key)?.Orders, pair.Value))],
             [.. byPresence[false].Where(id => snapshot.Assignments.TryGetValue(id, out var told) && IsOutdated(id, told.Orders, after))]);
 
-        Assignment OrdersOf(string id) =>
-            OrdersFor(id, UnitsOn(id, board, after), registry.StatesOn(id), snapshot.Epoch) with { IsStandby = standbys.Contains(id) };
+        Assignment OrdersOf(string id) => OrdersFor(id, UnitsOn(id, board, after), registry.StatesOn(id), snapshot.Epoch) with
+        {
+            IsStandby = standbys.Contains(id),
+            Preparations = [.. preparations[id]],
+        };
     }
 
     internal static IEnumerable<string> StandbysOf(RegistrySnapshot snapshot) =>
@@ -73,9 +77,11 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
     public static Assignment OrdersFor(string machineId, IReadOnlyCollection<Job> units, IEnumerable<string> published, string? epoch)
     {
         var names = units.Select(job => job.Name).ToHashSet(StringComparer.Ordinal);
+        var finished = units.Where(job => job.HasRun && !job.Application.Fetches.IsEmpty).Select(job => job.Name);
         return new(IsStandby: false, [.. units.OrderBy(job => job.Name, StringComparer.Ordinal).Select(job => DesiredUnit.Of(job, machineId))])
         {
             Leaving = [.. published.Where(name => !names.Contains(name))],
+            Finished = [.. finished.Order(StringComparer.Ordinal)],
             Epoch = epoch,
         };
     }
@@ -85,5 +91,6 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
     /// </summary>
     private static bool IsTold(Assignment? told, Assignment wanted) =>
         told is not null && (told.IsStandby, told.Epoch) == (wanted.IsStandby, wanted.Epoch)
+        && told.Preparations.SequenceEqual(wanted.Preparations) && told.Finished.SequenceEqual(wanted.Finished)
         && told.Units.SequenceEqual(wanted.Units) && wanted.Leaving.All(told.Leaving.Contains);
 }

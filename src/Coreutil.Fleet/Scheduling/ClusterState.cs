@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Scheduling;
@@ -35,6 +36,9 @@ public sealed record ClusterState(
     /// <summary>The restarts that are proposed or under way.</summary>
     public ImmutableArray<Restart> Restarts { get; init; } = [];
 
+    /// <summary>The newest one comes first.</summary>
+    public ImmutableArray<Preparation> Preparations { get; init; } = [];
+
     public Move? Move { get; init; }
 
     /// <summary>The deployment that is under way, or null.</summary>
@@ -54,6 +58,7 @@ public sealed record ClusterState(
             Drains = snapshot.Drains,
             UnitFiles = snapshot.UnitFiles,
             SupplyNotes = snapshot.SupplyNotes,
+            Preparations = snapshot.Preparations,
             Move = hasOperations ? snapshot.Move : null,
             Restarts = hasOperations ? [.. restarts] : [],
             Deployment = deployment,

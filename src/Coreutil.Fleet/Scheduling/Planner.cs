@@ -15,7 +15,7 @@ namespace Coreutil.Fleet.Scheduling;
 /// <list type="bullet">
 /// <item>A timer, socket or path also depends on its service, which may be on another machine or on none.</item>
 /// <item>An absent machine depends on the time and on jobs that have left it, so each pass looks at it.</item>
-/// <item>Global units, drains, moves and restarts can concern any machine. They change rarely, and then the planner begins anew.</item>
+/// <item>Global units and operations can concern any machine. They change rarely, and then the planner begins anew.</item>
 /// </list>
 /// </summary>
 internal sealed class Planner(RegistrySnapshot first, IPassWitness? witness = null)
@@ -96,7 +96,7 @@ internal sealed class Planner(RegistrySnapshot first, IPassWitness? witness = nu
 
     private static bool HasSameOperations(ClusterState one, ClusterState other) =>
         ReferenceEquals(one.Move, other.Move) && one.Drains == other.Drains && one.Restarts.SequenceEqual(other.Restarts)
-        && StickyUnitsOf(one).SequenceEqual(StickyUnitsOf(other));
+        && one.Preparations == other.Preparations && StickyUnitsOf(one).SequenceEqual(StickyUnitsOf(other));
 
     private static IEnumerable<string> StickyUnitsOf(ClusterState state) =>
         (state.Deployment?.Plan.Steps ?? []).Where(step => step.WasSticky).Select(step => step.Unit);

@@ -102,8 +102,8 @@ public static class Schedule
     }
 
     /// <summary>Returns the machine that a job without one gets, or null if none fits.</summary>
-    internal static MachineState? Choose(Job job, ClusterState state, Board board) =>
-        board.Choose(job.Service, job.Requirements.Resources, machine => FindObstacle(job, machine, state, board) is null);
+    internal static MachineState? Choose(Job job, ClusterState state, Board board) => FindPrepared(job, state, board)
+        ?? board.Choose(job.Service, job.Requirements.Resources, machine => FindObstacle(job, machine, state, board) is null);
 
     /// <summary>True if the job waits because no machine fits, and not because a copy of it still stops.</summary>
     internal static bool HasNoPlace(Job job, ClusterState state, Board board) =>
@@ -247,6 +247,11 @@ public static class Schedule
             return new(job.Name, move.To, $"it moves here from Machine({move.From})");
         }
 
+        if (FindPrepared(job, state, board) is { } prepared)
+        {
+            return new(job.Name, prepared.Id, "the machine has prepared its downloads and secrets");
+        }
+
         if (misfits.Choose(job, board, Fits) is { } best)
         {
             return new(job.Name, best.Id, $"least loaded machine that fits, with {board.On(best.Id).Count} units");
@@ -257,6 +262,12 @@ public static class Schedule
 
         bool Fits(MachineState machine) => FindObstacle(job, machine, state, board) is null;
     }
+
+    /// <summary>A deployment has chosen this machine before it stopped the unit, and the load may have changed since.</summary>
+    private static MachineState? FindPrepared(Job job, ClusterState state, Board board) => state.Preparations
+        .Where(one => one.Unit == job.Name && one.Hash == job.Unit.Hash)
+        .Select(one => state.Machines.GetValueOrDefault(one.Machine)).OfType<MachineState>()
+        .FirstOrDefault(machine => FindObstacle(job, machine, state, board) is null);
 
     private static string WhyNotBeside(Job other) => $"it and Unit({other.Name}), which is scheduled, replace each other: only one of them can be";
 

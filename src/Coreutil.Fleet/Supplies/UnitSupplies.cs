@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Microsoft.Extensions.Logging;
 
@@ -33,7 +34,8 @@ public sealed partial class UnitSupplies(
     /// <param name="onEnd">Called when work that has continued in the background ends, well or not.</param>
     public bool Request(string name, string hash, ApplicationSettings needs, Action onEnd, CancellationToken cancel)
     {
-        if (_supplies.GetValueOrDefault(name) is not { } supply || supply.Hash != hash)
+        if (_supplies.GetValueOrDefault(name) is not { } supply || supply.Hash != hash
+            || supply.Needs.Fetches.Length != needs.Fetches.Length)
         {
             Forget(name);
             _supplies[name] = supply = new(hash, needs, time.GetTimestamp(), CancellationTokenSource.CreateLinkedTokenSource(cancel));
@@ -50,6 +52,27 @@ public sealed partial class UnitSupplies(
         }
 
         return supply.IsReady;
+    }
+
+    /// <summary>Like <see cref="Request"/>, and also publishes the success. The unit itself then waits for no pause.</summary>
+    public void Prepare(Preparation order, ApplicationSettings needs, Action onEnd, CancellationToken cancel)
+    {
+        bool isReady = Request(order.Name, order.Ticket, needs, onEnd, cancel);
+        var supply = _supplies[order.Name];
+        if (isReady && supply.Success is null)
+        {
+            supply.Success = new(order.Ticket, "is prepared", IsFinal: false) { IsReady = true };
+            Retry(order.Unit);
+        }
+    }
+
+    /// <summary>Ends the pause after a failure.</summary>
+    public void Retry(string name)
+    {
+        if (_supplies.GetValueOrDefault(name) is { IsReady: false, Work.IsCompleted: true })
+        {
+            Forget(name);
+        }
     }
 
     /// <summary>Ends the work for a unit. The next request checks its files again.</summary>
@@ -112,7 +135,7 @@ public sealed partial class UnitSupplies(
     {
         if (supply.IsReady || (supply.Failure is null && time.GetElapsedTime(supply.ChangedAt) < _quiet))
         {
-            return null;
+            return supply.Success;
         }
 
         string awaited = supply.Needs.Fetches.IsEmpty ? "secrets" : "download";
@@ -135,7 +158,7 @@ public sealed partial class UnitSupplies(
         catch (Exception failure) when (ExpectedFailure.Is(failure))
         {
             bool isFinal = failure is InvalidDataException or FetchException { IsFinal: true };
-            var note = new SupplyNote(supply.Hash, $"cannot be prepared: {failure.Message}", isFinal);
+            var note = new SupplyNote(supply.Hash, $"cannot be prepared: {failure.Message}", isFinal) { HasFailed = true };
             if (note != supply.Failure)
             {
                 LogFailure(log, name, note.Text);
@@ -188,6 +211,9 @@ public sealed partial class UnitSupplies(
         public Task Work { get; set; } = Task.CompletedTask;
 
         public bool IsReady { get; set; }
+
+        /// <summary>Only a preparation has one.</summary>
+        public SupplyNote? Success { get; set; }
 
         public SupplyNote? Failure { get; set; }
 

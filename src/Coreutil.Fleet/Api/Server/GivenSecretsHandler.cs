@@ -44,16 +44,16 @@ internal sealed class GivenSecretsHandler(IRegistry registry, ISecretSource secr
             return false;
         }
 
-        return snapshot.Jobs.Values.Any(job => IsOnMachine(job) && PinsOf(job).Contains(version));
+        // During a deployment, the machines of a global unit have different files.
+        return snapshot.Jobs.Values.Any(job => IsOnMachine(job) && Uses(job.Name, job.Version.On(machineId)))
+            || snapshot.Preparations.Any(one => one.Machine == machineId && Uses(one.Unit, one.Hash));
 
         bool IsOnMachine(Job job) => job.TargetState != TargetState.Inactive
             && (job.IsGlobal ? Placement.FindMismatch(job, machine, []) is null : job.TargetMachine == machineId);
 
-        // During a deployment, the machines of a global unit have different files.
-        IEnumerable<SecretVersion> PinsOf(Job job) =>
-            snapshot.UnitFiles.GetValueOrDefault(job.Version.On(machineId)) is { } stored && RegistryJson.ReadUnit(stored) is { } text
-                ? SecretsOf(job.Name, text, snapshot)
-                : [];
+        bool Uses(string unit, string hash) =>
+            snapshot.UnitFiles.GetValueOrDefault(hash) is { } stored && RegistryJson.ReadUnit(stored) is { } text
+            && SecretsOf(unit, text, snapshot).Contains(version);
     }
 
     private static IEnumerable<SecretVersion> SecretsOf(string unit, string text, RegistrySnapshot snapshot)

@@ -32,6 +32,7 @@ internal sealed class DeployRun(IOperationsApi operations, AppletContext context
     {
         if (deployment.Plan.Steps.IsEmpty)
         {
+            await CheckAsync(deployment, cancel);
             await context.Out.WriteAsync(IsQuietIfIdle ? "" : "Nothing to do: all units have these files.\n");
             return ExitCode.Success;
         }
@@ -87,15 +88,35 @@ internal sealed class DeployRun(IOperationsApi operations, AppletContext context
         }
     }
 
+    /// <summary>Follows the check of a deployment without steps, which exists only if one of its units is not healthy.</summary>
+    private async Task CheckAsync(Deployment deployment, CancellationToken cancel)
+    {
+        if (deployment.Operation is not { } id)
+        {
+            return;
+        }
+
+        var follower = new OperationFollower(context, "Nothing was changed.", deployment.Plan.Pace.Timeout + _margin);
+        if ((await follower.FollowAsync(limit => operations.ReadAsync(id, limit), cancel)).Reason is { } reason)
+        {
+            throw new FleetApiException(reason.Text);
+        }
+    }
+
     private async Task TellRestoreAsync(Deployment deployment, OperationStatus end)
     {
         await context.Error.WriteLineAsync(end.Phase == DeployPhase.Restored
             ? "The old version is restored. 'fleetctl logs UNIT' shows the output of the new one."
             : $"Deployment {deployment.Number} is halted: {end.Reason?.Text}.\n"
                 + "The units may have different versions. Remove the cause, then deploy again or run 'fleetctl rollback'.");
-        foreach (var step in deployment.Plan.Steps.Where(step => step is { RunsOnce: true, Machine: null }))
+        foreach (var step in deployment.Plan.Steps.Where(step => step is { RunsOnce: true, IsCheck: false, Machine: null }))
         {
-            await context.Error.WriteLineAsync($"{step.Unit} is a oneshot command. If it has got its new file, it keeps it.");
+            await context.Error.WriteLineAsync($"{step.Unit} is a oneshot command. If it has begun with its new file, it keeps it.");
+        }
+
+        foreach (var kept in end.Steps.Where(step => step.Action == StepAction.Skip))
+        {
+            await context.Error.WriteLineAsync($"{kept.Unit} stays until you destroy it, because {kept.Note}.");
         }
     }
 
@@ -107,7 +128,12 @@ internal sealed class DeployRun(IOperationsApi operations, AppletContext context
 
     private static string Describe(OperationStep step)
     {
-        string verb = step.Action == StepAction.Create ? "Created" : "Replaced";
+        string verb = step.Action switch
+        {
+            StepAction.Create => "Created",
+            StepAction.Check => "Checked",
+            _ => "Replaced",
+        };
         return step.Note is null ? $"{verb} {NameOf(step)}" : $"{verb} {NameOf(step)} ({step.Note})";
     }
 

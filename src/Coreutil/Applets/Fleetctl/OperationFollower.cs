@@ -14,7 +14,7 @@ internal sealed class OperationFollower(AppletContext context, string advice, Ti
     private static readonly TimeSpan _abortTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Called once for each finished step.</summary>
-    public required Func<OperationStep, Task> OnStep { get; init; }
+    public Func<OperationStep, Task> OnStep { get; init; } = _ => Task.CompletedTask;
 
     /// <summary>Called for each new status, before its steps.</summary>
     public Func<OperationStatus, Task> OnStatus { get; init; } = _ => Task.CompletedTask;

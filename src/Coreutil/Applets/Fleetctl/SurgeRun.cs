@@ -43,7 +43,7 @@ internal static class SurgeRun
         }
 
         var covered = extras.Select(Instance.ServiceOf).ToHashSet(StringComparer.Ordinal);
-        var running = plan.Steps.Where(step => step is { From: not null, Target: TargetState.Launched, RunsOnce: false });
+        var running = plan.Steps.Where(step => step is { From: not null, Target: TargetState.Launched, RunsOnce: false, IsCheck: false });
         var bare = running.Where(step => step.Machine is not null || !covered.Contains(Instance.ServiceOf(step.Unit)));
         foreach (var steps in bare.GroupBy(step => step.Unit, StringComparer.Ordinal))
         {

@@ -31,7 +31,8 @@ internal static class UnitTargets
 
             if (verb == "start" && XFleetRequirements.Read(name, unit.File).ExtraOf is { } number)
             {
-                await context.Error.WriteLineAsync($"Unit {name} is an extra instance: deployment {number} removes it".AsMemory(), cancel);
+                string owner = number > 0 ? $"deployment {number}" : "its drain";
+                await context.Error.WriteLineAsync($"Unit {name} is an extra instance: {owner} removes it".AsMemory(), cancel);
             }
 
             if (unit.DesiredState != state)

@@ -16,9 +16,9 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
 {
     /// <summary>
     /// A drain moves one unit at a time and waits until it is healthy. So a higher limit changes only that instances which are down anyway
-    /// do not hold it back.
+    /// do not hold it back. The last healthy instance of such a service stops only with --force.
     /// </summary>
-    private static readonly StopLimits _limits = StopLimits.Default with { MaxUnavailable = 1000 };
+    private StopLimits Limits => StopLimits.Default with { MaxUnavailable = 1000, KeepsLastInstance = !isForced };
 
     public static Command Create(AppletContext context, string applet, Func<ParseResult, ClusterPlace> findPlace)
     {
@@ -100,7 +100,7 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
     {
         try
         {
-            var status = await new MoveRun(fleet, context, await fleet.ListMachinesAsync(cancel), _limits, cancel).DrainAsync([machine.Id]);
+            var status = await new MoveRun(fleet, context, await fleet.ListMachinesAsync(cancel), Limits, cancel).DrainAsync([machine.Id]);
             foreach (var stay in status.Steps.Where(step => step.Action == StepAction.Skip))
             {
                 Report($"warning: {stay.Unit} does not move, and stops with the machine: {stay.Note}");

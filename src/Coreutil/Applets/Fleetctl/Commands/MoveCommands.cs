@@ -13,12 +13,14 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
     public static Command CreateDrain(FleetctlSession session)
     {
         var (words, isDryRun, limits) = (MachineArgument(), DryRunOption(), new StopOptions());
-        var command = new Command("drain", "Move all units away from machines, and keep new ones away") { words, isDryRun };
+        var isSurge = new Option<bool>("--surge") { Description = "Start an extra instance of a template before one moves" };
+        var command = new Command("drain", "Move all units away from machines, and keep new ones away") { words, isDryRun, isSurge };
         limits.AddTo(command);
         return Bind(
             session,
             command,
-            (moves, parsed) => moves.DrainAsync(parsed.GetRequiredValue(words), parsed.GetValue(isDryRun), limits.Read(parsed)));
+            (moves, parsed) => moves.DrainAsync(
+                parsed.GetRequiredValue(words), parsed.GetValue(isDryRun), limits.Read(parsed) with { IsSurge = parsed.GetValue(isSurge) }));
     }
 
     public static Command CreateUndrain(FleetctlSession session)
@@ -56,6 +58,11 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
     private async Task<int> DrainAsync(string[] words, bool isDryRun, StopLimits limits)
     {
         string[] ids = await FindMachinesAsync(words, machine => machine.Presence == Presence.Present);
+        if (limits.IsSurge)
+        {
+            await TellExtrasAsync(ids, limits);
+        }
+
         if (isDryRun)
         {
             var report = await api.Operations.PlanMovesAsync(ids, int.MaxValue, limits.MaxUnavailable, cancel);
@@ -85,6 +92,18 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
         }
 
         return ExitCode.Success;
+    }
+
+    /// <summary>An older fleetd refuses this dry run, and would ignore <c>--surge</c> in the drain itself.</summary>
+    private async Task TellExtrasAsync(string[] ids, StopLimits limits)
+    {
+        var plan = await api.Operations.BeginAsync(new(OperationKind.Drain) { Machines = ids, Limits = limits, IsDryRun = true }, cancel);
+        foreach (var move in plan.Steps)
+        {
+            await (move.Extra is null
+                ? context.Error.WriteLineAsync($"{move.Unit} is no healthy instance of a service template, so it gets no extra instance.")
+                : context.Out.WriteLineAsync($"An extra instance serves while {move.Unit} moves."));
+        }
     }
 
     private async Task TellStaysAsync(IEnumerable<OperationStep> steps)

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
@@ -98,7 +99,8 @@ internal static class ReverseCommand
         }
 
         var waiter = new UnitWaiter(api, context);
-        if (!await waiter.TryAllAsync(sent, name => waiter.WaitForStateAsync(name, request.TargetState, request.Policy, cancel), cancel))
+        var awaited = sent.Except(request.Verb == "stop" ? await FindUnpreparedAsync(api, known, cancel) : []);
+        if (!await waiter.TryAllAsync(awaited, name => waiter.WaitForStateAsync(name, request.TargetState, request.Policy, cancel), cancel))
         {
             return ExitCode.Failure;
         }
@@ -109,6 +111,21 @@ internal static class ReverseCommand
         }
 
         return code;
+    }
+
+    /// <summary>Returns the units that still lack a download or a secret. They are stopped although no machine has loaded them.</summary>
+    private static async Task<List<string>> FindUnpreparedAsync(IFleetApi api, List<UnitEntry> units, CancellationToken cancel)
+    {
+        var unprepared = new List<string>();
+        foreach (var unit in units.Where(unit => XFleetRequirements.Read(unit.Name, unit.File).Application.HasSupplies))
+        {
+            if ((await api.FindStatesAsync(unit.Name, cancel)).IsEmpty)
+            {
+                unprepared.Add(unit.Name);
+            }
+        }
+
+        return unprepared;
     }
 
     private static async Task<bool> IsRunningAsync(IFleetApi api, string name, CancellationToken cancel) =>

@@ -71,7 +71,7 @@ internal static class RollbackCommand
         }
 
         var present = (await api.ListUnitsAsync(cancel)).Select(unit => unit.Name).ToHashSet(StringComparer.Ordinal);
-        var steps = Select(deployment, word).Where(step => present.Contains(step.Unit)).DistinctBy(step => step.Unit)
+        var steps = Select(deployment, word).Where(step => !step.IsCheck && present.Contains(step.Unit)).DistinctBy(step => step.Unit)
             .Select(step => UnitName.IsTemplate(step.Unit) ? step with { From = deployment.Plan.FindOldFile(step.Unit) } : step)
             .ToLookup(step => step is { From: not null, RunsOnce: false });
         foreach (var kept in steps[false])

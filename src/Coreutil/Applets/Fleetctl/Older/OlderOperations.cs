@@ -23,11 +23,13 @@ internal static class OlderOperations
             progress = progress with { Error = again.Plan.Steps is [var missed, ..] ? DeployResult.Missed(missed.Unit) : null };
         }
 
-        return DeploymentStatus.Of(deployment with { Progress = progress }, waiting);
+        return DeploymentStatus.Of(deployment with { Progress = progress }, waiting, RegistrySnapshot.Empty.Jobs);
     };
 
     public static async Task<StatusReader> DrainAsync(IFleetApi api, string[] ids, StopLimits limits, CancellationToken cancel)
     {
+        // An older engine protects the last instance only by the usual limit.
+        limits = limits.KeepsLastInstance ? StopLimits.Default : limits;
         string[] present = [.. ids.Intersect(await ListMachinesAsync(cancel))];
         foreach (string id in ids)
         {

@@ -16,18 +16,13 @@ export const describeMove = move => `${move.units.join(', ')} to ${machineName(m
 
 const countMoving = report => report.planned.flatMap(move => move.units).length;
 
-// A halted drain plans no moves, and gives the halt as the reason for each unit that would move otherwise.
-export function listPlan(report, id) {
-  const isHalted = Boolean(findHalt(report, id));
-  const describeStay = ({ unit, reason, isMeant }) => {
-    if (isMeant) return `${unit} stays: ${withNames(reason)}`;
-    return isHalted ? `Move ${unit}` : `${unit} stays until it can move: ${withNames(reason)}`;
-  };
+export function listPlan(report) {
+  const describeStay = ({ unit, reason, isMeant }) => `${unit} stays${isMeant ? '' : ' until it can move'}: ${withNames(reason)}`;
   return [...firstLines(report.planned.map(move => `Move ${describeMove(move)}`)), ...firstLines(report.stays.map(describeStay))];
 }
 
-export function describeEffect(report, id) {
-  const moving = findHalt(report, id) ? report.stays.filter(stay => !stay.isMeant).length : countMoving(report);
+export function describeEffect(report) {
+  const moving = countMoving(report);
   return moving ? `${count(moving, 'unit')} will stop here and start elsewhere, one move at a time.` : 'No unit can move now.';
 }
 

@@ -22,7 +22,7 @@ function drawDrain(view, machine) {
   offer($('undrain'), cluster.canWrite && isDrained);
   write($('drain'), isHalted ? 'Drain again' : 'Drain');
   write($('drain-progress'), ...(isDrained ? describeProgress(view.status, plan) : ['']));
-  writeList($('drain-plan'), isDrained ? listPlan(plan, view.id) : []);
+  writeList($('drain-plan'), isDrained ? listPlan(plan) : []);
 }
 
 function draw(view) {
@@ -69,8 +69,8 @@ async function drain(view) {
   const plan = await readPlan(view.id);
   const question = {
     title: `Drain ${machineName(view.id)}?`,
-    text: `${describeEffect(plan, view.id)} The machine takes no units until you undrain it. Global units keep running.`,
-    lines: listPlan(plan, view.id),
+    text: `${describeEffect(plan)} The machine takes no units until you undrain it. Global units keep running.`,
+    lines: listPlan(plan),
     verb: 'Drain',
   };
   if (view === opened && await ask(question)) await send('POST', 'x-operations', { kind: 'Drain', machines: [view.id] });

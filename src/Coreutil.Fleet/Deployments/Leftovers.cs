@@ -1,0 +1,64 @@
+using System.Collections.Immutable;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
+
+namespace Coreutil.Fleet.Deployments;
+
+/// <summary>Knows what a failed deployment leaves behind, and what the next attempt must therefore wait for.</summary>
+internal static class Leftovers
+{
+    /// <summary>
+    /// Returns the units that a restore does not destroy: each new sticky unit that has a machine, because its data is there, and the
+    /// units that it cannot do without.
+    /// </summary>
+    public static HashSet<string> FindKept(DeployPlan plan, IReadOnlyDictionary<string, Job> jobs)
+    {
+        var created = plan.Steps.Where(step => step.From is null).Select(step => step.Unit).ToHashSet(StringComparer.Ordinal);
+        var sticky = created.Where(name => jobs.GetValueOrDefault(name) is { Requirements.IsSticky: true, TargetMachine: not null });
+        return [.. sticky.SelectMany(name => Dependents.NeedsOf(name, NeedsOf).Add(name)).Where(created.Contains).Where(jobs.ContainsKey)];
+
+        ImmutableArray<string> NeedsOf(string name) =>
+            jobs.TryGetValue(name, out var job) ? [.. job.Requirements.Needs, .. job.Requirements.Peers] : [];
+    }
+
+    /// <summary>Returns the units that a restore has kept, and that no deployment has seen healthy since.</summary>
+    public static HashSet<string> FindUnproven(RegistrySnapshot snapshot)
+    {
+        var unproven = new HashSet<string>(StringComparer.Ordinal);
+        foreach (var (_, plan, progress) in snapshot.Deployments.Values)
+        {
+            if (progress.Phase == DeployPhase.Done)
+            {
+                unproven.ExceptWith(plan.Files?.Keys ?? plan.Steps.Select(step => step.Unit));
+            }
+            else
+            {
+                unproven.UnionWith(FindKept(plan, snapshot.Jobs));
+            }
+        }
+
+        return unproven;
+    }
+
+    /// <summary>True if a unit that has its file already needs a step all the same.</summary>
+    public static bool NeedsCheck(Job job, ClusterState state, bool isUnproven)
+    {
+        if (job.StaysSticky)
+        {
+            return true;
+        }
+
+        if (job is { RunsOnce: true, Application.IsJob: true })
+        {
+            return job.OnlyRun?.Result != RunResult.Succeeded;
+        }
+
+        return (job.RunsOnce || isUnproven) && !job.IsGlobal && !Readiness.IsHealthy(state, job);
+    }
+
+    /// <summary>Returns the kept units that have failed. The next attempt starts them again, as it would start a new unit.</summary>
+    public static IEnumerable<Job> FindFailed(DeployPlan plan, ClusterState state) => plan.Steps
+        .Where(step => step is { IsCheck: true, RunsOnce: false, Target: TargetState.Launched }).Select(step => state.Jobs[step.Unit])
+        .Where(job => !Readiness.IsHealthy(state, job) && Readiness.FindFailure(state, job, job.TargetMachine) is not null);
+}

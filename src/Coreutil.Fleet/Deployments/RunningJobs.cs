@@ -1,0 +1,42 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Scheduling;
+using Coreutil.Units;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Fleet.Deployments;
+
+/// <summary>Recognises work that ends by itself: a job, a oneshot command, and the service of a timer with any <c>Type=</c>.</summary>
+internal static class RunningJobs
+{
+    /// <param name="machineId">Selects one machine of a global unit.</param>
+    public static bool IsRunning(ClusterState state, Job job, string? machineId)
+    {
+        var unit = state.StateOf(job, machineId ?? job.TargetMachine)?.State;
+        bool isStarting = unit is { Activity: Activity.Activating, SubState: not "auto-restart" };
+        if (job.Requirements.IsOneTime)
+        {
+            return isStarting || IsOpen(state, job, job.OnlyRun);
+        }
+
+        bool hasProcess = isStarting || unit is { Activity: Activity.Active, SubState: "running" };
+        return hasProcess && IsOfTimer(state, job) && !IsDaemon(job);
+    }
+
+    /// <summary>A launched service may have been started by fleet, so only a recorded firing counts for it.</summary>
+    private static bool IsOfTimer(ClusterState state, Job service)
+    {
+        if (service.TargetState == TargetState.Loaded)
+        {
+            return state.Jobs.Values.Any(job => job.Requirements.Triggered == service.Name && UnitName.Suffix(job.Name) == "timer");
+        }
+
+        return state.Jobs.GetValueOrDefault($"{UnitName.WithoutSuffix(service.Name)}.timer") is { } timer
+            && timer.Requirements.Triggered == service.Name && IsOpen(state, timer, timer.Runs.Last);
+    }
+
+    private static bool IsOpen(ClusterState state, Job job, UnitRun? run) => state.AsSeen(job, run)?.Result == RunResult.Running;
+
+    /// <summary>A timer can also delay the start of a service that never ends.</summary>
+    private static bool IsDaemon(Job job) => job.Requirements.Service is not { Check: null, Key: null }
+        || new UnitFile(UnitText.Read(job.Unit.Text)).Value("Service", "Restart") is "always" or "on-success";
+}

@@ -1,0 +1,66 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
+
+namespace Coreutil.Fleet.Deployments;
+
+/// <summary>Finds the machines that will run the units of some steps, including the units that these steps displace.</summary>
+internal sealed class StepPreparations(Deployment deployment, ClusterState state)
+{
+    private const string Purpose = "deploy";
+
+    private readonly string _attempt = $"{deployment.Number}-{deployment.Progress.Phase}";
+    private readonly StepChanges _changes = new(deployment, state);
+
+    /// <summary>The earlier preparations of this direction. They stay, so that no machine removes their files meanwhile.</summary>
+    public IEnumerable<Preparation> Stored => state.Preparations.Where(one => one.Purpose == Purpose && one.Attempt == _attempt);
+
+    public Preparation[] Of(IEnumerable<DeployStep> steps)
+    {
+        var forecast = new StepForecast(state);
+        var all = new List<Preparation?>();
+        foreach (var step in steps.Where(_changes.Changes))
+        {
+            var stops = _changes.Foresee(step, forecast).Stops;
+
+            // A restore frees an instance that is down at once.
+            if (!deployment.IsRestoring || !stops.TrueForAll(instance => Readiness.IsDown(state, instance)))
+            {
+                all.Add(OfOwnUnit(step, forecast));
+                all.AddRange(OfDisplaced(stops, forecast));
+            }
+        }
+
+        return [.. all.OfType<Preparation>().DistinctBy(one => (one.Unit, one.Machine))];
+    }
+
+    /// <summary>Returns the preparations of the units that leave their machines when they are no longer sticky.</summary>
+    public Preparation[] OfEnd()
+    {
+        var forecast = new StepForecast(state);
+        return [.. OfDisplaced(forecast.End(deployment.Plan.Steps).Stops, forecast)];
+    }
+
+    private Preparation? OfOwnUnit(DeployStep step, StepForecast forecast)
+    {
+        if (forecast.Find(step.Unit) is not { TargetState: not TargetState.Inactive } job)
+        {
+            return null;
+        }
+
+        if (step.Machine is null)
+        {
+            return Of(job, job.TargetMachine);
+        }
+
+        return state.FindFile(_changes.WantedFile(step)!) is { } file ? Of(job.With(file), step.Machine) : null;
+    }
+
+    private IEnumerable<Preparation> OfDisplaced(List<Instance> stops, StepForecast forecast) => stops
+        .Select(instance => forecast.Find(instance.Unit)).OfType<Job>()
+        .Where(job => job.TargetMachine != state.Jobs.GetValueOrDefault(job.Name)?.TargetMachine)
+        .Select(job => Of(job, job.TargetMachine)).OfType<Preparation>();
+
+    private Preparation? Of(Job job, string? machineId) => Preparation.Of(job, machineId, state, Purpose, _attempt);
+}
