@@ -23,7 +23,7 @@ public sealed partial class OverviewTests
         var hasLostRead = false;
         var realFetch = fetch;
         fetch = (url, options) => {
-          if (hasLostRead || !url.includes('x-restarts')) return realFetch(url, options);
+          if (hasLostRead || !url.includes('x-operations/')) return realFetch(url, options);
           hasLostRead = true;
           return Promise.reject(new TypeError('Failed to fetch'));
         };

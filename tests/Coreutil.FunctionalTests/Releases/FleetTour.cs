@@ -25,6 +25,7 @@ internal static class FleetTour
         tour.MaxDepth = int.MaxValue;
         await VisitSecretsAsync(tour);
         await VisitRunsAsync(tour);
+        await VisitStatusAsync(tour);
         if (await tour.AskAsync("fleet", "GET /fleet/v1/x-changes") is not null)
         {
             await tour.RunAsync("fleetctl history --changes -o json", Fleetctl);
@@ -185,6 +186,24 @@ internal static class FleetTour
         const string removal = "DELETE /fleet/v1/x-secrets/one";
         await tour.UntilAsync(async () => await tour.AskAsync("fleet", removal) is not null, $"fleetd refuses {removal}");
         await tour.AskAsync("fleet", removal, 409);
+    }
+
+    private static async Task VisitStatusAsync(Tour tour)
+    {
+        tour.MaxDepth = 0;
+        if (await tour.AskAsync("fleet", "GET /fleet/v1/x-operations") is not null)
+        {
+            const string pace = """{"batch":1,"maxUnavailable":1,"wait":"00:00:01","timeout":"00:01:00"}""";
+            await tour.AskAsync("fleet", """POST /fleet/v1/x-operations {"kind":"Rebalance","id":"tour"}""");
+            await tour.UntilAsync("{fleet}/fleet/v1/x-operations/rebalance-tour", "Done");
+            await tour.AskAllAsync("fleet", $$"""
+                GET /fleet/v1/x-operations/rebalance-tour
+                POST /fleet/v1/x-operations/rebalance-tour/abort
+                POST /fleet/v1/x-secrets {"values":{"three":"b25l"},"pace":{{pace}}}
+                """);
+        }
+
+        tour.MaxDepth = int.MaxValue;
     }
 
     private static async Task VisitRunsAsync(Tour tour)

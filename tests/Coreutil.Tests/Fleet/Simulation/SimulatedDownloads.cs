@@ -13,6 +13,10 @@ internal sealed class SimulatedDownloads(SteppedTime time)
     /// <summary>Returns the setting for a file on the server.</summary>
     public static string Line(string name) => $"Fetch=http://server.invalid/{name} sha256:{new string('a', 64)}";
 
+    public bool HasCached(IEnumerable<FetchItem> items) => items.All(_cached.Contains);
+
+    public void EmptyCache() => _cached.Clear();
+
     public async Task ProvideAsync(IEnumerable<FetchItem> items, CancellationToken cancel)
     {
         foreach (var item in items.Where(item => !_cached.Contains(item)))

@@ -422,6 +422,11 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
         }
 
         unit.Enter(UnitPhase.Running);
+        if (unit.ProgramIs("batch"))
+        {
+            After(TimeSpan.FromSeconds(25), unit, () => End(unit, hasFailed: false));
+        }
+
         if (unit.ProgramIs("exits"))
         {
             After(TimeSpan.FromMilliseconds(random.Next(5, 1500)), unit, () => End(unit, hasFailed: false));

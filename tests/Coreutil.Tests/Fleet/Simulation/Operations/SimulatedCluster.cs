@@ -96,7 +96,7 @@ internal sealed partial class SimulatedCluster
     }
 
     /// <summary>Cuts hashes short. It leaves out the ID of an operation, because that is the only value that differs in a replay.</summary>
-    private static string Shorten(string value) =>
+    public static string Shorten(string value) =>
         Hexadecimal().Replace(value.Replace("\"", "", StringComparison.Ordinal), found => found.Length == 40 ? found.Value[..7] : "…");
 
     [GeneratedRegex("[0-9a-f]{32,}")]

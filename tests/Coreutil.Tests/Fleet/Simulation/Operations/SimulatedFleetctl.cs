@@ -94,7 +94,8 @@ internal sealed class SimulatedFleetctl
     {
         if (_cluster.IsTraced && Output is var output && output.Length > _noted)
         {
-            _cluster.Note($"fleetctl {Line.Split(' ')[0]}: {output[_noted..].TrimEnd().Replace("\n", " | ", StringComparison.Ordinal)}");
+            string news = SimulatedCluster.Shorten(output[_noted..].TrimEnd());
+            _cluster.Note($"fleetctl {Line.Split(' ')[0]}: {news.Replace("\n", " | ", StringComparison.Ordinal)}");
             _noted = output.Length;
         }
     }
