@@ -27,12 +27,21 @@ internal static class RunningJobs
     {
         if (service.TargetState == TargetState.Loaded)
         {
-            return state.Jobs.Values.Any(job => job.Requirements.Triggered == service.Name && UnitName.Suffix(job.Name) == "timer");
+            return state.Jobs.Values.Any(job => job.Requirements.Triggered == service.Name && IsTimer(job.Name))
+                || FindPlannedServices(state).Contains(service.Name);
         }
 
         return state.Jobs.GetValueOrDefault($"{UnitName.WithoutSuffix(service.Name)}.timer") is { } timer
             && timer.Requirements.Triggered == service.Name && IsOpen(state, timer, timer.Runs.Last);
     }
+
+    /// <summary>A restore destroys a new timer before its service, whose last run goes on.</summary>
+    private static IEnumerable<string?> FindPlannedServices(ClusterState state) =>
+        from step in state.Deployment?.Plan.Steps ?? []
+        where IsTimer(step.Unit)
+        select Dependents.ReadTriggered(step.Unit, new(UnitText.Read(state.FindFile(step.To)?.Text ?? "")));
+
+    private static bool IsTimer(string unit) => UnitName.Suffix(unit) == "timer";
 
     private static bool IsOpen(ClusterState state, Job job, UnitRun? run) => state.AsSeen(job, run)?.Result == RunResult.Running;
 

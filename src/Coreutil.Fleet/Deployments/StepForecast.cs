@@ -104,6 +104,8 @@ internal sealed class StepForecast(ClusterState state)
     /// <summary>Returns the job after the steps so far, or null if it does not exist then.</summary>
     public Job? Find(string name) => _jobs.GetValueOrDefault(name);
 
+    public IEnumerable<string> MachinesOf(Job job) => _board.MachinesOf(job);
+
     /// <summary>Returns why no machine fits a new job after the steps so far, or null.</summary>
     public string? WhyNowhere(Job job) => Schedule.Choose(job, _state, _board) is null ? Schedule.WhyNowhere(job, _state, _board) : null;
 

@@ -27,7 +27,7 @@ internal sealed class StepPreparations(Deployment deployment, ClusterState state
             // A restore frees an instance that is down at once.
             if (!deployment.IsRestoring || !stops.TrueForAll(instance => Readiness.IsDown(state, instance)))
             {
-                all.Add(OfOwnUnit(step, forecast));
+                all.AddRange(OfOwnUnit(step, forecast));
                 all.AddRange(OfDisplaced(stops, forecast));
             }
         }
@@ -42,19 +42,19 @@ internal sealed class StepPreparations(Deployment deployment, ClusterState state
         return [.. OfDisplaced(forecast.End(deployment.Plan.Steps).Stops, forecast)];
     }
 
-    private Preparation? OfOwnUnit(DeployStep step, StepForecast forecast)
+    private Preparation?[] OfOwnUnit(DeployStep step, StepForecast forecast)
     {
         if (forecast.Find(step.Unit) is not { TargetState: not TargetState.Inactive } job)
         {
-            return null;
+            return [];
         }
 
         if (step.Machine is null)
         {
-            return Of(job, job.TargetMachine);
+            return [.. forecast.MachinesOf(job).Select(id => Of(job, id))];
         }
 
-        return state.FindFile(_changes.WantedFile(step)!) is { } file ? Of(job.With(file), step.Machine) : null;
+        return state.FindFile(_changes.WantedFile(step)!) is { } file ? [Of(job.With(file), step.Machine)] : [];
     }
 
     private IEnumerable<Preparation> OfDisplaced(List<Instance> stops, StepForecast forecast) => stops

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
-using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;

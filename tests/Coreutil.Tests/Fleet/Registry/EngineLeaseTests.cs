@@ -52,6 +52,17 @@ public sealed class EngineLeaseTests
         }
     }
 
+    [Theory]
+    [InlineData(4, true)]
+    [InlineData(99, false)]
+    public async Task An_engine_displaces_only_an_earlier_revision(int revision, bool isDisplaced)
+    {
+        string value = $$"""{"MachineID":"m2","Version":1,"x-revision":{{revision}}}""";
+        await _keys.SetAsync(_layout.Lease, value, new(Ttl: _ttl), TestContext.Current.CancellationToken);
+
+        Assert.Equal(new LeaseOutcome(isDisplaced, isDisplaced ? _ttl : TimeSpan.Zero), await HoldAsync(_first));
+    }
+
     // The renewal may have arrived or not, so the engine reads the lease again.
     [Fact]
     public async Task After_a_renewal_without_an_answer_the_lease_is_not_held()

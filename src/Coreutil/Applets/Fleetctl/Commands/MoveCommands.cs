@@ -20,7 +20,9 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
             session,
             command,
             (moves, parsed) => moves.DrainAsync(
-                parsed.GetRequiredValue(words), parsed.GetValue(isDryRun), limits.Read(parsed) with { IsSurge = parsed.GetValue(isSurge) }));
+                parsed.GetRequiredValue(words),
+                parsed.GetValue(isDryRun),
+                limits.Read(parsed) with { IsSurge = parsed.GetValue(isSurge) }));
     }
 
     public static Command CreateUndrain(FleetctlSession session)

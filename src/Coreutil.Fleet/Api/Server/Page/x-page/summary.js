@@ -9,7 +9,8 @@ function drawCounts(counts) {
     ['Machines', 'up', cluster.machines.length - lost - away],
     ['Machines', 'lost', lost],
     ['Machines', 'away', away],
-    ...['wanted', 'running', 'pending', 'restarting', 'unready', 'failed', 'lost', 'inactive'].map(state => ['Units', state, counts[state]]),
+    ...['wanted', 'running', 'pending', 'restarting', 'unready', 'failed', 'lost', 'inactive']
+      .map(state => ['Units', state, counts[state]]),
   ];
   tiles.forEach(([subject, state, value], index) => {
     const tile = $('counts').children[index] ?? $('counts').appendChild(make('div'));
