@@ -47,7 +47,7 @@ public sealed class UserStops(IUnitManager manager, LocalUnits units, string fil
     public AgentTask[] PlanBars(Assignment orders, IEnumerable<string> loaded)
     {
         var current = units.Current;
-        var wanted = current.Values.SelectMany(unit => unit.Wants).SelectMany(name => NeedsOf(name).Add(name));
+        var wanted = current.SelectMany(unit => unit.Value.Wants.SelectMany(name => NeedsOf(name).Add(name).Remove(unit.Key)));
         var stopped = StoppedIn(orders).Select(unit => unit.Name).Where(current.ContainsKey);
         string[] needed = [.. stopped.Where(name => wanted.Contains(name) && units.TriggersOf(name.Equals).Length == 0)];
         string[] present = [.. units.Barred.Except(loaded).Where(current.ContainsKey).Order(StringComparer.Ordinal)];

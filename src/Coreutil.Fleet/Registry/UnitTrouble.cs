@@ -1,3 +1,5 @@
+using System.Text.Json;
+
 namespace Coreutil.Fleet.Registry;
 
 /// <summary>Why a unit is not healthy, or what it waits for. docs/fleet-api.md defines the codes.</summary>
@@ -19,3 +21,54 @@ public enum TroubleCode
 
 /// <summary>Decisions use the code. The text is for people, and continues a sentence that begins with the unit's name.</summary>
 public sealed record UnitTrouble(TroubleCode Code, string Text);
+
+/// <summary>The members for a <see cref="UnitTrouble"/>, in the registry and in the API. A state without one lacks them.</summary>
+internal static class TroubleJson
+{
+    private const string Member = "x-trouble";
+    private const string CodeMember = "x-trouble-code";
+
+    // Before revision 5 a fleetd publishes only a text, which begins with these words.
+    private static readonly (string Start, TroubleCode Code)[] _olderTexts =
+    [
+        ("has not passed its check yet", TroubleCode.CheckPending),
+        ("fails its check", TroubleCode.CheckFailed),
+        ("has no running container", TroubleCode.ContainerMissing),
+        ("has a container that is", TroubleCode.ContainerNotHealthy),
+        ("ignores ", TroubleCode.ScheduleIgnored),
+        ("cannot be announced", TroubleCode.NotAnnounced),
+        ("is about to stop", TroubleCode.Stopping),
+        ("waits for the start of", TroubleCode.WaitsForStart),
+    ];
+
+    public static void Write(Utf8JsonWriter json, PublishedState state)
+    {
+        if (state.Trouble is { } text)
+        {
+            json.WriteString(Member, text);
+        }
+
+        if (state.TroubleCode is { } code)
+        {
+            json.WriteString(CodeMember, code.ToString());
+        }
+    }
+
+    public static string? Read(JsonElement state) => state.TryGetProperty(Member, out var trouble) ? trouble.ToString() : null;
+
+    public static TroubleCode? ReadCode(JsonElement state)
+    {
+        if (state.TryGetProperty(CodeMember, out var word))
+        {
+            return Enum.TryParse(word.ToString(), out TroubleCode code) ? code : TroubleCode.Other;
+        }
+
+        if (Read(state) is not { } text)
+        {
+            return null;
+        }
+
+        var matches = _olderTexts.Where(older => text.StartsWith(older.Start, StringComparison.Ordinal));
+        return matches.Select(older => older.Code).FirstOrDefault(TroubleCode.Other);
+    }
+}

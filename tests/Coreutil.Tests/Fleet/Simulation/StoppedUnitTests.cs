@@ -102,6 +102,18 @@ public sealed class StoppedUnitTests : IDisposable
         Assert.Equal((true, true), Running);
     }
 
+    [Fact]
+    public void A_stopped_unit_that_wants_its_own_sidekick_keeps_its_file()
+    {
+        string text = Text("v", settings: "[Unit]\nWants=side.service\n");
+        _fleet.Type($"start {_fleet.Files(("app", text), ("side", Side("v", "BindsTo")))}");
+        string loaded = _fleet.Find("app")!.Loaded;
+
+        _fleet.Type("stop app");
+
+        Assert.Equal(loaded, _fleet.Find("app")!.Loaded);
+    }
+
     private static string Side(string program, string setting) =>
         Text(program, "MachineOf=app.service", $"Restart=always\n[Unit]\n{setting}=app.service\n");
 

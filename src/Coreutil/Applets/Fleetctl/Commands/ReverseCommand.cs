@@ -81,10 +81,23 @@ internal static class ReverseCommand
         var loaded = known.Where(unit => request.Verb == "stop" && unit.DesiredState == "loaded" && !sent.Contains(unit.Name));
         foreach (var unit in loaded)
         {
-            if (await IsRunningAsync(api, unit.Name, cancel))
+            if (!await IsRunningAsync(api, unit.Name, cancel))
             {
-                code = await TryStopLoadedAsync(api, context, unit.Name, request.Policy, cancel) ? code : ExitCode.Failure;
-                sent = code == ExitCode.Success && !UnitWaiter.IsGlobal(unit) ? sent.Add(unit.Name) : sent;
+                continue;
+            }
+
+            if (UnitWaiter.IsGlobal(unit))
+            {
+                // The stop of a global unit is only triggered, as in upstream fleet.
+                await api.StopLoadedAsync(unit.Name, cancel);
+            }
+            else if (await TryStopLoadedAsync(api, context, unit.Name, request.Policy, cancel))
+            {
+                sent = sent.Add(unit.Name);
+            }
+            else
+            {
+                code = ExitCode.Failure;
             }
         }
 
