@@ -133,7 +133,7 @@ public static class RestartStages
         int allowedRestarts = restart.Wait > TimeSpan.Zero ? 0 : UnwatchedRestarts;
         bool isUp = state.StateOf(job, restart.Machine)?.State.Activity.IsUp() == true;
         return JobsOf(restart, state).Where(one => one.Name == job.Name || (isUp && HasFailedAnew(one)))
-            .Select(one => StartResults.FindFailure(state, one, restart.Machine, allowedRestarts))
+            .Select(one => StartFailures.Find(state, one, restart.Machine, allowedRestarts))
             .FirstOrDefault(failure => failure is not null);
 
         bool HasFailedAnew(Job dependent) => restart.Healthy.Contains(dependent.Name)

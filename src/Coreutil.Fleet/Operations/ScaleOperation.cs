@@ -120,7 +120,7 @@ internal sealed class ScaleOperation(Operation operation, RegistrySnapshot snaps
             return null;
         }
 
-        if (StartResults.FindFailure(state, job, machineId, allowedRestarts) is { } failure)
+        if (StartFailures.Find(state, job, machineId, allowedRestarts) is { } failure)
         {
             return new(failure, TimeSpan.Zero);
         }

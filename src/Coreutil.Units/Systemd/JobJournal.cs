@@ -11,27 +11,13 @@ internal sealed class JobJournal(bool isUser)
     private const string UnitFailed = "d9b373ed55a64feb8242e02dbe79a49c";
     private const string ProcessExited = "98e322203f7a4ed290d09fe03c09fe15";
 
-    private string UnitField => isUser ? "USER_UNIT" : "UNIT";
+    private string UnitField => ManagerJournal.UnitFieldOf(isUser);
 
     public async Task<UnitEvent[]> ReadAsync(IEnumerable<string> units, CancellationToken cancel)
     {
-        string[] sender = isUser ? ["--user", "_COMM=systemd"] : ["_PID=1"];
-        string[] arguments =
-        [
-            "--boot", "--no-pager", "--lines=2000", "--output=export",
-            $"--output-fields={UnitField},JOB_ID,JOB_TYPE,JOB_RESULT,MESSAGE_ID,COMMAND",
-            .. sender, .. units.Select(unit => $"{UnitField}={unit}"),
-        ];
-        try
-        {
-            var entries = await HostCommand.RunAsync("journalctl", arguments, cancel);
-            return [.. entries.Text.Split("\n\n").Select(Parse).OfType<UnitEvent>()];
-        }
-        catch (SystemdException)
-        {
-            // The host has no journalctl.
-            return [];
-        }
+        string[] options = ["--lines=2000", $"--output-fields={UnitField},JOB_ID,JOB_TYPE,JOB_RESULT,MESSAGE_ID,COMMAND"];
+        string entries = await ManagerJournal.ExportAsync(units, isUser, options, cancel);
+        return [.. entries.Split("\n\n").Select(Parse).OfType<UnitEvent>()];
     }
 
     private UnitEvent? Parse(string entry)

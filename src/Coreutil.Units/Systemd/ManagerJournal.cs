@@ -27,18 +27,26 @@ internal static class ManagerJournal
     /// <summary>Returns a field of the last entry that matches, or null.</summary>
     public static async Task<string?> ReadLastAsync(string unit, bool isUser, string field, string[] matches, CancellationToken cancel)
     {
-        string[] sender = isUser ? ["--user", "_COMM=systemd", $"USER_UNIT={unit}"] : ["_PID=1", $"UNIT={unit}"];
-        string[] arguments = ["--boot", "--no-pager", "--output=export", .. sender, .. matches];
         string prefix = $"{field}=";
+        string entries = await ExportAsync([unit], isUser, matches, cancel);
+        return entries.Split('\n').LastOrDefault(line => line.StartsWith(prefix, StringComparison.Ordinal))?[prefix.Length..];
+    }
+
+    public static string UnitFieldOf(bool isUser) => isUser ? "USER_UNIT" : "UNIT";
+
+    /// <summary>Returns the entries of the units in the journal's export format. A host without journalctl has none.</summary>
+    public static async Task<string> ExportAsync(IEnumerable<string> units, bool isUser, string[] options, CancellationToken cancel)
+    {
+        string[] sender = isUser ? ["--user", "_COMM=systemd"] : ["_PID=1"];
+        var matches = units.Select(unit => $"{UnitFieldOf(isUser)}={unit}");
+        string[] arguments = ["--boot", "--no-pager", "--output=export", .. options, .. sender, .. matches];
         try
         {
-            var entries = await HostCommand.RunAsync("journalctl", arguments, cancel);
-            return entries.Text.Split('\n').LastOrDefault(line => line.StartsWith(prefix, StringComparison.Ordinal))?[prefix.Length..];
+            return (await HostCommand.RunAsync("journalctl", arguments, cancel)).Text;
         }
         catch (SystemdException)
         {
-            // The host has no journalctl.
-            return null;
+            return "";
         }
     }
 }

@@ -6,10 +6,10 @@ using Coreutil.Units;
 namespace Coreutil.Fleet.Operations;
 
 /// <summary>Tells the failure of a start from that of the run before it, whose state stays published until the start begins.</summary>
-internal static class StartResults
+internal static class StartFailures
 {
     /// <param name="allowedRestarts">How often the unit manager may have started the unit again.</param>
-    public static OperationReason? FindFailure(ClusterState state, Job job, string? machineId, int allowedRestarts)
+    public static OperationReason? Find(ClusterState state, Job job, string? machineId, int allowedRestarts)
     {
         if (state.StateOf(job, machineId) is not { State: var unit } published)
         {
