@@ -490,6 +490,7 @@ public sealed class AgentLoop(
         }
 
         await claims.ClaimAsync(name, unit, cancel);
+        await claims.ConfirmLaunchedAsync(userStops.FindUnlaunchedNeeds(name, _orders!), cancel);
         if (!unit.IsGlobal)
         {
             // Publish "launched" before the start, as upstream fleet does. Clients that wait for "launched" then check the unit's own state. If the manager

@@ -30,4 +30,17 @@ public sealed class UnitClaims(IRegistry registry, UnitStatePublisher publisher,
             throw new InvalidDataException("it is not scheduled to this machine any more");
         }
     }
+
+    /// <summary>Makes sure that no user has stopped these units since the orders were written.</summary>
+    /// <exception cref="InvalidDataException">The orders are outdated.</exception>
+    public async Task ConfirmLaunchedAsync(IEnumerable<string> names, CancellationToken cancel)
+    {
+        foreach (string name in names)
+        {
+            if (await registry.ReadOrderAsync(name, machineId, cancel) is not { Unit.TargetState: TargetState.Launched })
+            {
+                throw new InvalidDataException($"it would start {name}, which is not wanted any more; new orders will come");
+            }
+        }
+    }
 }

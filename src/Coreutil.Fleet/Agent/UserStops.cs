@@ -42,6 +42,15 @@ public sealed class UserStops(IUnitManager manager, LocalUnits units, string fil
         }
     }
 
+    /// <summary>Returns the units that a start of this one would start before their own launch.</summary>
+    public IEnumerable<string> FindUnlaunchedNeeds(string name, Assignment orders)
+    {
+        var current = units.Current;
+        return Dependents.NeedsOf(name, other => current.GetValueOrDefault(other) is { } unit ? [.. unit.Needs, .. unit.Wants] : [])
+            .Where(need => current.GetValueOrDefault(need) is { IsStarted: false })
+            .Where(need => orders.Units.Any(unit => unit.Name == need && unit.TargetState == TargetState.Launched));
+    }
+
     /// <summary>Returns the tasks that add or remove a <see cref="StartBar"/>.</summary>
     /// <param name="loaded">The units that got a new file since the last read.</param>
     public AgentTask[] PlanBars(Assignment orders, IEnumerable<string> loaded)

@@ -114,6 +114,26 @@ public sealed class StoppedUnitTests : IDisposable
         Assert.Equal(loaded, _fleet.Find("app")!.Loaded);
     }
 
+    [Theory]
+    [InlineData("BindsTo")]
+    [InlineData("Wants")]
+    public void A_stop_holds_that_comes_between_the_load_and_the_start_on_the_next_machine(string setting)
+    {
+        Begin("start", setting);
+        var slowWrites = new TaskCompletionSource();
+        string state = _fleet.Paths.State("side.service", "m2");
+        _fleet.Store.Writing = (key, _) => key == state ? slowWrites.Task : Task.CompletedTask;
+        _fleet.Do(Machine.LosePower);
+        _fleet.Until(() => _fleet.Machines[1].Host.Units.Count == 2);
+        Assert.Equal((false, false), Running);
+
+        _fleet.Type("stop --no-block app");
+        _fleet.Do(slowWrites.SetResult);
+        _fleet.Pass(30);
+
+        Assert.Single(_fleet.RunsOf("app"));
+    }
+
     private static string Side(string program, string setting) =>
         Text(program, "MachineOf=app.service", $"Restart=always\n[Unit]\n{setting}=app.service\n");
 
