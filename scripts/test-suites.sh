@@ -72,7 +72,7 @@ check_and_run_unit_tests() {
 
 check_format() {
   dotnet format whitespace --folder --verify-no-changes --exclude out ||
-    fail "the format differs from .editorconfig; repair it with: dotnet format whitespace --folder"
+    fail "'dotnet format' has failed; if it names files above, repair them with: dotnet format whitespace --folder"
 }
 
 lint() {

@@ -31,7 +31,7 @@ internal sealed class Simulation(Store store, int machines, int units, Action<st
         var operations = new RegistryOperations(store.Registry, _ => Task.FromResult(store.Mirror.Snapshot), TimeProvider.System);
         int number = (await operations.DeployAsync(new([file], new(tenth, tenth, TimeSpan.Zero, TimeSpan.FromMinutes(5))), cancel)).Number;
         await UntilAsync(snapshot => snapshot.Deployments.GetValueOrDefault(number)?.Progress.IsOver == true, cancel);
-        if (store.Mirror.Snapshot.Deployments[number].Progress is { Phase: not DeployPhase.Done } failed)
+        if (store.Mirror.Snapshot.Deployments[number].Progress is { Phase: not OperationPhase.Done } failed)
         {
             throw new InvalidOperationException($"the deployment has failed: {failed.Failure}");
         }

@@ -129,7 +129,7 @@ internal sealed partial class RegistryOperations
         }
 
         var request = new OperationRequest(OperationKind.Deploy) { Units = units, Limits = new(MaxUnavailable: 1, plan.Pace.Timeout) };
-        var check = new Operation($"check-{Guid.NewGuid():N}", request, DeployPhase.Running, Finished: [], Pending: [], plan.Time);
+        var check = new Operation($"check-{Guid.NewGuid():N}", request, OperationPhase.Running, Finished: [], Pending: [], plan.Time);
         await RegistryCall.RunAsync(() => registry.BeginOperationAsync(check, files: [], cancel));
         return check.Id;
     }

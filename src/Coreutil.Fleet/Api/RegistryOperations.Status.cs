@@ -40,11 +40,11 @@ internal sealed partial class RegistryOperations
         var planned = Foresee(request, state);
         if (request.IsDryRun)
         {
-            return (new(id, request.Kind, DeployPhase.Done, planned), []);
+            return (new(id, request.Kind, OperationPhase.Done, planned), []);
         }
 
         var stored = request with { Files = [.. files.Select(file => new DeployFile(file.Key, Hash: file.Value.Hash))] };
-        var operation = new Operation(id, stored, DeployPhase.Running, Finished: [], Pending: [], time.GetUtcNow());
+        var operation = new Operation(id, stored, OperationPhase.Running, Finished: [], Pending: [], time.GetUtcNow());
         await RegistryCall.RunAsync(() => registry.BeginOperationAsync(operation, files.Values.Distinct(), cancel));
         return (StatusOf(operation, snapshot), planned);
     }
@@ -147,7 +147,7 @@ internal sealed partial class RegistryOperations
         if (request.IsDryRun)
         {
             var steps = moves.Select(move => OperationStep.Of(move with { Extra = MoveSurge.ChooseName(move, state) }));
-            return new(MoveStatus.IdOfDrain(ids), OperationKind.Drain, DeployPhase.Done, [.. steps]);
+            return new(MoveStatus.IdOfDrain(ids), OperationKind.Drain, OperationPhase.Done, [.. steps]);
         }
 
         foreach (string id in ids)
@@ -179,7 +179,7 @@ internal sealed partial class RegistryOperations
             return MoveStatus.With(status, move, MoveStages.WhyOpen(move, state));
         }
 
-        status = status with { Current = operation.Phase == DeployPhase.Done ? null : operation.Pending.FirstOrDefault() };
+        status = status with { Current = operation.Phase == OperationPhase.Done ? null : operation.Pending.FirstOrDefault() };
         if (!operation.IsOpen)
         {
             return status;

@@ -28,7 +28,7 @@ internal static class Leftovers
         var unproven = new HashSet<string>(StringComparer.Ordinal);
         foreach (var (_, plan, progress) in snapshot.Deployments.Values)
         {
-            if (progress.Phase == DeployPhase.Done)
+            if (progress.Phase == OperationPhase.Done)
             {
                 unproven.ExceptWith(plan.Files?.Keys ?? plan.Steps.Select(step => step.Unit));
             }

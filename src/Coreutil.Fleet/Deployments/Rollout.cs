@@ -175,7 +175,7 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
     {
         var down = DeployResult.FindDown(DeployResult.UnchangedOf(deployment.Plan, state), state);
         var error = DeployResult.FindMissed(deployment.Plan, state) ?? down?.Reason;
-        var end = _surge.End(_progress with { Phase = DeployPhase.Done, Error = error });
+        var end = _surge.End(_progress with { Phase = OperationPhase.Done, Error = error });
         return end is RolloutAction.Advance && down is { IsFinal: false } ? new RolloutAction.WaitForUnchanged(down.Reason.Text) : end;
     }
 
@@ -218,7 +218,7 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
             return Begin(next, [.. next.Rest.Reverse(), .. next.Batch.Reverse(), .. Unapplied], _progress.Applied - next.Batch.Length);
         }
 
-        return _surge.End(_progress with { Phase = DeployPhase.Restored });
+        return _surge.End(_progress with { Phase = OperationPhase.Restored });
     }
 
     /// <summary>Names the batch in the progress, after the plan has it in its place.</summary>

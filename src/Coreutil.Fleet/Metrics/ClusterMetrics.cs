@@ -84,7 +84,7 @@ internal static class ClusterMetrics
         text.Gauge("fleet_deployment_number", "The number of the last deployment, 0 before the first one.", last?.Number ?? 0);
         const string State = "fleet_deployment_state";
         text.Family(State, MetricType.Gauge, "1 for the state of the last deployment, 0 for the others.");
-        foreach (var phase in Enum.GetValues<DeployPhase>())
+        foreach (var phase in Enum.GetValues<OperationPhase>())
         {
             text.Sample(State, last?.Progress.Phase == phase ? 1 : 0, ("state", phase.ToString().ToLowerInvariant()));
         }

@@ -45,7 +45,7 @@ internal sealed class DeploymentRunner(IRegistry registry, ILogger log)
         {
             RolloutAction.Advance advance when steady < advance.After => null,
             RolloutAction.WaitForUnchanged wait when isLate =>
-                new RolloutAction.Advance(deployment.Progress with { Phase = DeployPhase.Done, Error = TimeOut(wait) }),
+                new RolloutAction.Advance(deployment.Progress with { Phase = OperationPhase.Done, Error = TimeOut(wait) }),
             RolloutAction.Wait wait => isLate ? Fail(TimeOut(wait)) : null,
             RolloutAction.Change stuck when isLate => FailToWrite(stuck.Units[0].Unit),
             RolloutAction.ChangeExtra stuck when steady >= timeout => FailToWrite(stuck.Unit),
@@ -87,19 +87,19 @@ internal sealed class DeploymentRunner(IRegistry registry, ILogger log)
         return index;
     }
 
-    private async Task ConcludeAsync(DeployPlan plan, DeployPhase phase, ClusterState state, CancellationToken cancel)
+    private async Task ConcludeAsync(DeployPlan plan, OperationPhase phase, ClusterState state, CancellationToken cancel)
     {
         foreach (var secret in plan.AllSecrets)
         {
-            await registry.SetCurrentSecretAsync(phase == DeployPhase.Done ? secret.To : secret.From, cancel);
+            await registry.SetCurrentSecretAsync(phase == OperationPhase.Done ? secret.To : secret.From, cancel);
         }
 
         foreach (var step in plan.Steps.Where(step => state.Jobs.ContainsKey(step.Unit)))
         {
             var job = state.Jobs[step.Unit];
-            if (step.WasSticky && phase != DeployPhase.Restored)
+            if (step.WasSticky && phase != OperationPhase.Restored)
             {
-                bool hasLostSetting = phase == DeployPhase.Halted && !job.With(job.Unit).Requirements.IsSticky;
+                bool hasLostSetting = phase == OperationPhase.Halted && !job.With(job.Unit).Requirements.IsSticky;
                 await registry.KeepStickyAsync(job.Name, hasLostSetting ? job.Unit.Hash : null, cancel);
             }
 

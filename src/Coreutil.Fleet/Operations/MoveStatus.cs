@@ -18,7 +18,7 @@ public static class MoveStatus
     /// <param name="lost">One of the machines that has vanished during the drain, or null.</param>
     public static OperationStatus OfDrain(string[] machineIds, MoveReport report, ImmutableArray<OperationStep> moved, string? lost)
     {
-        var status = new OperationStatus(IdOfDrain(machineIds), OperationKind.Drain, DeployPhase.Running, moved);
+        var status = new OperationStatus(IdOfDrain(machineIds), OperationKind.Drain, OperationPhase.Running, moved);
         if (!machineIds.All(report.Drained.Contains))
         {
             return status.Halt(new(ReasonCode.Aborted, "somebody has ended the drain with 'fleetctl undrain'"));
@@ -46,7 +46,7 @@ public static class MoveStatus
 
         // The units of a lost machine move without a stop, so an empty schedule does not show that they have ended.
         return lost is null
-            ? status with { Phase = DeployPhase.Done }
+            ? status with { Phase = OperationPhase.Done }
             : status.Halt(new(ReasonCode.MachineLost, $"Machine({lost}) {LostText}", Machine: lost));
     }
 
@@ -73,7 +73,7 @@ public static class MoveStatus
         bool isBack = move.Failure is not null && waiting is null;
         return isBack
             ? status with { Current = current }
-            : status with { Current = current, Phase = DeployPhase.Restoring, Waiting = Describe(move, waiting) };
+            : status with { Current = current, Phase = OperationPhase.Restoring, Waiting = Describe(move, waiting) };
     }
 
     public static OperationReason Returned(Move move) =>

@@ -10,11 +10,11 @@ namespace Coreutil.Fleet.Operations;
 /// </summary>
 /// <param name="Revision">Counts the writes. It is 0 until an engine has planned the steps.</param>
 public sealed record Operation(
-    string Id, OperationRequest Request, DeployPhase Phase, ImmutableArray<OperationStep> Finished, ImmutableArray<OperationStep> Pending,
-    DateTimeOffset Time, int Revision = 0, OperationReason? Reason = null)
+    string Id, OperationRequest Request, OperationPhase Phase, ImmutableArray<OperationStep> Finished,
+    ImmutableArray<OperationStep> Pending, DateTimeOffset Time, int Revision = 0, OperationReason? Reason = null)
 {
     [JsonIgnore]
-    public bool IsOpen => Phase == DeployPhase.Running;
+    public bool IsOpen => Phase == OperationPhase.Running;
 
     [JsonIgnore]
     public bool IsPlanned => Revision > 0;
@@ -23,5 +23,5 @@ public sealed record Operation(
     public Operation FinishFirst(string? machineId) =>
         this with { Finished = Finished.Add(Pending[0] with { Machine = machineId }), Pending = Pending[1..] };
 
-    public Operation Halt(OperationReason reason) => this with { Phase = DeployPhase.Halted, Reason = reason };
+    public Operation Halt(OperationReason reason) => this with { Phase = OperationPhase.Halted, Reason = reason };
 }

@@ -40,7 +40,7 @@ internal static class OperationStages
     public static OperationAction Halt(Operation operation, OperationReason reason) => new OperationAction.Advance(operation.Halt(reason));
 
     public static OperationAction Finish(Operation operation, TimeSpan after = default) =>
-        new OperationAction.Advance(operation with { Phase = DeployPhase.Done }, after);
+        new OperationAction.Advance(operation with { Phase = OperationPhase.Done }, after);
 
     /// <summary>A deployment without steps is in no history, and only waits until its units are healthy.</summary>
     private static OperationAction Check(Operation operation, ClusterState state)

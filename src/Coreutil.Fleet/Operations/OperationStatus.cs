@@ -8,7 +8,7 @@ namespace Coreutil.Fleet.Operations;
 /// <param name="Steps">The finished steps. A dry run has the planned ones.</param>
 /// <param name="Reason">Why the operation has failed. It is set in every phase but Running and Done.</param>
 public sealed record OperationStatus(
-    string Id, OperationKind Kind, DeployPhase Phase, ImmutableArray<OperationStep> Steps, OperationReason? Reason = null)
+    string Id, OperationKind Kind, OperationPhase Phase, ImmutableArray<OperationStep> Steps, OperationReason? Reason = null)
 {
     /// <summary>The step that is under way, or at which the operation has halted.</summary>
     public OperationStep? Current { get; init; }
@@ -17,9 +17,9 @@ public sealed record OperationStatus(
     public string? Waiting { get; init; }
 
     [JsonIgnore]
-    public bool IsOver => Phase is not (DeployPhase.Running or DeployPhase.Restoring);
+    public bool IsOver => Phase is not (OperationPhase.Running or OperationPhase.Restoring);
 
-    public OperationStatus Halt(OperationReason reason) => this with { Phase = DeployPhase.Halted, Reason = reason, Waiting = null };
+    public OperationStatus Halt(OperationReason reason) => this with { Phase = OperationPhase.Halted, Reason = reason, Waiting = null };
 }
 
 public enum OperationKind

@@ -20,7 +20,7 @@ public sealed record Deployment(int Number, DeployPlan Plan, DeployProgress Prog
         Plan.Steps[Math.Min(Progress.Applied, Progress.Checked)..Math.Max(Progress.Applied, Progress.Checked)];
 
     [JsonIgnore]
-    public bool IsRestoring => Progress.Phase == DeployPhase.Restoring;
+    public bool IsRestoring => Progress.Phase == OperationPhase.Restoring;
 }
 
 /// <summary>The steps of a deployment. Between two batches the engine may reorder the steps that are still to do, and add some.</summary>
@@ -111,9 +111,9 @@ public sealed record DeployStep(
 /// <param name="Applied">The steps before this one have their new file.</param>
 /// <param name="Checked">Follows <paramref name="Applied"/> when the batch is healthy.</param>
 /// <param name="Created">The new units of the steps before this one were created. If one is missing, a user has destroyed it.</param>
-public sealed record DeployProgress(DeployPhase Phase, int Applied, int Checked, string? Failure = null, int Created = 0)
+public sealed record DeployProgress(OperationPhase Phase, int Applied, int Checked, string? Failure = null, int Created = 0)
 {
-    public static DeployProgress Start { get; } = new(DeployPhase.Running, 0, 0);
+    public static DeployProgress Start { get; } = new(OperationPhase.Running, 0, 0);
 
     /// <summary>The <see cref="ReasonCode"/> of the first failure.</summary>
     public string? Code { get; init; }
@@ -122,21 +122,24 @@ public sealed record DeployProgress(DeployPhase Phase, int Applied, int Checked,
     public OperationReason? Error { get; init; }
 
     [JsonIgnore]
-    public bool IsOver => Phase is not (DeployPhase.Running or DeployPhase.Restoring);
+    public bool IsOver => Phase is not (OperationPhase.Running or OperationPhase.Restoring);
 
     /// <summary>Begins to restore the old version in all applied steps. A failure during this ends the deployment.</summary>
-    public DeployProgress Fail(OperationReason reason) => Phase == DeployPhase.Running
-        ? new(DeployPhase.Restoring, Applied, Checked: Applied, reason.Text) { Code = reason.Code }
-        : this with { Phase = DeployPhase.Halted, Failure = $"{Failure}; then, with the old version, {reason.Text}" };
+    public DeployProgress Fail(OperationReason reason) => Phase == OperationPhase.Running
+        ? new(OperationPhase.Restoring, Applied, Checked: Applied, reason.Text) { Code = reason.Code }
+        : this with { Phase = OperationPhase.Halted, Failure = $"{Failure}; then, with the old version, {reason.Text}" };
 }
 
-public enum DeployPhase
+public enum OperationPhase
 {
     Running,
     Done,
     Restoring,
     Restored,
 
-    /// <summary>The restore has failed. The other instances keep the new version, because they may be the last ones that work.</summary>
+    /// <summary>
+    /// The operation has ended short of its goal. For a deployment the restore has failed, and the other instances keep the new version,
+    /// because they may be the last ones that work.
+    /// </summary>
     Halted,
 }

@@ -31,7 +31,10 @@ internal sealed partial class OperationJson : JsonSerializerContext
         && !plan.AllSecrets.Contains(null) && plan.Files?.ContainsValue(null!) != true
         && (uint)progress.Applied <= plan.Steps.Length && (uint)progress.Checked <= plan.Steps.Length
             ? new(number, plan, progress)
-            : new(number, new(default, new(1, 1, default, default), []), new(Registry.DeployPhase.Halted, 0, 0, "its record in the registry is damaged"));
+            : new(
+                number,
+                new(default, new(1, 1, default, default), []),
+                new(Registry.OperationPhase.Halted, 0, 0, "its record in the registry is damaged"));
 
     public static DeployProgress? ReadProgress(string? text) => text is null ? Registry.DeployProgress.Start : TryRead(text, Default.DeployProgress);
 

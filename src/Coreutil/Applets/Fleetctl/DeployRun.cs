@@ -46,7 +46,7 @@ internal sealed class DeployRun(IOperationsApi operations, AppletContext context
             return ExitCode.Success;
         }
 
-        if (await FollowAsync(deployment, request, cancel) != DeployPhase.Done)
+        if (await FollowAsync(deployment, request, cancel) != OperationPhase.Done)
         {
             return ExitCode.Failure;
         }
@@ -57,7 +57,7 @@ internal sealed class DeployRun(IOperationsApi operations, AppletContext context
 
     /// <summary>Returns the last phase.</summary>
     /// <exception cref="FleetApiException">All steps are done, but the wanted state does not hold.</exception>
-    public async Task<DeployPhase> FollowAsync(Deployment deployment, DeployRequest? request, CancellationToken cancel)
+    public async Task<OperationPhase> FollowAsync(Deployment deployment, DeployRequest? request, CancellationToken cancel)
     {
         var (number, plan, progress) = deployment;
         bool hasFailed = progress.Failure is not null;
@@ -105,7 +105,7 @@ internal sealed class DeployRun(IOperationsApi operations, AppletContext context
 
     private async Task TellRestoreAsync(Deployment deployment, OperationStatus end)
     {
-        await context.Error.WriteLineAsync(end.Phase == DeployPhase.Restored
+        await context.Error.WriteLineAsync(end.Phase == OperationPhase.Restored
             ? "The old version is restored. 'fleetctl logs UNIT' shows the output of the new one."
             : $"Deployment {deployment.Number} is halted: {end.Reason?.Text}.\n"
                 + "The units may have different versions. Remove the cause, then deploy again or run 'fleetctl rollback'.");

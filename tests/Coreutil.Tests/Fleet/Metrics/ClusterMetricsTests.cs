@@ -76,7 +76,7 @@ public sealed class ClusterMetricsTests
     public void Only_the_last_deployment_has_a_state()
     {
         var plan = new DeployPlan(default, new(1, 1, default, default), []);
-        Deployment[] deployments = [new(6, plan, new(DeployPhase.Done, 0, 0)), new(7, plan, new(DeployPhase.Halted, 0, 0))];
+        Deployment[] deployments = [new(6, plan, new(OperationPhase.Done, 0, 0)), new(7, plan, new(OperationPhase.Halted, 0, 0))];
         var snapshot = Snapshot([]) with { Deployments = deployments.ToImmutableSortedDictionary(one => one.Number, one => one) };
 
         Assert.Equal(

@@ -23,7 +23,7 @@ public sealed class DeploymentStepTests : IDisposable
         _fleet.Start(Text("v1"), "w@1");
         _fleet.Deploy(("migrate", Text("m", demand, $"{Oneshot}\n[Unit]\nRequires=db.service\n")), ("w@", Text("v2")));
 
-        Assert.Equal((DeployPhase.Restored, "w@1/m1/v1", 0), (_fleet.Finish(), _fleet.Running, _fleet.Stops.Count));
+        Assert.Equal((OperationPhase.Restored, "w@1/m1/v1", 0), (_fleet.Finish(), _fleet.Running, _fleet.Stops.Count));
         Assert.EndsWith("did not start, because a unit that it needs has failed", _fleet.Progress.Failure, StringComparison.Ordinal);
     }
 
@@ -33,7 +33,7 @@ public sealed class DeploymentStepTests : IDisposable
         _fleet.Start(Text("v1"), "w@1");
         _fleet.Deploy(("migrate", Text("m", "", Oneshot)), ("w@", Text("v2")));
 
-        Assert.Equal((DeployPhase.Done, "w@1/m1/v2"), (_fleet.Finish(), _fleet.Running));
+        Assert.Equal((OperationPhase.Done, "w@1/m1/v2"), (_fleet.Finish(), _fleet.Running));
     }
 
     [Fact]
@@ -42,7 +42,7 @@ public sealed class DeploymentStepTests : IDisposable
         _fleet.Start(Text("v1"), "a");
         _fleet.Deploy("a", Text("exits"));
 
-        Assert.Equal((DeployPhase.Restored, "a.service has ended"), (_fleet.Finish(), _fleet.Progress.Failure));
+        Assert.Equal((OperationPhase.Restored, "a.service has ended"), (_fleet.Finish(), _fleet.Progress.Failure));
     }
 
     [Fact]
@@ -61,7 +61,7 @@ public sealed class DeploymentStepTests : IDisposable
         _fleet.Until(() => _fleet.Stops.Count == 1);
         _fleet.Deploy("a", Text("false"));
 
-        Assert.Equal((DeployPhase.Restored, "a/m2/v1"), (_fleet.Finish(), _fleet.Running));
+        Assert.Equal((OperationPhase.Restored, "a/m2/v1"), (_fleet.Finish(), _fleet.Running));
         Assert.Null(_fleet.Registry.Drains["m1"].Failure);
     }
 
@@ -71,13 +71,13 @@ public sealed class DeploymentStepTests : IDisposable
         _fleet.Start(Text("sick", "Check=http://:80/\nMachineID=m1"), "a");
         _fleet.Deploy("a", Text("false", "MachineID=m2"));
 
-        Assert.Equal((DeployPhase.Restored, "a.service failed"), (_fleet.Finish(), _fleet.Progress.Failure));
+        Assert.Equal((OperationPhase.Restored, "a.service failed"), (_fleet.Finish(), _fleet.Progress.Failure));
     }
 
     [Theory]
-    [InlineData("w@1 w@2 w@3 w@4", DeployPhase.Done)]
-    [InlineData("x@1 x@2 x@3 w@4", DeployPhase.Restored)]
-    public void An_instance_without_a_place_passes_only_if_another_one_tests_its_file(string units, DeployPhase end)
+    [InlineData("w@1 w@2 w@3 w@4", OperationPhase.Done)]
+    [InlineData("x@1 x@2 x@3 w@4", OperationPhase.Restored)]
+    public void An_instance_without_a_place_passes_only_if_another_one_tests_its_file(string units, OperationPhase end)
     {
         _fleet.Start(Text("v1", "Conflicts=*"), units.Split(' ')[..3]);
         _fleet.Start(Text("v1", "Conflicts=*"), "w@4");
@@ -92,7 +92,7 @@ public sealed class DeploymentStepTests : IDisposable
         _fleet.StartOn("m1", Text("v1"), "w@1", "w@2", "w@3");
         _fleet.Deploy("w@", Text("v2", "Conflicts=w@*"));
 
-        Assert.Equal((DeployPhase.Done, "w@1/m1/v2 w@2/m2/v2 w@3/m3/v2", 2), (_fleet.Finish(), _fleet.Running, _fleet.FewestServing));
+        Assert.Equal((OperationPhase.Done, "w@1/m1/v2 w@2/m2/v2 w@3/m3/v2", 2), (_fleet.Finish(), _fleet.Running, _fleet.FewestServing));
     }
 
     [Fact]
@@ -102,7 +102,7 @@ public sealed class DeploymentStepTests : IDisposable
         _fleet.Start(Text("v1", "MachineID=m1\nMemory=700M"), "b");
         _fleet.Deploy(("a", Text("v2", "MachineID=m1\nMemory=700M")), ("b", Text("v2", "MachineID=m1\nMemory=256M")));
 
-        Assert.Equal(DeployPhase.Done, _fleet.Finish());
+        Assert.Equal(OperationPhase.Done, _fleet.Finish());
         Assert.Equal(["b.service/m1", "a.service/m1"], _fleet.Stops);
     }
 
@@ -128,7 +128,7 @@ public sealed class DeploymentStepTests : IDisposable
         Assert.Matches("w@1.service, w@2.service would stop together, which needs --max-unavailable 2$", refusal.Message);
 
         _fleet.Deploy("db", Text("v2"), maxUnavailable: 2);
-        Assert.Equal((DeployPhase.Done, "db/m1/v2 w@1/m1/v1 w@2/m1/v1"), (_fleet.Finish(), _fleet.Running));
+        Assert.Equal((OperationPhase.Done, "db/m1/v2 w@1/m1/v1 w@2/m1/v1"), (_fleet.Finish(), _fleet.Running));
     }
 
     [Fact]
@@ -139,7 +139,7 @@ public sealed class DeploymentStepTests : IDisposable
         _fleet.Until(() => _fleet.Running == "w@1/m1/v2 w@2/m2/v2");
         _fleet.Do(() => _fleet.Machines[0].Host.Crash("w@1.service"));
 
-        Assert.Equal((DeployPhase.Restored, "w@1/m1/v1 w@2/m2/v1", 1), (_fleet.Finish(), _fleet.Running, _fleet.FewestServing));
+        Assert.Equal((OperationPhase.Restored, "w@1/m1/v1 w@2/m2/v1", 1), (_fleet.Finish(), _fleet.Running, _fleet.FewestServing));
     }
 
     [Fact]
@@ -150,7 +150,7 @@ public sealed class DeploymentStepTests : IDisposable
         _fleet.Until(() => _fleet.Running.StartsWith("w@1/m1/v2", StringComparison.Ordinal));
         _fleet.Machines[2].Host.Sick = "v1";
 
-        Assert.Equal((DeployPhase.Done, 2), (_fleet.Finish(), _fleet.FewestServing));
+        Assert.Equal((OperationPhase.Done, 2), (_fleet.Finish(), _fleet.FewestServing));
         Assert.Equal(["w@1.service/m1", "w@3.service/m3", "w@2.service/m2"], _fleet.Stops);
     }
 
@@ -164,7 +164,7 @@ public sealed class DeploymentStepTests : IDisposable
         _fleet.Pass(3);
         _fleet.Do(cancel => _fleet.Operations.AbortDeploymentAsync(1, cancel));
 
-        Assert.Equal((DeployPhase.Halted, "w@1/m1/v2"), (_fleet.Finish(), _fleet.Running));
+        Assert.Equal((OperationPhase.Halted, "w@1/m1/v2"), (_fleet.Finish(), _fleet.Running));
     }
 
     [Fact]
@@ -175,7 +175,7 @@ public sealed class DeploymentStepTests : IDisposable
         _fleet.Until(() => _fleet.Stops.Count == 2);
         _fleet.Do(_fleet.Machines[1].LosePower);
 
-        Assert.Equal((DeployPhase.Restored, "w@1/m1/v1 w@3/m3/v1", 1), (_fleet.Finish(), _fleet.Running, _fleet.FewestServing));
+        Assert.Equal((OperationPhase.Restored, "w@1/m1/v1 w@3/m3/v1", 1), (_fleet.Finish(), _fleet.Running, _fleet.FewestServing));
     }
 
     [Fact]
@@ -213,7 +213,7 @@ public sealed class DeploymentStepTests : IDisposable
         _fleet.Do(cancel => _fleet.User.DestroyJobAsync($"{unit}.service", cancel));
         _fleet.Start(Text("v1"), unit);
 
-        Assert.Equal(DeployPhase.Done, _fleet.Finish());
+        Assert.Equal(OperationPhase.Done, _fleet.Finish());
         Assert.DoesNotContain("v1", _fleet.Running, StringComparison.Ordinal);
     }
 
@@ -227,7 +227,7 @@ public sealed class DeploymentStepTests : IDisposable
         _fleet.Do(cancel => _fleet.User.CreateJobAsync("w@3.service", file, TargetState.Launched, cancel));
         _fleet.Do(cancel => _fleet.Operations.AbortDeploymentAsync(1, cancel));
 
-        Assert.Equal((DeployPhase.Restored, "w@1/m1/v1 w@2/m2/v1 w@3/m3/v1"), (_fleet.Finish(), _fleet.Running));
+        Assert.Equal((OperationPhase.Restored, "w@1/m1/v1 w@2/m2/v1 w@3/m3/v1"), (_fleet.Finish(), _fleet.Running));
     }
 
     [Fact]
@@ -242,7 +242,7 @@ public sealed class DeploymentStepTests : IDisposable
         _fleet.Pass(5);
         _fleet.FewestServing = 3;
 
-        Assert.Equal((DeployPhase.Done, "g/m1/slow g/m2/slow g/m3/slow", 2), (_fleet.Finish(), _fleet.Running, _fleet.FewestServing));
+        Assert.Equal((OperationPhase.Done, "g/m1/slow g/m2/slow g/m3/slow", 2), (_fleet.Finish(), _fleet.Running, _fleet.FewestServing));
     }
 
     [Fact]
@@ -256,7 +256,7 @@ public sealed class DeploymentStepTests : IDisposable
 
         _fleet.Do(cancel => operations.AbortDeploymentAsync(1, cancel));
 
-        Assert.Equal((DeployPhase.Restored, "a/m1/v1"), (_fleet.Finish(), _fleet.Running));
+        Assert.Equal((OperationPhase.Restored, "a/m1/v1"), (_fleet.Finish(), _fleet.Running));
     }
 
     [Fact]
@@ -280,7 +280,7 @@ public sealed class DeploymentStepTests : IDisposable
         _fleet.Pass(4);
         _fleet.Do(cancel => _fleet.Operations.RestartAsync("a.service", new("id", "m1", StopLimits.Default), cancel));
 
-        Assert.Equal(DeployPhase.Restored, _fleet.Finish());
+        Assert.Equal(OperationPhase.Restored, _fleet.Finish());
         Assert.Equal(UnitPhase.Running, _fleet.Machines[0].Host.Find("a.service")?.Phase);
     }
 
@@ -293,7 +293,7 @@ public sealed class DeploymentStepTests : IDisposable
         _fleet.Until(() => _fleet.Registry.Restarts.Values.Single().Stage == RestartStage.Starting);
         _fleet.Deploy("a", Text("false"));
 
-        Assert.Equal(DeployPhase.Restored, _fleet.Finish());
+        Assert.Equal(OperationPhase.Restored, _fleet.Finish());
         Assert.Equal(UnitPhase.Running, _fleet.Machines[0].Host.Find("a.service")?.Phase);
     }
 
@@ -311,7 +311,7 @@ public sealed class DeploymentStepTests : IDisposable
         _fleet.Do(cancel => _fleet.Store.SetAsync(_fleet.Paths.DeployPlan(2), plan, new(), cancel));
         _fleet.Do(cancel => _fleet.Store.SetAsync(_fleet.Paths.Drained("m2"), "true", new(), cancel));
 
-        Assert.Equal(DeployPhase.Done, _fleet.Finish());
+        Assert.Equal(OperationPhase.Done, _fleet.Finish());
         _fleet.Until(() => _fleet.Running == "a/m1/v2 b/m3/v2");
     }
 }

@@ -26,7 +26,7 @@ public sealed class DeploymentTests : IDisposable
         _fleet.Until(() => _fleet.Stops.Count > 0);
 
         Assert.Equal(together, _fleet.Progress.Applied - _fleet.Progress.Checked);
-        Assert.Equal((DeployPhase.Done, New, 3), (_fleet.Finish(), _fleet.Running, _fleet.Stops.Count));
+        Assert.Equal((OperationPhase.Done, New, 3), (_fleet.Finish(), _fleet.Running, _fleet.Stops.Count));
         Assert.InRange(_fleet.FewestRunning, 3 - together, 2);
     }
 
@@ -37,7 +37,9 @@ public sealed class DeploymentTests : IDisposable
         _fleet.Machines[1].Host.Poison = "v2";
         _fleet.Deploy("w@", Text("v2"));
 
-        Assert.Equal((DeployPhase.Restored, "w@2.service failed", Old, 2), (_fleet.Finish(), _fleet.Progress.Failure, _fleet.Running, _fleet.FewestRunning));
+        Assert.Equal(
+            (OperationPhase.Restored, "w@2.service failed", Old, 2),
+            (_fleet.Finish(), _fleet.Progress.Failure, _fleet.Running, _fleet.FewestRunning));
         Assert.DoesNotContain("w@3.service/m3", _fleet.Stops);
         Assert.DoesNotContain("w@.service", _fleet.Registry.Jobs.Keys);
     }
@@ -49,7 +51,7 @@ public sealed class DeploymentTests : IDisposable
         _fleet.Machines[2].Host.Poison = "/bin/";
         _fleet.Deploy("w@", Text("v2"));
 
-        Assert.Equal((DeployPhase.Halted, "w@1/m1/v2 w@2/m2/v2"), (_fleet.Finish(), _fleet.Running));
+        Assert.Equal((OperationPhase.Halted, "w@1/m1/v2 w@2/m2/v2"), (_fleet.Finish(), _fleet.Running));
     }
 
     [Fact]
@@ -59,7 +61,7 @@ public sealed class DeploymentTests : IDisposable
         StartThree();
         _fleet.Deploy("w@", Text("v2"));
 
-        Assert.Equal((DeployPhase.Done, New, 2), (_fleet.Finish(), _fleet.Running, _fleet.FewestRunning));
+        Assert.Equal((OperationPhase.Done, New, 2), (_fleet.Finish(), _fleet.Running, _fleet.FewestRunning));
     }
 
     [Fact]
@@ -70,14 +72,14 @@ public sealed class DeploymentTests : IDisposable
         _fleet.Deploy("w@1", Text("v2"));
 
         Assert.Contains("w@3.service is failed (failed), and --max-unavailable 1", _fleet.Why("w@1"), StringComparison.Ordinal);
-        Assert.Equal((DeployPhase.Restored, 0), (_fleet.Finish(), _fleet.Stops.Count));
+        Assert.Equal((OperationPhase.Restored, 0), (_fleet.Finish(), _fleet.Stops.Count));
     }
 
     [Theory]
-    [InlineData("none", DeployPhase.Done, "g/m1/v2 g/m2/v2 g/m3/v2", 3)]
-    [InlineData("v2", DeployPhase.Restored, "g/m1/v1 g/m2/v1 g/m3/v1", 5)]
-    [InlineData("/bin/", DeployPhase.Halted, "g/m1/v2 g/m2/v2", 3)]
-    public void A_global_unit_changes_on_one_machine_after_the_other(string failsOnThird, DeployPhase end, string running, int stops)
+    [InlineData("none", OperationPhase.Done, "g/m1/v2 g/m2/v2 g/m3/v2", 3)]
+    [InlineData("v2", OperationPhase.Restored, "g/m1/v1 g/m2/v1 g/m3/v1", 5)]
+    [InlineData("/bin/", OperationPhase.Halted, "g/m1/v2 g/m2/v2", 3)]
+    public void A_global_unit_changes_on_one_machine_after_the_other(string failsOnThird, OperationPhase end, string running, int stops)
     {
         _fleet.Start(Text("v1", Global), "g");
         _fleet.Machines[2].Host.Poison = failsOnThird;
@@ -98,7 +100,7 @@ public sealed class DeploymentTests : IDisposable
         _fleet.Do(_fleet.Store.ComeBack);
         _fleet.Do(_fleet.Machines[0].Start);
 
-        Assert.Equal((DeployPhase.Done, New, 3), (_fleet.Finish(), _fleet.Running, _fleet.Stops.Count));
+        Assert.Equal((OperationPhase.Done, New, 3), (_fleet.Finish(), _fleet.Running, _fleet.Stops.Count));
     }
 
     [Fact]
@@ -107,7 +109,7 @@ public sealed class DeploymentTests : IDisposable
         BeginAndReachSecond();
         _fleet.Do(cancel => _fleet.Operations.AbortDeploymentAsync(1, cancel));
 
-        Assert.Equal((DeployPhase.Restored, Old, 2), (_fleet.Finish(), _fleet.Running, _fleet.FewestRunning));
+        Assert.Equal((OperationPhase.Restored, Old, 2), (_fleet.Finish(), _fleet.Running, _fleet.FewestRunning));
     }
 
     [Fact]
@@ -117,7 +119,7 @@ public sealed class DeploymentTests : IDisposable
         _fleet.Do(cancel => _fleet.User.DestroyJobAsync("w@2.service", cancel));
         _fleet.Start(Text("mine"), "w@1");
 
-        Assert.Equal((DeployPhase.Restored, "w@1/m1/mine w@3/m3/v1"), (_fleet.Finish(), _fleet.Running));
+        Assert.Equal((OperationPhase.Restored, "w@1/m1/mine w@3/m3/v1"), (_fleet.Finish(), _fleet.Running));
     }
 
     [Fact]
@@ -129,9 +131,9 @@ public sealed class DeploymentTests : IDisposable
     }
 
     [Theory]
-    [InlineData("v1", DeployPhase.Done, 1)]
-    [InlineData("false", DeployPhase.Restored, 0)]
-    public void A_new_unit_is_started_and_stays_only_if_it_works(string program, DeployPhase end, int jobs)
+    [InlineData("v1", OperationPhase.Done, 1)]
+    [InlineData("false", OperationPhase.Restored, 0)]
+    public void A_new_unit_is_started_and_stays_only_if_it_works(string program, OperationPhase end, int jobs)
     {
         _fleet.Deploy("a", Text(program));
 
@@ -176,7 +178,7 @@ public sealed class DeploymentTests : IDisposable
         _fleet.Do(cancel => _fleet.Store.SetAsync(_fleet.Paths.DeployPlan(1), text, new(), cancel));
         _fleet.Deploy("a", Text("v1"));
 
-        Assert.Equal(DeployPhase.Done, _fleet.Finish());
+        Assert.Equal(OperationPhase.Done, _fleet.Finish());
     }
 
     [Fact]
@@ -187,7 +189,7 @@ public sealed class DeploymentTests : IDisposable
         _fleet.Machines[1].Host.Poison = "v1";
         _fleet.Deploy("g", Text("g2", Global));
 
-        Assert.Equal((DeployPhase.Halted, "g/m1/g2 g/m2/g1 g/m3/g1 w@1/m1/v1 w@3/m3/v1"), (_fleet.Finish(), _fleet.Running));
+        Assert.Equal((OperationPhase.Halted, "g/m1/g2 g/m2/g1 g/m3/g1 w@1/m1/v1 w@3/m3/v1"), (_fleet.Finish(), _fleet.Running));
     }
 
     [Theory]
@@ -211,7 +213,7 @@ public sealed class DeploymentTests : IDisposable
         _fleet.Start(Text("own"), "w@2");
         _fleet.Do(cancel => _fleet.Operations.DeployAsync(new([new("w@.service", Text("v1"))], _fleet.Registry.Deployments[1].Plan.Pace, Undoes: 1), cancel));
 
-        Assert.Equal((DeployPhase.Done, "w@1/m1/v1 w@2/m2/own"), (_fleet.Finish(), _fleet.Running));
+        Assert.Equal((OperationPhase.Done, "w@1/m1/v1 w@2/m2/own"), (_fleet.Finish(), _fleet.Running));
     }
 
     [Fact]
@@ -221,7 +223,7 @@ public sealed class DeploymentTests : IDisposable
         string broken = Text("false", "", "Type=oneshot\n");
         _fleet.Deploy("a", broken);
 
-        Assert.Equal((DeployPhase.Restored, broken), (_fleet.Finish(), _fleet.Registry.Jobs["a.service"].Unit.Text));
+        Assert.Equal((OperationPhase.Restored, broken), (_fleet.Finish(), _fleet.Registry.Jobs["a.service"].Unit.Text));
         Assert.Throws<FleetApiException>(() => _fleet.Deploy("a", broken));
     }
 
@@ -248,9 +250,9 @@ public sealed class DeploymentTests : IDisposable
     }
 
     [Theory]
-    [InlineData(true, DeployPhase.Done, "g/m1/v2 g/m2/v2")]
-    [InlineData(false, DeployPhase.Restored, "g/m1/v1 g/m2/v1")]
-    public void A_global_unit_skips_a_machine_only_if_it_has_shut_down(bool isShutDown, DeployPhase end, string running)
+    [InlineData(true, OperationPhase.Done, "g/m1/v2 g/m2/v2")]
+    [InlineData(false, OperationPhase.Restored, "g/m1/v1 g/m2/v1")]
+    public void A_global_unit_skips_a_machine_only_if_it_has_shut_down(bool isShutDown, OperationPhase end, string running)
     {
         _fleet.Start(Text("v1", Global), "g");
         _fleet.Deploy("g", Text("v2", Global));
@@ -266,7 +268,7 @@ public sealed class DeploymentTests : IDisposable
         string text = Text("v1", Global, "Type=oneshot\n");
         _fleet.Machines[1].Host.Poison = "v1";
         _fleet.Deploy("g", text);
-        Assert.Equal(DeployPhase.Restored, _fleet.Finish());
+        Assert.Equal(OperationPhase.Restored, _fleet.Finish());
 
         Assert.Contains("has failed with this file", Assert.Throws<FleetApiException>(() => _fleet.Deploy("g", text)).Message, StringComparison.Ordinal);
     }

@@ -139,7 +139,7 @@ public sealed class MoveTests : IDisposable
         StartOnFirst(Text("v", "Memory=500M"), "b");
         _fleet.Deploy("b", Text("v2", "Memory=800M"));
 
-        Assert.Equal((DeployPhase.Done, "a/m1/v b/m2/v2", 1), (_fleet.Finish(), _fleet.Running, _fleet.Stops.Count));
+        Assert.Equal((OperationPhase.Done, "a/m1/v b/m2/v2", 1), (_fleet.Finish(), _fleet.Running, _fleet.Stops.Count));
     }
 
     private void StartOnFirst(string text, params string[] units) => _fleet.StartOn("m1", text, units);

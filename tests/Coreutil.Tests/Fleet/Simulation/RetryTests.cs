@@ -112,7 +112,7 @@ public sealed class RetryTests : IDisposable
 
         _fleet.Deploy("app", Text("false", "MachineID=m1", Always));
 
-        Assert.Equal((DeployPhase.Restored, "app/m1/v"), (_fleet.Finish(), _fleet.Running));
+        Assert.Equal((OperationPhase.Restored, "app/m1/v"), (_fleet.Finish(), _fleet.Running));
     }
 
     private void Start(string settings) => _fleet.Start(Text("v", "MachineID=m1", settings), "app");

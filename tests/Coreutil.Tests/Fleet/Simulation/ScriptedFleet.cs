@@ -151,7 +151,7 @@ internal sealed class ScriptedFleet : IDisposable
         task.GetAwaiter().GetResult();
     }
 
-    public DeployPhase Finish()
+    public OperationPhase Finish()
     {
         Until(() => Progress.IsOver);
         return Progress.Phase;

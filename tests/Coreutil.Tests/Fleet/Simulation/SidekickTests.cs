@@ -64,7 +64,7 @@ public sealed class SidekickTests : IDisposable
 
         _fleet.Deploy("side", Text("w", "MachineOf=app.service", "[Unit]\nBindsTo=app.service\n"));
 
-        Assert.Equal((DeployPhase.Done, ""), (_fleet.Finish(), _fleet.Running));
+        Assert.Equal((OperationPhase.Done, ""), (_fleet.Finish(), _fleet.Running));
         Assert.Equal(TargetState.Launched, _fleet.Registry.CurrentStateOf(_fleet.Registry.Jobs["side.service"]));
         Assert.Contains("waits for the start of app.service", _fleet.Why("side"), StringComparison.Ordinal);
         Assert.Contains("waits for the start of app.service", _fleet.Fleetctl("start side").Text, StringComparison.Ordinal);
@@ -79,7 +79,7 @@ public sealed class SidekickTests : IDisposable
 
         _fleet.Deploy("side", Text("w", "MachineOf=app.service"));
 
-        Assert.Equal((DeployPhase.Done, "side/m1/w"), (_fleet.Finish(), _fleet.Running));
+        Assert.Equal((OperationPhase.Done, "side/m1/w"), (_fleet.Finish(), _fleet.Running));
     }
 
     [Fact]

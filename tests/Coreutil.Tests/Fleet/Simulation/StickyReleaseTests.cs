@@ -24,7 +24,7 @@ public sealed class StickyReleaseTests : IDisposable
 
         _fleet.Do(_fleet.Machines[1].Start);
 
-        Assert.Equal((DeployPhase.Restored, "w@1/m2/v1 w@2/m2/v1 w@3/m2/v1"), (_fleet.Finish(), _fleet.Running));
+        Assert.Equal((OperationPhase.Restored, "w@1/m2/v1 w@2/m2/v1 w@3/m2/v1"), (_fleet.Finish(), _fleet.Running));
         Assert.Contains("Sticky=true", _fleet.Progress.Failure, StringComparison.Ordinal);
     }
 
@@ -39,7 +39,7 @@ public sealed class StickyReleaseTests : IDisposable
 
         MoveZoneTo("m1");
 
-        Assert.Equal(DeployPhase.Restored, _fleet.Finish());
+        Assert.Equal(OperationPhase.Restored, _fleet.Finish());
         Assert.Contains("w@1.service has Sticky=true and would not fit its machine", _fleet.Progress.Failure, StringComparison.Ordinal);
         Assert.EndsWith(Together, _fleet.Running, StringComparison.Ordinal);
     }
@@ -62,7 +62,7 @@ public sealed class StickyReleaseTests : IDisposable
         MoveZoneTo("m2");
         _fleet.Deploy("w@", Text("v2", InZone), maxUnavailable: 3);
 
-        Assert.Equal(DeployPhase.Done, _fleet.Finish());
+        Assert.Equal(OperationPhase.Done, _fleet.Finish());
         _fleet.Pass(30);
         Assert.Equal("w@1/m2/v2 w@2/m2/v2 w@3/m2/v2", _fleet.Running);
     }
@@ -78,7 +78,7 @@ public sealed class StickyReleaseTests : IDisposable
 
         MoveZoneTo(machineId);
 
-        Assert.Equal((DeployPhase.Restored, Together, 2), (_fleet.Finish(), _fleet.Running, _fleet.FewestServing));
+        Assert.Equal((OperationPhase.Restored, Together, 2), (_fleet.Finish(), _fleet.Running, _fleet.FewestServing));
         Assert.Contains(reason, _fleet.Progress.Failure, StringComparison.Ordinal);
     }
 

@@ -41,7 +41,7 @@ public sealed class StoppedUnitTests : IDisposable
         }
 
         Assert.Single(_fleet.RunsOf("app"));
-        Assert.Equal(DeployPhase.Done, _fleet.Finish());
+        Assert.Equal(OperationPhase.Done, _fleet.Finish());
         _fleet.Type("start app");
         _fleet.Until(() => Running == (true, true));
     }

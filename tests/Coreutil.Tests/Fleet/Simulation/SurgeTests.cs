@@ -48,7 +48,7 @@ public sealed class SurgeTests : IDisposable
         StartOne();
         Deploy(("w@", Text(program, Check)));
 
-        Assert.Equal((DeployPhase.Restored, "w@8001/m1/v1", One), (_fleet.Finish(), _fleet.Running, Names));
+        Assert.Equal((OperationPhase.Restored, "w@8001/m1/v1", One), (_fleet.Finish(), _fleet.Running, Names));
         Assert.Matches($"^the extra instance {Extra} .*{failure}", _fleet.Progress.Failure);
         Assert.DoesNotContain($"{One}/m1", _fleet.Stops);
     }
@@ -61,7 +61,7 @@ public sealed class SurgeTests : IDisposable
         _fleet.Until(() => _fleet.Why("w@8001").Contains("fails its check", StringComparison.Ordinal));
         Deploy(("w@", Text("false", Check)));
 
-        Assert.Equal(DeployPhase.Restored, _fleet.Finish());
+        Assert.Equal(OperationPhase.Restored, _fleet.Finish());
         Assert.DoesNotContain($"{One}/m1", _fleet.Stops);
     }
 
@@ -72,7 +72,7 @@ public sealed class SurgeTests : IDisposable
         _fleet.Machines[0].Host.Poison = "v2";
         Deploy(("w@", Text("v2", Check)));
 
-        Assert.Equal((DeployPhase.Restored, "w@8001/m1/v1", One, 1), (_fleet.Finish(), _fleet.Running, Names, _fleet.FewestServing));
+        Assert.Equal((OperationPhase.Restored, "w@8001/m1/v1", One, 1), (_fleet.Finish(), _fleet.Running, Names, _fleet.FewestServing));
     }
 
     [Fact]
@@ -82,7 +82,7 @@ public sealed class SurgeTests : IDisposable
         _fleet.Start(Text("v1"), "x@1");
         Deploy(("w@", Text("v2", Check)), ("x@", Text("false")));
 
-        Assert.Equal((DeployPhase.Restored, "w@8001/m1/v1 x@1/m2/v1"), (_fleet.Finish(), _fleet.Running));
+        Assert.Equal((OperationPhase.Restored, "w@8001/m1/v1 x@1/m2/v1"), (_fleet.Finish(), _fleet.Running));
         Assert.Equal(($"{One} x@1.service", 2, 2), (Names, _fleet.FewestServing, _fleet.Stops.Count(stop => stop == $"{One}/m1")));
     }
 
@@ -92,7 +92,7 @@ public sealed class SurgeTests : IDisposable
         _fleet.Start(Text("v1"), "w@1", "w@2");
         Deploy(("w@1", Text("v2")), ("w@2", Text("false")));
 
-        Assert.Equal((DeployPhase.Restored, "w@1/m1/v1 w@2/m2/v1", 2), (_fleet.Finish(), _fleet.Running, _fleet.FewestServing));
+        Assert.Equal((OperationPhase.Restored, "w@1/m1/v1 w@2/m2/v1", 2), (_fleet.Finish(), _fleet.Running, _fleet.FewestServing));
         Assert.DoesNotContain("w@2.service/m2", _fleet.Stops);
     }
 
@@ -102,7 +102,7 @@ public sealed class SurgeTests : IDisposable
         _fleet.Start(Text("v1"), "w@1", "w@2", "w@3");
         Deploy(("w@1", Text("v2")), ("w@2", Text("v2")), ("w@3", Text("v2")));
 
-        Assert.Equal((DeployPhase.Done, "w@1/m1/v2 w@2/m2/v2 w@3/m3/v2"), (_fleet.Finish(), _fleet.Running));
+        Assert.Equal((OperationPhase.Done, "w@1/m1/v2 w@2/m2/v2 w@3/m3/v2"), (_fleet.Finish(), _fleet.Running));
         Assert.Equal((3, 4), (_fleet.FewestServing, _fleet.Stops.Count));
     }
 
@@ -119,7 +119,7 @@ public sealed class SurgeTests : IDisposable
         _fleet.Pass(seconds);
         _fleet.Do(cancel => _fleet.Operations.AbortDeploymentAsync(1, cancel));
 
-        Assert.Equal((DeployPhase.Restored, "w@8001/m1/v1", One, 1), (_fleet.Finish(), _fleet.Running, Names, _fleet.FewestServing));
+        Assert.Equal((OperationPhase.Restored, "w@8001/m1/v1", One, 1), (_fleet.Finish(), _fleet.Running, Names, _fleet.FewestServing));
     }
 
     [Fact]
@@ -134,7 +134,7 @@ public sealed class SurgeTests : IDisposable
         _fleet.Finish();
         _fleet.Pass(10);
 
-        Assert.Equal((DeployPhase.Halted, "w@8001/m1/v2", One, 1), (_fleet.Progress.Phase, _fleet.Running, Names, _fleet.FewestServing));
+        Assert.Equal((OperationPhase.Halted, "w@8001/m1/v2", One, 1), (_fleet.Progress.Phase, _fleet.Running, Names, _fleet.FewestServing));
     }
 
     [Theory]
@@ -162,7 +162,7 @@ public sealed class SurgeTests : IDisposable
         _fleet.Do(_fleet.Machines[2].LosePower);
         _fleet.Do(cancel => _fleet.Operations.AbortDeploymentAsync(1, cancel));
 
-        Assert.Equal((DeployPhase.Restored, "w@1/m1/v1 w@2/m2/v1", "w@1.service w@2.service"), (_fleet.Finish(), _fleet.Running, Names));
+        Assert.Equal((OperationPhase.Restored, "w@1/m1/v1 w@2/m2/v1", "w@1.service w@2.service"), (_fleet.Finish(), _fleet.Running, Names));
     }
 
     [Theory]
@@ -176,7 +176,7 @@ public sealed class SurgeTests : IDisposable
         Assert.Equal(0, _fleet.Fleetctl($"scale --no-block {Write("w@", Text("v1", Check))} {count}").Exit);
         Assert.Contains("deployment 1 removes it", _fleet.Why("w@8002"), StringComparison.Ordinal);
         Assert.Contains("deployment 1 removes it", _fleet.Fleetctl($"start --no-block {Extra}").Text, StringComparison.Ordinal);
-        Assert.Equal((DeployPhase.Done, names, 1), (_fleet.Finish(), Names, _fleet.FewestServing));
+        Assert.Equal((OperationPhase.Done, names, 1), (_fleet.Finish(), Names, _fleet.FewestServing));
         Assert.DoesNotContain("v1", _fleet.Running, StringComparison.Ordinal);
     }
 
@@ -187,7 +187,7 @@ public sealed class SurgeTests : IDisposable
         Deploy(("a", Text("slow")), ("w@", Text("v2", Check)));
         _fleet.Start(Text("v1", Check), "w@8002");
 
-        Assert.Equal((DeployPhase.Done, $"a.service {One} {Extra}"), (_fleet.Finish(), Names));
+        Assert.Equal((OperationPhase.Done, $"a.service {One} {Extra}"), (_fleet.Finish(), Names));
         Assert.Contains(_fleet.Stops, stop => stop.StartsWith("w@8003", StringComparison.Ordinal));
     }
 

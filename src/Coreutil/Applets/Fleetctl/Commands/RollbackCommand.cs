@@ -58,7 +58,7 @@ internal static class RollbackCommand
         }
 
         // "deploy || rollback" must not go back by two versions.
-        if (deployment.Progress.Phase == DeployPhase.Restored)
+        if (deployment.Progress.Phase == OperationPhase.Restored)
         {
             await context.Out.WriteLineAsync($"Nothing to do: deployment {deployment.Number} has restored the old version. To undo an earlier one, give its number.");
             return ExitCode.Success;
@@ -99,6 +99,6 @@ internal static class RollbackCommand
         string? id = await OperationFollower.IsOfferedAsync(api, cancel) ? DeploymentStatus.IdOf(deployment.Number) : null;
         await api.Operations.AbortDeploymentAsync(deployment.Number, cancel);
         var phase = await new DeployRun(api.Operations, context).FollowAsync(deployment with { Operation = id }, request: null, cancel);
-        return phase == DeployPhase.Restored ? ExitCode.Success : ExitCode.Failure;
+        return phase == OperationPhase.Restored ? ExitCode.Success : ExitCode.Failure;
     }
 }

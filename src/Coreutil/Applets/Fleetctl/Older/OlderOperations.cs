@@ -17,7 +17,7 @@ internal static class OlderOperations
             deployment = Array.Find(await operations.ListDeploymentsAsync(cancel), one => one.Number == deployment.Number) ?? deployment;
         }
 
-        if (progress.Phase == DeployPhase.Done && request is not null)
+        if (progress.Phase == OperationPhase.Done && request is not null)
         {
             var again = await operations.DeployAsync(request with { IsDryRun = true, IsSurge = false }, cancel);
             progress = progress with { Error = again.Plan.Steps is [var missed, ..] ? DeployResult.Missed(missed.Unit) : null };

@@ -7,7 +7,7 @@ namespace Coreutil.Applets.Fleetctl.Older;
 /// <summary>Proposes each move of a rebalance to an engine before 0.4.0, while its status is being read.</summary>
 internal sealed class OlderRebalance(IFleetApi api, StopLimits limits, int most)
 {
-    private OperationStatus _status = new("rebalance", OperationKind.Rebalance, DeployPhase.Running, []);
+    private OperationStatus _status = new("rebalance", OperationKind.Rebalance, OperationPhase.Running, []);
     private Move? _move;
 
     /// <summary>A refusal of the first request ends the command at once. A follower would take it for an outage.</summary>
@@ -55,7 +55,7 @@ internal sealed class OlderRebalance(IFleetApi api, StopLimits limits, int most)
         var report = _status.Steps.Length < most ? await api.Operations.RebalanceAsync(request, cancel) : null;
         if (report is null or { Current: null, Planned.IsEmpty: true })
         {
-            return _status with { Phase = DeployPhase.Done };
+            return _status with { Phase = OperationPhase.Done };
         }
 
         // The way back of an earlier operation is no failure of this one.

@@ -22,7 +22,7 @@ public sealed class FetchTests : IDisposable
         Assert.Empty(_fleet.Stops);
         _fleet.Why("web").Says("waits for its download");
 
-        Assert.Equal((DeployPhase.Done, "web/m1/large"), (_fleet.Finish(), _fleet.Running));
+        Assert.Equal((OperationPhase.Done, "web/m1/large"), (_fleet.Finish(), _fleet.Running));
     }
 
     [Fact]
@@ -32,14 +32,14 @@ public sealed class FetchTests : IDisposable
 
         _fleet.Expect(1, $"deploy {_fleet.Files(("web", Web("wrong")))}").Says("another checksum");
 
-        Assert.Equal((DeployPhase.Restored, "web/m1/v1", 0), (_fleet.Progress.Phase, _fleet.Running, _fleet.Stops.Count));
+        Assert.Equal((OperationPhase.Restored, "web/m1/v1", 0), (_fleet.Progress.Phase, _fleet.Running, _fleet.Stops.Count));
         Assert.InRange((_fleet.Now - begun).TotalSeconds, 0, 30);
     }
 
     [Theory]
-    [InlineData(15, DeployPhase.Done, 1)]
-    [InlineData(90, DeployPhase.Restored, 0)]
-    public void A_deployment_waits_for_a_server_until_its_timeout(int seconds, DeployPhase phase, int stops)
+    [InlineData(15, OperationPhase.Done, 1)]
+    [InlineData(90, OperationPhase.Restored, 0)]
+    public void A_deployment_waits_for_a_server_until_its_timeout(int seconds, OperationPhase phase, int stops)
     {
         Downloads.IsServerAway = true;
         _fleet.Deploy("web", Web("v2"));

@@ -251,7 +251,7 @@ public sealed class JobTests : IDisposable
         _fleet.Expect(1, line).Says("job.service has failed with exit code 1");
         _fleet.Expect(1, line).Says("fleetctl restart");
 
-        Assert.Equal((DeployPhase.Restored, "app/m1/v1", 0, 1), (_fleet.Progress.Phase, _fleet.Running, _fleet.Stops.Count, Runs));
+        Assert.Equal((OperationPhase.Restored, "app/m1/v1", 0, 1), (_fleet.Progress.Phase, _fleet.Running, _fleet.Stops.Count, Runs));
     }
 
     [Theory]

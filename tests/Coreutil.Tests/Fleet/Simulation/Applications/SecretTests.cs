@@ -40,7 +40,7 @@ public sealed class SecretTests : IDisposable
         _fleet.SetSecret("pw", "two");
         _fleet.Type("start web@4");
 
-        Assert.Equal(("two two two two", DeployPhase.Done, 2), (Values, _fleet.Progress.Phase, _fleet.FewestServing));
+        Assert.Equal(("two two two two", OperationPhase.Done, 2), (Values, _fleet.Progress.Phase, _fleet.FewestServing));
     }
 
     [Fact]
@@ -196,7 +196,7 @@ public sealed class SecretTests : IDisposable
         _fleet.Type("start web@2");
         _fleet.Until(() => exit.IsCompleted);
 
-        Assert.Equal((DeployPhase.Done, "one two"), (_fleet.Progress.Phase, Values));
+        Assert.Equal((OperationPhase.Done, "one two"), (_fleet.Progress.Phase, Values));
         screen.Error.Says("deploy again");
     }
 

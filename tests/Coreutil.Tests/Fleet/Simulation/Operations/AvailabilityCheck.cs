@@ -18,7 +18,7 @@ internal sealed class AvailabilityCheck(SimulatedCluster cluster, Instances inst
         foreach (var registry in (RegistrySnapshot[])[_registry, cluster.Registry])
         {
             _allowedUntil[OpenOperations.LimitOf(registry)] = cluster.Now;
-            if (OpenOperations.DeploymentOf(registry)?.Progress.Phase == DeployPhase.Restoring)
+            if (OpenOperations.DeploymentOf(registry)?.Progress.Phase == OperationPhase.Restoring)
             {
                 _restoringUntil = cluster.Now;
             }

@@ -27,11 +27,11 @@ internal sealed class OutcomeCheck(SimulatedCluster cluster, Instances instances
         }
 
         _judged = last.Progress.IsOver ? last.Number : _judged;
-        if (last.Progress.Phase == DeployPhase.Done)
+        if (last.Progress.Phase == OperationPhase.Done)
         {
             JudgeDone(last, outages.HorizonOf(machineId: null));
         }
-        else if (last.Progress.Phase == DeployPhase.Restored)
+        else if (last.Progress.Phase == OperationPhase.Restored)
         {
             JudgeRestored(last, outages.HorizonOf(machineId: null));
         }

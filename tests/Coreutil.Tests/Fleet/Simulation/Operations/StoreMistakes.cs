@@ -29,8 +29,8 @@ internal sealed class StoreMistakes(SimulatedCluster cluster)
             case Mistake.TakeAnAnnouncement when isAnnouncement && value.Contains("m2", StringComparison.Ordinal):
                 await WriteAsync(key, value.Replace("m2", "m1", StringComparison.Ordinal));
                 break;
-            case Mistake.EndARestoreEarly when deployment is { Progress.Phase: DeployPhase.Restoring }:
-                var restored = deployment.Progress with { Phase = DeployPhase.Restored };
+            case Mistake.EndARestoreEarly when deployment is { Progress.Phase: OperationPhase.Restoring }:
+                var restored = deployment.Progress with { Phase = OperationPhase.Restored };
                 string text = JsonSerializer.Serialize(restored, OperationJson.Default.DeployProgress);
                 await WriteAsync(cluster.Paths.DeployProgress(deployment.Number), text);
                 break;

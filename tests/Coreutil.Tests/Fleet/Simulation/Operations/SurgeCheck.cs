@@ -50,7 +50,7 @@ internal sealed class SurgeCheck(SimulatedCluster cluster, Outages outages)
             _closedUntil = cluster.Now;
         }
 
-        bool hasEndedWell = last.Progress.Phase is DeployPhase.Done or DeployPhase.Restored;
+        bool hasEndedWell = last.Progress.Phase is OperationPhase.Done or OperationPhase.Restored;
         if (hasEndedWell && registry.Jobs.Values.FirstOrDefault(job => IsExtra(job.Unit.Text)) is { } extra)
         {
             cluster.Fail("extra", $"deployment {last.Number} is {last.Progress.Phase}, but {extra.Name} stays");

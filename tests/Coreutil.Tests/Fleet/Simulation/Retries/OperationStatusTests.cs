@@ -26,7 +26,7 @@ public sealed class OperationStatusTests : IDisposable
         var status = Finish(id);
         Finish(Begin(request));
 
-        Assert.Equal((DeployPhase.Done, 6, 3), (status.Phase, status.Steps.Length, _fleet.Stops.Count));
+        Assert.Equal((OperationPhase.Done, 6, 3), (status.Phase, status.Steps.Length, _fleet.Stops.Count));
     }
 
     [Fact]
@@ -65,8 +65,8 @@ public sealed class OperationStatusTests : IDisposable
         _fleet.Deploy("a", Text("v", Line("wrong")));
         var deployment = Finish("deploy-1");
 
-        Assert.Equal((DeployPhase.Halted, ReasonCode.UnitFailed, "a.service"), (drain.Phase, drain.Reason?.Code, drain.Steps[0].Unit));
-        Assert.Equal((DeployPhase.Restored, ReasonCode.NotPrepared), (deployment.Phase, deployment.Reason?.Code));
+        Assert.Equal((OperationPhase.Halted, ReasonCode.UnitFailed, "a.service"), (drain.Phase, drain.Reason?.Code, drain.Steps[0].Unit));
+        Assert.Equal((OperationPhase.Restored, ReasonCode.NotPrepared), (deployment.Phase, deployment.Reason?.Code));
     }
 
     [Fact]
@@ -82,7 +82,7 @@ public sealed class OperationStatusTests : IDisposable
         Assert.Empty(_fleet.Registry.Drains);
 
         _fleet.Start(Text("v"), "w@3");
-        Assert.Equal(DeployPhase.Done, Finish(Begin(drain)).Phase);
+        Assert.Equal(OperationPhase.Done, Finish(Begin(drain)).Phase);
     }
 
     [Theory]

@@ -75,7 +75,7 @@ public sealed class ResultTests : IDisposable
 
         _fleet.MachineOf("w@2").Host.Sick = "/bin/v2";
 
-        Assert.Equal((DeployPhase.Restored, "w@1/m1/v1"), (_fleet.Finish(), _fleet.Running));
+        Assert.Equal((OperationPhase.Restored, "w@1/m1/v1"), (_fleet.Finish(), _fleet.Running));
     }
 
     [Fact]

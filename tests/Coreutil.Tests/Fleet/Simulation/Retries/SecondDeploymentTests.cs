@@ -36,7 +36,7 @@ public sealed class SecondDeploymentTests : IDisposable
         _fleet.Pass(10);
 
         _fleet.Type(line);
-        Assert.Equal(DeployPhase.Restored, _fleet.Finish());
+        Assert.Equal(OperationPhase.Restored, _fleet.Finish());
         _fleet.Expect(1, $"deploy --timeout 20s {_fleet.Files(files)}");
 
         Assert.Single(_fleet.RunsOf("app"));
