@@ -39,6 +39,9 @@ public sealed class UnitStatePublisher(
     /// <summary>Null if no fence is configured.</summary>
     public FencePromise? Promise { get; init; }
 
+    /// <inheritdoc cref="PublishedState.Instance"/>
+    public string? Instance { get; init; }
+
     public async Task RunAsync(CancellationToken cancel)
     {
         var changed = WaitForManagerAsync(cancel);
@@ -191,6 +194,7 @@ public sealed class UnitStatePublisher(
     {
         var state = new PublishedState(name, machineId, read with { LastStart = default }, unit.Hash)
         {
+            Instance = watch.Layout == RegistryLayout.Native ? Instance : null,
             Container = container,
             Start = unit.IsStarted && read.Activity.IsDown() ? read.LastStart : null,
         };

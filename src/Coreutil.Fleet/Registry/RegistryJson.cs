@@ -160,6 +160,11 @@ internal static class RegistryJson
         json.WriteString("unitHash", state.UnitHash);
         RestartsJson.Write(json, state.State.Restarts);
         TroubleJson.Write(json, state);
+        if (state.Instance is { } instance)
+        {
+            json.WriteString(InstanceMember, instance);
+        }
+
         ContainerJson.Write(json, state.Container);
         if (state.Failures > 0)
         {
@@ -180,6 +185,7 @@ internal static class RegistryJson
     {
         Trouble = TroubleJson.Read(root),
         TroubleCode = TroubleJson.ReadCode(root),
+        Instance = Text(root, InstanceMember),
         Container = ContainerJson.Read(root),
         Start = Enum.TryParse(Text(root, StartMember), out StartResult start) ? start : null,
         Failures = root.TryGetProperty(FailuresMember, out var failures) ? failures.GetInt32() : 0,

@@ -138,6 +138,9 @@ public sealed class StoredAssignment(string text)
 /// <summary>A unit's state on one machine, as that machine published it.</summary>
 public sealed record PublishedState(string UnitName, string MachineId, UnitState State, string UnitHash)
 {
+    /// <summary>The <see cref="MachineState.Instance"/> that has published it. Null before 0.4.0, and in upstream's layout.</summary>
+    public string? Instance { get; init; }
+
     /// <summary>The container that the unit runs. Null if there is none, or if Docker does not answer.</summary>
     public Container? Container { get; init; }
 

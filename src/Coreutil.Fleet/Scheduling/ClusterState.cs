@@ -85,9 +85,18 @@ public sealed record ClusterState(
         ? states.Keys.Where(id => Machines.ContainsKey(id) || Late.Contains(id))
         : [];
 
-    /// <summary>Returns the unit's state on the machine. Returns null if there is none, or if it is the state of another file.</summary>
-    public PublishedState? StateOf(Job job, string? machineId) =>
-        machineId is not null && States.GetValueOrDefault(job.Name)?.GetValueOrDefault(machineId) is { } state && state.UnitHash == job.Version.On(machineId) ? state : null;
+    /// <summary>Returns the unit's state on the machine, or null if there is none of this file and of the present boot.</summary>
+    public PublishedState? StateOf(Job job, string? machineId)
+    {
+        if (machineId is null || States.GetValueOrDefault(job.Name)?.GetValueOrDefault(machineId) is not { } state)
+        {
+            return null;
+        }
+
+        // A state outlasts a reboot until the machine has loaded the unit again.
+        bool isStale = state.Instance is { } instance && Machines.TryGetValue(machineId, out var machine) && machine.Instance != instance;
+        return state.UnitHash == job.Version.On(machineId) && !isStale ? state : null;
+    }
 
     /// <summary>Returns why the machine cannot load the unit's present file yet, or null.</summary>
     public SupplyNote? NoteOf(Job job, string? machineId)

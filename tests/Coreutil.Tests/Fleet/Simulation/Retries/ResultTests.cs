@@ -44,6 +44,21 @@ public sealed class ResultTests : IDisposable
     }
 
     [Fact]
+    public void The_state_of_an_earlier_boot_is_no_health()
+    {
+        string line = $"deploy --timeout 10s {_fleet.Files(("a", Text("v", $"Sticky=true\n{SimulatedDownloads.Line("v")}")))}";
+        _fleet.Type(line);
+        var machine = _fleet.MachineOf("a");
+        machine.Downloads.EmptyCache();
+        machine.Downloads.IsServerAway = true;
+
+        _fleet.Reboot(machine);
+        _fleet.Pass(90);
+
+        _fleet.Expect(1, line).Says("connection refused");
+    }
+
+    [Fact]
     public void A_scale_fails_while_an_instance_is_down()
     {
         _fleet.Start(Text("v"), "w@1");
