@@ -57,6 +57,8 @@ public sealed record DeployPlan(
     /// <summary>The names for the extra instances, one for each template that gets one. Null without <c>--surge</c>.</summary>
     public ImmutableArray<string>? Surge { get; init; }
 
+    public bool Creates(string unit) => Steps.Any(step => step.From is null && step.Unit == unit);
+
     /// <summary>
     /// Returns the old file of a template. If the deployment has created the template, that is the file of most instances.
     /// </summary>

@@ -263,9 +263,12 @@ public static class Schedule
         bool Fits(MachineState machine) => FindObstacle(job, machine, state, board) is null;
     }
 
-    /// <summary>A deployment has chosen this machine before it stopped the unit, and the load may have changed since.</summary>
+    /// <summary>
+    /// A deployment has chosen this machine before it stopped the unit, and the load may have changed since. Nothing has stopped for a new
+    /// unit, so that one gets the machine that is best now.
+    /// </summary>
     private static MachineState? FindPrepared(Job job, ClusterState state, Board board) => state.Preparations
-        .Where(one => one.Unit == job.Name && one.Hash == job.Unit.Hash)
+        .Where(one => one.Unit == job.Name && one.Hash == job.Unit.Hash && state.Deployment?.Plan.Creates(job.Name) != true)
         .Select(one => state.Machines.GetValueOrDefault(one.Machine)).OfType<MachineState>()
         .FirstOrDefault(machine => FindObstacle(job, machine, state, board) is null);
 

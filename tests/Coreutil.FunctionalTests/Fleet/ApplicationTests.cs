@@ -37,10 +37,10 @@ public abstract class ApplicationTests(StoreKind? store)
     /// <summary>The lines exceed the default rate limit of both managers, and unitd's default journal.</summary>
     private static async Task RunLosesNoOutputAsync(ApplicationSite site)
     {
+        // It is one command, because journald reads each command from its own socket, and may mix their lines.
         await site.WriteAsync("much.service", """
             [Service]
-            ExecStart=/usr/bin/seq -f %%0100g 60000
-            ExecStart=/usr/bin/printf 'a\tb\rc\n%%060000d\n' 1
+            ExecStart=/bin/sh -c 'seq -f %%0100g 60000; printf "a\tb\rc\n%%060000d\n" 1'
             """);
 
         string expected = await site.RunAsync(@"{ seq -f %0100g 60000; printf 'a\tb\rc\n%060000d\n' 1; } | cksum");
