@@ -91,7 +91,7 @@ public sealed partial class OverviewTests
         await browser.UntilAsync("#question[open] :focus", "Cancel");
         await PhotographLayoutsAsync(browser, "question");
         await browser.ClickAsync("#question", "Restart");
-        await browser.UntilAsync("#refusal", "Cannot restart db.service: it may not stop now, because api@2.service is failed");
+        await browser.UntilAsync("#refusal", "Cannot restart db.service: db.service may not stop: api@2.service is failed");
         await browser.PressAsync("Escape");
     }
 
@@ -106,7 +106,7 @@ public sealed partial class OverviewTests
         await PhotographLayoutsAsync(browser, "deployment");
     }
 
-    /// <summary>A halted drain has no plan, but the question must still name what stops.</summary>
+    /// <summary>The question for a halted drain names what its next attempt stops.</summary>
     private static async Task EndHaltedDrainAsync(Browser browser, FleetCluster cluster, string moving)
     {
         string halt = Uri.EscapeDataString("""{"limits":{"maxUnavailable":1,"timeout":"00:05:00"},"failure":"<b>it</b> failed"}""");
