@@ -3,6 +3,7 @@ using System.Globalization;
 using Coreutil.Fleet;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
 using Coreutil.Tests.Shared.Fleet;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
-using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Moves;
 using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
@@ -76,9 +76,6 @@ public sealed record DeployRequest(ImmutableArray<DeployFile> Files, DeployPace 
     /// <summary>Asks for extra instances. A fleetd that knows this field sets <see cref="DeployPlan.Surge"/>.</summary>
     public bool IsSurge { get; init; }
 }
-
-/// <summary>A unit file by its text, or by its hash if the registry has it.</summary>
-public sealed record DeployFile(string Name, string? Text = null, string? Hash = null);
 
 /// <param name="Waiting">The reason why the deployment does not continue at present.</param>
 /// <param name="Revision">The revision of the plan that the progress refers to.</param>

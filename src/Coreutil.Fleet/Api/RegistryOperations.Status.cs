@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Moves;
 using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Runners;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units.Files;
 
@@ -123,7 +125,7 @@ internal sealed partial class RegistryOperations
         {
             ThrowIfRefused(OperationRules.WhyBusy(state));
             int most = Math.Min(request.Count ?? MaxListedMoves, MaxListedMoves);
-            return [.. new Rebalancer(state, request.Limits, moved: []).Plan().Take(most).Select(OperationStep.Of)];
+            return [.. new Rebalancer(state, request.Limits, moved: []).Plan().Take(most).Select(move => move.AsStep())];
         }
 
         var (steps, refusal) = OperationStages.Plan(request, state);
@@ -146,7 +148,7 @@ internal sealed partial class RegistryOperations
 
         if (request.IsDryRun)
         {
-            var steps = moves.Select(move => OperationStep.Of(move with { Extra = MoveSurge.ChooseName(move, state) }));
+            var steps = moves.Select(move => (move with { Extra = MoveSurge.ChooseName(move, state) }).AsStep());
             return new(MoveStatus.IdOfDrain(ids), OperationKind.Drain, OperationPhase.Done, [.. steps]);
         }
 

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Moves;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
@@ -112,7 +114,7 @@ internal sealed partial class RegistryOperations(
         {
             Planned = [.. moves.Where(move => machineIds.Contains(move.From)).Take(most)],
             Stays = [.. stays.Where(stay => machineIds.Contains(state.Jobs[stay.Unit].TargetMachine))],
-            Waiting = OperationRules.WhyNoNextMove(drained),
+            Waiting = Drains.WhyNoNextMove(drained),
             Stopping = Drains.FindStopping(state, machineIds) ?? MoveSurge.FindLeftover(state),
         };
     }
@@ -137,7 +139,7 @@ internal sealed partial class RegistryOperations(
     private static MoveReport Report(ClusterState state)
     {
         var halted = HaltedDrain.Among(state.Drains);
-        return new([.. state.Drains.Keys], Planned: [], Stays: [], state.Move, OperationRules.WhyNoNextMove(state), Halted: halted);
+        return new([.. state.Drains.Keys], Planned: [], Stays: [], state.Move, Drains.WhyNoNextMove(state), Halted: halted);
     }
 
     private async Task<RegistrySnapshot> ReadNativeAsync(CancellationToken cancel)

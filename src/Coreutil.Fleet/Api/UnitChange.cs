@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units.Files;
@@ -74,28 +73,8 @@ internal sealed record UnitChange(StoredUnit? Unit, TargetState Target)
         return new(isNew ? unit : null, target ?? TargetState.Inactive);
     }
 
-    /// <summary>Writes the change. A user's start also ends the stops of the units that it starts, as in upstream fleet.</summary>
-    public async Task WriteAsync(string name, IRegistry registry, RegistrySnapshot before, CancellationToken cancel)
-    {
-        var job = before.Jobs.GetValueOrDefault(name);
-        bool wasLaunched = job?.TargetState == TargetState.Launched;
-        bool isStop = IsStop || (wasLaunched && Target == TargetState.Loaded);
-        if (isStop)
-        {
-            await registry.MarkStoppedAsync(name, cancel);
-        }
-
-        foreach (string need in Target == TargetState.Launched && !wasLaunched ? FindStoppedNeeds(name, before) : [])
-        {
-            await registry.ClearStoppedAsync(need, cancel);
-        }
-
-        await (Unit is null ? registry.SetTargetStateAsync(name, Target, cancel) : registry.CreateJobAsync(name, Unit, Target, cancel));
-        if (!isStop && job is { StopId: not null } && job.TargetState != Target)
-        {
-            await registry.ClearStoppedAsync(name, cancel);
-        }
-    }
+    public Task WriteAsync(string name, IRegistry registry, RegistrySnapshot before, CancellationToken cancel) =>
+        new UserOrder(Unit, Target, IsStop).WriteAsync(name, registry, before, cancel);
 
     /// <summary>Names the change by the commands of fleetctl that have its effect.</summary>
     /// <param name="before">The desired state of the unit before the change. Null if it did not exist.</param>
@@ -114,18 +93,6 @@ internal sealed record UnitChange(StoredUnit? Unit, TargetState Target)
 
         string file = before is null ? "submit" : "replace";
         return Target == (before ?? TargetState.Inactive) ? file : $"{file} and {command}";
-    }
-
-    private IEnumerable<string> FindStoppedNeeds(string name, RegistrySnapshot snapshot)
-    {
-        return Dependents.NeedsOf(name, StartedBy).Where(need => snapshot.Jobs.GetValueOrDefault(need) is { IsStopped: true });
-
-        ImmutableArray<string> StartedBy(string unit)
-        {
-            var stored = unit == name && Unit is not null ? Unit : snapshot.Jobs.GetValueOrDefault(unit)?.Unit;
-            var file = new UnitFile(stored is null ? [] : UnitText.Read(stored.Text));
-            return [.. Dependents.ReadNeeds(unit, file), .. Dependents.ReadWants(unit, file)];
-        }
     }
 }
 

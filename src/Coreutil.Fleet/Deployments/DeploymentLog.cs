@@ -1,4 +1,4 @@
-using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Operations;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Fleet.Deployments;

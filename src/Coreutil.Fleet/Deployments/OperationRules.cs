@@ -103,15 +103,4 @@ internal static class OperationRules
         var next = new Rollout(deployment, ClusterState.Of(snapshot)).Next();
         return next is RolloutAction.Wait wait ? wait.Reason : null;
     }
-
-    /// <summary>The reason why no other move begins at present.</summary>
-    public static string? WhyNoNextMove(ClusterState state)
-    {
-        if (state.Move is { } move)
-        {
-            return MoveStages.WhyOpen(move, state);
-        }
-
-        return WhyBusy(state) ?? Drains.Next(state).Held.Values.FirstOrDefault();
-    }
 }

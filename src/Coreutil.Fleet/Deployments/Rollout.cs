@@ -183,7 +183,7 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
     private RolloutAction? WaitFor(Preparation[] preparations)
     {
         _awaited = [.. preparations, .. _awaited];
-        if (Preparation.FindMissing(preparations, state) is not { Reason: var reason } missing)
+        if (PreparationRule.FindMissing(preparations, state) is not { Reason: var reason } missing)
         {
             return null;
         }

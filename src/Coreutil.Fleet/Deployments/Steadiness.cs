@@ -1,5 +1,8 @@
 namespace Coreutil.Fleet.Deployments;
 
+/// <summary>How long a move or a restart has been in its present stage, and how long its units have been healthy in it.</summary>
+public readonly record struct StageTimes(TimeSpan InStage, TimeSpan Healthy);
+
 /// <summary>
 /// Measures how long named values have stayed the same from pass to pass. A value that a pass does not measure is forgotten.
 /// </summary>

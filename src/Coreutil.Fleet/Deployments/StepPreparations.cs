@@ -62,5 +62,5 @@ internal sealed class StepPreparations(Deployment deployment, ClusterState state
         .Where(job => job.TargetMachine != state.Jobs.GetValueOrDefault(job.Name)?.TargetMachine)
         .Select(job => Of(job, job.TargetMachine)).OfType<Preparation>();
 
-    private Preparation? Of(Job job, string? machineId) => Preparation.Of(job, machineId, state, Purpose, _attempt);
+    private Preparation? Of(Job job, string? machineId) => PreparationRule.Of(job, machineId, state, Purpose, _attempt);
 }

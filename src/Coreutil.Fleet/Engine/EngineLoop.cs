@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Machines;
-using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Runners;
 using Coreutil.Fleet.Scheduling;
 using Microsoft.Extensions.Logging;
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Core.Metrics;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units.Files;

@@ -1,6 +1,3 @@
-using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Registry;
-
 namespace Coreutil.Fleet.Operations;
 
 /// <summary>Asks for a restart, a scale, a rebalance or a drain.</summary>
@@ -37,3 +34,6 @@ public sealed record OperationRequest(OperationKind Kind)
     /// <summary>The JSON reader lets null into lists.</summary>
     internal bool HasNull => Units.Contains(null) || Machines.Contains(null) || Files.Contains(null);
 }
+
+/// <summary>A unit file by its text, or by its hash if the registry has it.</summary>
+public sealed record DeployFile(string Name, string? Text = null, string? Hash = null);

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
-using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Operations;
 
@@ -29,4 +28,18 @@ public enum OperationKind
     Scale,
     Rebalance,
     Drain,
+}
+
+public enum OperationPhase
+{
+    Running,
+    Done,
+    Restoring,
+    Restored,
+
+    /// <summary>
+    /// The operation has ended short of its goal. For a deployment the restore has failed, and the other instances keep the new version,
+    /// because they may be the last ones that work.
+    /// </summary>
+    Halted,
 }

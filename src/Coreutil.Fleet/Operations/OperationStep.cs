@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
-using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Operations;
 
@@ -12,7 +11,7 @@ public sealed record OperationStep(string Action, ImmutableArray<string> Units, 
     /// <summary>The machine that a move leaves.</summary>
     public string? From { get; init; }
 
-    /// <inheritdoc cref="Move.Extra"/>
+    /// <summary>The extra instance that serves during a move.</summary>
     public string? Extra { get; init; }
 
     /// <summary>A remark for people, such as the reason why a unit is skipped.</summary>
@@ -26,9 +25,6 @@ public sealed record OperationStep(string Action, ImmutableArray<string> Units, 
     public string Key => $"{Action} {Unit} {From} {Machine}";
 
     public static OperationStep Skip(string unit, string reason) => new(StepAction.Skip, [unit]) { Note = reason };
-
-    public static OperationStep Of(Move move) =>
-        new(move.Failure is null ? StepAction.Move : StepAction.Return, move.Units, move.To) { From = move.From, Extra = move.Extra };
 }
 
 /// <summary>These are texts and no enumeration, so that a client can read the steps of a later release.</summary>

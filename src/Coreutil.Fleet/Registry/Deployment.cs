@@ -131,17 +131,3 @@ public sealed record DeployProgress(OperationPhase Phase, int Applied, int Check
         ? new(OperationPhase.Restoring, Applied, Checked: Applied, reason.Text) { Code = reason.Code }
         : this with { Phase = OperationPhase.Halted, Failure = $"{Failure}; then, with the old version, {reason.Text}" };
 }
-
-public enum OperationPhase
-{
-    Running,
-    Done,
-    Restoring,
-    Restored,
-
-    /// <summary>
-    /// The operation has ended short of its goal. For a deployment the restore has failed, and the other instances keep the new version,
-    /// because they may be the last ones that work.
-    /// </summary>
-    Halted,
-}

@@ -40,6 +40,8 @@ public sealed record Move(
         _ => "a rebalance moves it",
     };
 
+    public OperationStep AsStep() => new(Failure is null ? StepAction.Move : StepAction.Return, Units, To) { From = From, Extra = Extra };
+
     public bool Takes(string unit, string machineId) => !IsProposed && !HasLeft && machineId == From && Units.Contains(unit);
 
     /// <summary>True for the same move at any stage.</summary>

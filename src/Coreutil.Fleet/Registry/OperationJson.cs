@@ -34,7 +34,7 @@ internal sealed partial class OperationJson : JsonSerializerContext
             : new(
                 number,
                 new(default, new(1, 1, default, default), []),
-                new(Registry.OperationPhase.Halted, 0, 0, "its record in the registry is damaged"));
+                new(Operations.OperationPhase.Halted, 0, 0, "its record in the registry is damaged"));
 
     public static DeployProgress? ReadProgress(string? text) => text is null ? Registry.DeployProgress.Start : TryRead(text, Default.DeployProgress);
 
@@ -43,7 +43,7 @@ internal sealed partial class OperationJson : JsonSerializerContext
 
     /// <summary>Any value marks the machine as drained. caacb7b writes <c>true</c>.</summary>
     public static Drain ReadDrain(string? text) =>
-        TryRead(text, Default.Drain) is { } drain && AreWhole(drain.Moved ?? []) ? drain : new(Registry.StopLimits.Default);
+        TryRead(text, Default.Drain) is { } drain && AreWhole(drain.Moved ?? []) ? drain : new(Operations.StopLimits.Default);
 
     public static Operation? ReadOperation(string? text)
     {

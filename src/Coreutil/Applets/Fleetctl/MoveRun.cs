@@ -3,7 +3,6 @@ using Coreutil.Applets.Fleetctl.Older;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Operations;
-using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Applets.Fleetctl;
 

@@ -7,7 +7,6 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Operations;
-using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Applets.Membership;
 

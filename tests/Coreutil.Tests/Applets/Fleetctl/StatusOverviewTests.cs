@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Applets.Fleetctl.Commands;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 

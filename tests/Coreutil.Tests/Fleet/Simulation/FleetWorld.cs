@@ -1,6 +1,7 @@
 using System.Globalization;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Tests.Fleet.Registry;

@@ -1,4 +1,4 @@
-using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Operations;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation;

@@ -3,6 +3,7 @@ using Coreutil.Applets.Fleetctl;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Tests.Applets.Fleetctl;
 using Coreutil.Tests.Fleet.Registry;

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;

@@ -1,5 +1,5 @@
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Operations;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation;

@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 

@@ -3,6 +3,7 @@ using Coreutil.Applets.Fleetctl;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 

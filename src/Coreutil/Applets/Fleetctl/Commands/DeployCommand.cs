@@ -3,6 +3,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Commands;

@@ -3,7 +3,6 @@ using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Operations;
-using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
 
@@ -168,7 +167,7 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
     {
         foreach (var move in report.Planned)
         {
-            await context.Out.WriteLineAsync($"Would move {MoveRun.Describe(OperationStep.Of(move), machines)}");
+            await context.Out.WriteLineAsync($"Would move {MoveRun.Describe(move.AsStep(), machines)}");
         }
 
         if (report is { Planned.IsEmpty: false, Waiting: { } reason })

@@ -4,7 +4,6 @@ using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Operations;
-using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
 

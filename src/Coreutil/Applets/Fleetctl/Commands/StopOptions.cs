@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
-using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Operations;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
 

@@ -1,5 +1,6 @@
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Applets.Fleetctl.Older;

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Moves;
 using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 
@@ -38,11 +39,11 @@ internal sealed class OlderRebalance(IFleetApi api, StopLimits limits, int most)
 
         if ((await api.FindUnitAsync(_move.Units[0], cancel))?.MachineId != _move.From)
         {
-            _status = _status with { Steps = _status.Steps.Add(OperationStep.Of(_move)) };
+            _status = _status with { Steps = _status.Steps.Add(_move.AsStep()) };
         }
         else if (!_move.IsProposed)
         {
-            return _status.Halt(MoveStatus.Returned(_move));
+            return _status.Halt(MoveStages.Returned(_move));
         }
 
         _move = null;

@@ -5,6 +5,7 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Runners;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Coreutil.Etcd.Api;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Tests.Fleet.Simulation.Operations;

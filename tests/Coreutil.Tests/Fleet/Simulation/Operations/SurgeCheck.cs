@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Tests.Fleet.Simulation.Operations;

@@ -1,6 +1,5 @@
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Operations;
-using Coreutil.Fleet.Registry;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 using static Coreutil.Tests.Fleet.Simulation.SimulatedDownloads;

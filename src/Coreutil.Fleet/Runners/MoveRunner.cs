@@ -1,10 +1,12 @@
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Moves;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Microsoft.Extensions.Logging;
 
-namespace Coreutil.Fleet.Operations;
+namespace Coreutil.Fleet.Runners;
 
 /// <summary>
 /// Writes the decisions of <see cref="MoveStages"/>, <see cref="Drains"/> and <see cref="Repairs"/>. A drain or a rebalance learns the
@@ -92,7 +94,7 @@ internal sealed class MoveRunner(IRegistry registry, TimeProvider time, ILogger 
             return true;
         }
 
-        var step = OperationStep.Of(move);
+        var step = move.AsStep();
         if (drain.Moved?.LastOrDefault()?.Key == step.Key)
         {
             return false;
@@ -110,10 +112,10 @@ internal sealed class MoveRunner(IRegistry registry, TimeProvider time, ILogger 
             return false;
         }
 
-        var step = OperationStep.Of(move);
+        var step = move.AsStep();
         if (failure is null && pass.State.Jobs.GetValueOrDefault(step.Unit)?.TargetMachine == move.From)
         {
-            failure = MoveStatus.Returned(move);
+            failure = MoveStages.Returned(move);
         }
 
         if (failure is null && rebalance.Finished.LastOrDefault()?.Key == step.Key)

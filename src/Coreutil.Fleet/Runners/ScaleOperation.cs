@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Fleet.Operations;
+namespace Coreutil.Fleet.Runners;
 
 /// <summary>Destroys, creates and launches the instances of a <see cref="ScalePlan"/>, and then waits until they are up.</summary>
 internal sealed class ScaleOperation(Operation operation, RegistrySnapshot snapshot, ClusterState state)

@@ -1,9 +1,11 @@
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units;
 
-namespace Coreutil.Fleet.Deployments;
+namespace Coreutil.Fleet.Moves;
 
 /// <summary>
 /// Decides whether a unit leaves its machine because of <c>MoveAfterRestarts=</c>, or because it cannot get its downloads there.

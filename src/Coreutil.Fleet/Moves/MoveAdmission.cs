@@ -1,9 +1,10 @@
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 
-namespace Coreutil.Fleet.Deployments;
+namespace Coreutil.Fleet.Moves;
 
 /// <summary>
 /// Decides when a proposed move may stop its units: its extra instance is healthy, and its new machine has the downloads and secrets.
@@ -22,10 +23,10 @@ internal static class MoveAdmission
     public static IEnumerable<Preparation> PreparationsOf(Move move, ClusterState state) => move.Units
         .Select(state.Jobs.GetValueOrDefault).OfType<Job>()
         .Where(job => move.Failure is null && (move.IsRepair || state.HoldersOf(job.Name).Any() || !move.IsProposed))
-        .Select(job => Preparation.Of(job, move.To, state, "move", $"{move.Attempt}")).OfType<Preparation>();
+        .Select(job => PreparationRule.Of(job, move.To, state, "move", $"{move.Attempt}")).OfType<Preparation>();
 
     public static WaitReason? FindMissing(Move move, ClusterState state) =>
-        Preparation.FindMissing(PreparationsOf(move, state), state) ?? MoveSurge.FindMissing(move, state);
+        PreparationRule.FindMissing(PreparationsOf(move, state), state) ?? MoveSurge.FindMissing(move, state);
 
     /// <inheritdoc cref="MoveStages.Next"/>
     public static Move? Next(Move move, ClusterState state, StageTimes times)

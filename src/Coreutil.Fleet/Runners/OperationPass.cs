@@ -1,7 +1,8 @@
 using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Scheduling;
 
-namespace Coreutil.Fleet.Operations;
+namespace Coreutil.Fleet.Runners;
 
 /// <summary>Collects the decisions of one pass. They all come before the first write, so each pass measures every waiting time.</summary>
 internal sealed class OperationPass(ClusterState state, RegistryIndex index, Steadiness timers)

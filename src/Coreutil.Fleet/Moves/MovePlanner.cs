@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 
-namespace Coreutil.Fleet.Deployments;
+namespace Coreutil.Fleet.Moves;
 
 /// <summary>
 /// Plans moves one after the other on a copy of the cluster, for drains and rebalances. A unit leaves only when another machine fits it.

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 
-namespace Coreutil.Fleet.Deployments;
+namespace Coreutil.Fleet.Moves;
 
 /// <summary>A unit that a drain cannot move.</summary>
 /// <param name="IsMeant">The unit's own settings keep it there. False: it would move if it could.</param>
@@ -52,6 +53,17 @@ public static class Drains
         return states.FirstOrDefault(copy => board.UnitsOn(copy.MachineId).All(job => job.Name != copy.UnitName))?.UnitName;
     }
 
+    /// <summary>The reason why no other move begins at present.</summary>
+    public static string? WhyNoNextMove(ClusterState state)
+    {
+        if (state.Move is { } move)
+        {
+            return MoveStages.WhyOpen(move, state);
+        }
+
+        return OperationRules.WhyBusy(state) ?? Next(state).Held.Values.FirstOrDefault();
+    }
+
     /// <summary>Returns the part that the drain of its machine plays for a unit, or null.</summary>
     public static string? Explain(ClusterState state, Job job)
     {
@@ -66,7 +78,7 @@ public static class Drains
         }
 
         const string Waits = "the machine is drained, and the unit waits for its turn";
-        return OperationRules.WhyNoNextMove(state) is { } reason ? $"{Waits} because {reason}" : Waits;
+        return WhyNoNextMove(state) is { } reason ? $"{Waits} because {reason}" : Waits;
     }
 
     private static (ImmutableArray<Move> Moves, ImmutableArray<Stay> Stays) Plan(ClusterState state, StopRule rule)

@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Microsoft.Extensions.Logging;
 
-namespace Coreutil.Fleet.Operations;
+namespace Coreutil.Fleet.Runners;
 
 /// <summary>Carries out all operations. Only the leading engine calls it.</summary>
 internal sealed class OperationRunner(IRegistry registry, TimeProvider time, ILogger log)

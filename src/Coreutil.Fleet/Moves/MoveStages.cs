@@ -1,12 +1,10 @@
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 
-namespace Coreutil.Fleet.Deployments;
-
-/// <summary>How long a move or a restart has been in its present stage, and how long its units have been healthy in it.</summary>
-public readonly record struct StageTimes(TimeSpan InStage, TimeSpan Healthy);
+namespace Coreutil.Fleet.Moves;
 
 /// <summary>
 /// Decides how the move in the registry continues. Each stage has a time limit, so a move always ends and blocks no later operation.
@@ -63,6 +61,11 @@ public static class MoveStages
         { } move when move.Extra == job.Name => $"it is an extra instance, and is removed when {move.Units[0]} has moved",
         _ => null,
     };
+
+    public static OperationReason Returned(Move move) =>
+        new(ReasonCode.NoMachine, $"{move.Units[0]} has returned to Machine({move.From}): see 'fleetctl status'");
+
+    internal static string Describe(Move move, string? waiting) => waiting ?? $"{move.Units[0]} has not stayed healthy yet";
 
     private static StopLimits LimitsOf(Move move) => move.Limits ?? StopLimits.Default;
 

@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 
-namespace Coreutil.Fleet.Operations;
+namespace Coreutil.Fleet.Runners;
 
 /// <summary>What a scale needs to know of an instance.</summary>
 /// <param name="IsWorking">It is healthy, or lacks only the first answer of its check.</param>

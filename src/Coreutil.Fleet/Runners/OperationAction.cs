@@ -1,7 +1,8 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 
-namespace Coreutil.Fleet.Operations;
+namespace Coreutil.Fleet.Runners;
 
 /// <summary>The next thing that the engine does for an <see cref="Operation"/>.</summary>
 internal abstract record OperationAction

@@ -1,10 +1,11 @@
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Microsoft.Extensions.Logging;
 
-namespace Coreutil.Fleet.Operations;
+namespace Coreutil.Fleet.Runners;
 
 /// <summary>Writes the decisions of <see cref="Rollout"/>, and enforces the timeout of a deployment.</summary>
 internal sealed class DeploymentRunner(IRegistry registry, ILogger log)

@@ -1,9 +1,9 @@
-using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units;
 
-namespace Coreutil.Fleet.Operations;
+namespace Coreutil.Fleet.Deployments;
 
 /// <summary>Tells the failure of a start from that of the run before it, whose state stays published until the start begins.</summary>
 internal static class StartFailures

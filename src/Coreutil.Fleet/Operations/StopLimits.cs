@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Coreutil.Fleet.Registry;
+namespace Coreutil.Fleet.Operations;
 
 /// <summary>The limits of a drain, a rebalance or a restart.</summary>
 /// <param name="MaxUnavailable">The number of instances of one service that may be down.</param>

@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 
-namespace Coreutil.Fleet.Deployments;
+namespace Coreutil.Fleet.Moves;
 
 /// <summary>
 /// Plans the moves that first spread the instances of each service, and then even out the numbers of units without gathering a service

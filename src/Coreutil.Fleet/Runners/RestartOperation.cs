@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 
-namespace Coreutil.Fleet.Operations;
+namespace Coreutil.Fleet.Runners;
 
 /// <summary>
 /// Restarts instances one after the other. Each one gets a <see cref="Restart"/> with the ID of the operation. That record shows that the
@@ -141,8 +142,8 @@ internal sealed class RestartOperation(Operation operation, RegistrySnapshot sna
         }
 
         // A job needs its files although it has had its run, because the restart forgets that run.
-        var preparation = Preparation.Of(job with { Runs = RunRecord.Empty }, machineId, state, "restart", operation.Id);
-        var action = preparation is not null && Preparation.FindMissing([preparation], state) is { } missing
+        var preparation = PreparationRule.Of(job with { Runs = RunRecord.Empty }, machineId, state, "restart", operation.Id);
+        var action = preparation is not null && PreparationRule.FindMissing([preparation], state) is { } missing
             ? new OperationAction.Wait(missing.Reason, missing.IsFinal ? TimeSpan.Zero : _request.Limits.Timeout)
             : BeginOn(machineId, step, job);
         return action with { Preparation = preparation };

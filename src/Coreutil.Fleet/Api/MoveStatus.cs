@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
-using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Moves;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 
-namespace Coreutil.Fleet.Operations;
+namespace Coreutil.Fleet.Api;
 
 /// <summary>Gives drains and moves their part of an <see cref="OperationStatus"/>. It needs only what every release reports.</summary>
 public static class MoveStatus
@@ -64,22 +65,17 @@ public static class MoveStatus
             return status;
         }
 
-        var current = move.IsProposed ? null : OperationStep.Of(move) with { Note = move.HasLeft ? "arriving" : "leaving" };
+        var current = move.IsProposed ? null : move.AsStep() with { Note = move.HasLeft ? "arriving" : "leaving" };
         if (status.Reason is null)
         {
-            return status with { Current = current, Waiting = Describe(move, waiting) };
+            return status with { Current = current, Waiting = MoveStages.Describe(move, waiting) };
         }
 
         bool isBack = move.Failure is not null && waiting is null;
         return isBack
             ? status with { Current = current }
-            : status with { Current = current, Phase = OperationPhase.Restoring, Waiting = Describe(move, waiting) };
+            : status with { Current = current, Phase = OperationPhase.Restoring, Waiting = MoveStages.Describe(move, waiting) };
     }
-
-    public static OperationReason Returned(Move move) =>
-        new(ReasonCode.NoMachine, $"{move.Units[0]} has returned to Machine({move.From}): see 'fleetctl status'");
-
-    internal static string Describe(Move move, string? waiting) => waiting ?? $"{move.Units[0]} has not stayed healthy yet";
 
     /// <summary>An engine of 0.2.0 halts no drain, and keeps the failed move instead.</summary>
     private static OperationReason? FindHalt(MoveReport report, string[] machineIds)

@@ -1,10 +1,10 @@
 using Coreutil.Core.Tasks;
-using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 
-namespace Coreutil.Fleet.Operations;
+namespace Coreutil.Fleet.Runners;
 
 /// <summary>Writes the decisions of <see cref="OperationStages"/> and <see cref="RestartStages"/>, and enforces their timeouts.</summary>
 internal sealed class StepRunner(IRegistry registry)
@@ -111,7 +111,7 @@ internal sealed class StepRunner(IRegistry registry)
 
     /// <summary>A user has asked for this start, so it ends an earlier stop.</summary>
     private Task LaunchAsync(string name, CancellationToken cancel) =>
-        new UnitChange(Unit: null, TargetState.Launched).WriteAsync(name, registry, registry.Snapshot, cancel);
+        new UserOrder(Unit: null, TargetState.Launched).WriteAsync(name, registry, registry.Snapshot, cancel);
 
     /// <summary>A job runs again only because its run is removed here, while it is stopped.</summary>
     private async Task ForgetRunAsync(Job job, CancellationToken cancel)

@@ -1,7 +1,9 @@
 using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Moves;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Scheduling;
 
-namespace Coreutil.Fleet.Operations;
+namespace Coreutil.Fleet.Runners;
 
 /// <summary>Begins one move of <see cref="Rebalancer"/> after the other. <see cref="MoveRunner"/> records their ends.</summary>
 internal static class RebalanceOperation
@@ -11,7 +13,7 @@ internal static class RebalanceOperation
         var limits = operation.Request.Limits;
         if (state.Move is { } move)
         {
-            return new OperationAction.Wait(new(ReasonCode.Conflict, MoveStatus.Describe(move, MoveStages.WhyOpen(move, state))));
+            return new OperationAction.Wait(new(ReasonCode.Conflict, MoveStages.Describe(move, MoveStages.WhyOpen(move, state))));
         }
 
         if (operation.Finished.Length >= operation.Request.Count)

@@ -1,9 +1,10 @@
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 
-namespace Coreutil.Fleet.Deployments;
+namespace Coreutil.Fleet.Moves;
 
 /// <summary>
 /// Decides about the extra instance of <c>drain --surge</c>. It lives as long as the record of its move, so it also serves during the way

@@ -1,9 +1,10 @@
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Fleet.Operations;
+namespace Coreutil.Fleet.Api;
 
 /// <summary>Shows a deployment as an <see cref="OperationStatus"/>. It needs only what every release reports.</summary>
 public static class DeploymentStatus
