@@ -73,7 +73,7 @@ internal sealed class BatchChooser(Deployment deployment, ClusterState state)
             // A restore destroys the units that the deployment has created, so their instances are not wanted. Nor are extra ones.
             var stops = effect.Stops.Where(instance => !(deployment.IsRestoring && _created.Contains(instance.Unit)))
                 .Where(instance => state.Jobs.GetValueOrDefault(instance.Unit)?.IsExtra != true).ToArray();
-            string? obstacle = FindLoss(effect) ?? _rule.WhyBusy(effect.Stops);
+            string? obstacle = FindLoss(effect) ?? _rule.WhyBusy(effect.Stops) ?? WhyTimerStays(step);
             obstacle ??= stops.Length == 0 ? null : _rule.WhyNot([.. _stops, .. stops], _pace.MaxUnavailable, deployment.IsRestoring);
             if (obstacle is null)
             {
@@ -87,6 +87,12 @@ internal sealed class BatchChooser(Deployment deployment, ClusterState state)
             }
         }
     }
+
+    /// <summary>A run without its timer would lose its result, and after a halt nothing would show that it is a job.</summary>
+    private string? WhyTimerStays(DeployStep step) =>
+        _changes.WantedFile(step) is null && state.Jobs.GetValueOrDefault(step.Unit)?.Requirements.Triggered is { } service
+            ? Readiness.WhyBusy(state, new(service))
+            : null;
 
     /// <summary>A restore gives a broken instance its old file even if no machine fits that file at present.</summary>
     private string? FindLoss(StepEffect effect) =>

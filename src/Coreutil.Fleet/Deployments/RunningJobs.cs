@@ -35,7 +35,7 @@ internal static class RunningJobs
             && timer.Requirements.Triggered == service.Name && IsOpen(state, timer, timer.Runs.Last);
     }
 
-    /// <summary>A restore destroys a new timer before its service, whose last run goes on.</summary>
+    /// <summary>A restore destroys a new timer before its service, and it may have fired at the last moment.</summary>
     private static IEnumerable<string?> FindPlannedServices(ClusterState state) =>
         from step in state.Deployment?.Plan.Steps ?? []
         where IsTimer(step.Unit)
