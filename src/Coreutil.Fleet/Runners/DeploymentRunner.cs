@@ -62,14 +62,14 @@ internal sealed class DeploymentRunner(IRegistry registry, ILogger log)
 
     private Task<ulong> CarryOutAsync(
         RolloutAction action, Deployment deployment, ClusterState state, CancellationToken cancel) => action switch
-    {
-        RolloutAction.Advance advance => AdvanceAsync(deployment, advance.Progress, state, cancel),
-        RolloutAction.Withdraw job => WithdrawAsync(job, cancel),
-        RolloutAction.Change change => ChangeVersionsAsync(change, cancel),
-        RolloutAction.ChangeExtra change => ChangeExtraAsync(change, cancel),
-        RolloutAction.Replan replan => registry.ReplanDeploymentAsync(deployment, replan.Steps, cancel),
-        _ => throw new InvalidOperationException("unknown action"),
-    };
+        {
+            RolloutAction.Advance advance => AdvanceAsync(deployment, advance.Progress, state, cancel),
+            RolloutAction.Withdraw job => WithdrawAsync(job, cancel),
+            RolloutAction.Change change => ChangeVersionsAsync(change, cancel),
+            RolloutAction.ChangeExtra change => ChangeExtraAsync(change, cancel),
+            RolloutAction.Replan replan => registry.ReplanDeploymentAsync(deployment, replan.Steps, cancel),
+            _ => throw new InvalidOperationException("unknown action"),
+        };
 
     private async Task<ulong> AdvanceAsync(Deployment deployment, DeployProgress next, ClusterState state, CancellationToken cancel)
     {
