@@ -34,9 +34,10 @@ public sealed class UnitStops(
     public HashSet<string> FindHeld(IEnumerable<string> stopping)
     {
         var held = units.Current.Where(unit => unit.Value.IsWaiting).Select(unit => unit.Key).ToHashSet(StringComparer.Ordinal);
+        var started = units.Current.Select(unit => (unit.Key, unit.Value.Needs.AddRange(unit.Value.Wants)));
         foreach (string name in stopping.Concat(Volatile.Read(ref _restarting)))
         {
-            held.UnionWith([name, .. DependentsOf(name), .. Dependents.TriggersOf(name)]);
+            held.UnionWith([name, .. Dependents.Of(name, started), .. Dependents.TriggersOf(name)]);
         }
 
         return held;

@@ -58,9 +58,11 @@ internal sealed class JobRequests(UnitSupervisor supervisor)
     /// <summary>Stops a unit and then forgets it. If the stop fails, the unit stays, so that the next attempt finds it.</summary>
     public async Task<UnitdReply> UnloadAsync(string name)
     {
-        if (await supervisor.AskAsync(_ => supervisor.Units.Find(name) is null ? null : supervisor.Units.Enqueue(name, JobKind.Stop).Job) is { } job)
+        // The start of a unit that wants this one cancels the stop. An unload would then forget processes that still run.
+        var result = JobResult.Canceled;
+        while (result == JobResult.Canceled && await supervisor.AskAsync(_ => QueueStop()) is { } job)
         {
-            await job.Completion;
+            result = await job.Completion;
         }
 
         return await supervisor.AskAsync(_ =>
@@ -68,6 +70,8 @@ internal sealed class JobRequests(UnitSupervisor supervisor)
             supervisor.Unload(name);
             return new UnitdReply();
         });
+
+        Job? QueueStop() => supervisor.Units.Find(name) is null ? null : supervisor.Units.Enqueue(name, JobKind.Stop).Job;
     }
 
     private (Job? Job, string? Refusal, int ExitCode) Queue(UnitdRequest request, string name)

@@ -721,6 +721,21 @@ public sealed class ServiceSupervisionTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_start_does_not_cut_an_unload_short()
+    {
+        await _host.LoadAsync("a.service", "[Service]\nExecStart=/a\n");
+        await _host.DoAsync("start", "a.service");
+        var unloading = _host.DoAsync("unload", "a.service");
+        await _host.UntilAsync("a.service", "deactivating/stop-sigterm");
+
+        var start = await _host.BeginAsync("start", "a.service");
+
+        Assert.Equal((1, false), (start.ExitCode, unloading.IsCompleted));
+        await _host.DieAsync("/a", Signals.Terminate);
+        await unloading;
+    }
+
+    [Fact]
     public async Task An_unloaded_unit_is_stopped_and_removed()
     {
         await _host.LoadAsync("a.service", "[Service]\nExecStart=/a\n");

@@ -9,6 +9,12 @@ public sealed class WantedSimulationTests(ITestOutputHelper output)
     public void No_seed_leaves_a_wanted_service_down_or_starts_a_stopped_one() => _seeds.AssertNoneFails(seedsByDefault: 10);
 
     [Theory]
+    [InlineData(470163)]
+    [InlineData(470184)]
+    public void A_retry_does_not_start_a_wanted_unit_during_its_unload(int seed) =>
+        Assert.DoesNotContain(_seeds.TraceOf(seed), line => line.Contains("FAILED", StringComparison.Ordinal));
+
+    [Theory]
     [InlineData("back", nameof(Mistake.ForgetWhyUnitsEnd))]
     [InlineData("held", nameof(Mistake.BlameTheDependency))]
     [InlineData("pulled", nameof(Mistake.BlameTheDependency))]
