@@ -16,6 +16,9 @@ internal sealed class SurgeCheck(SimulatedCluster cluster, Outages outages)
 
     // The instances that the deployment has stopped beside an extra one, and that have not been healthy since.
     private readonly HashSet<InstanceRecord> _replaced = [];
+
+    // The units that a restart is stopping, with their files at its beginning. A deployment that joins later has not caused the stop.
+    private Dictionary<string, string?> _restarting = [];
     private string[] _covered = [];
     private TimeSpan _closedUntil = TimeSpan.MinValue;
     private int _number;
@@ -30,6 +33,9 @@ internal sealed class SurgeCheck(SimulatedCluster cluster, Outages outages)
     public void Update()
     {
         var registry = cluster.Registry;
+        _restarting = registry.Restarts.Values.Where(restart => restart.Stage == RestartStage.Stopping)
+            .SelectMany(restart => restart.Units).Distinct()
+            .ToDictionary(name => name, name => _restarting.GetValueOrDefault(name) ?? registry.Jobs.GetValueOrDefault(name)?.Unit.Hash);
         if (registry.Deployments.Values.LastOrDefault() is not { Plan.Surge: not null } last)
         {
             _replaced.Clear();
@@ -64,7 +70,8 @@ internal sealed class SurgeCheck(SimulatedCluster cluster, Outages outages)
         Update();
         bool isReplaced = instance.Hash != copy.Hash && outages.HasWorkedSince(machine.Id, horizon);
         var deployment = OpenOperations.DeploymentOf(cluster.Registry);
-        if (!isReplaced || deployment is null || !IsPromised(deployment, instance, horizon))
+        bool isRestarted = _restarting.GetValueOrDefault(instance.Name) == copy.Hash;
+        if (!isReplaced || isRestarted || deployment is null || !IsPromised(deployment, instance, horizon))
         {
             return;
         }
