@@ -30,7 +30,15 @@ internal sealed class ScaleOperation(Operation operation, RegistrySnapshot snaps
         var unavailable = new StopRule(state).AllUnavailable.Select(one => one.Instance.Unit).ToHashSet(StringComparer.Ordinal);
         var instances = state.Jobs.Values.Where(job => UnitName.Template(job.Name) == template).Select(Describe);
         bool hasTemplate = state.Jobs.ContainsKey(template) || request.Files.Any(file => file.Name == template);
-        return ScalePlan.For(template, request.Count.Value, [.. instances], hasTemplate);
+        var plan = ScalePlan.For(template, request.Count.Value, [.. instances], hasTemplate);
+        var surplus = plan.Steps.Where(step => step.Action == StepAction.Destroy).Select(step => state.Jobs[step.Unit]);
+        if (request.Count > 0 && surplus.FirstOrDefault(job => HoldsDeploymentBack(job, state)) is { } sick)
+        {
+            return ([], $"{sick.Name} is not healthy with its new file, and without it the deployment would go on to a healthy instance\n"
+                + "Wait for the end of the deployment, or abort it with 'fleetctl rollback'.");
+        }
+
+        return plan;
 
         ScaledInstance Describe(Job job) => new(
             job.Name,
@@ -67,6 +75,14 @@ internal sealed class ScaleOperation(Operation operation, RegistrySnapshot snaps
         var waits = operation.Pending.Concat(watched).Select(FindWait).OfType<OperationAction.Wait>();
         return waits.MinBy(wait => wait.Timeout ?? TimeSpan.MaxValue)
             ?? OperationStages.Finish(operation, after: watched.Length > 0 ? _request.Wait : TimeSpan.Zero);
+    }
+
+    private static bool HoldsDeploymentBack(Job job, ClusterState state)
+    {
+        bool isTested = state.Deployment is { IsRestoring: false } deployment
+            && deployment.Batch.Any(step => step.Unit == job.Name && step.To == job.Unit.Hash);
+        bool isUp = state.StateOf(job, job.TargetMachine)?.State.Activity.IsUp() == true;
+        return isTested && isUp && !Readiness.IsPresumedHealthy(state, new(job.Name));
     }
 
     private static bool IsWait(OperationStep step) => step.Action is StepAction.Start or StepAction.Check;

@@ -68,6 +68,22 @@ public sealed class ResultTests : IDisposable
     }
 
     [Fact]
+    public void A_scale_does_not_remove_the_instance_that_shows_a_bad_version()
+    {
+        const string Check = "Check=http://:80/%i";
+        _fleet.Start(Text("v1", Check), "w@1", "w@2");
+        Array.ForEach([.. _fleet.Machines], machine => machine.Host.Sick = "/bin/v2");
+        _fleet.Begin($"deploy {_fleet.Files(("w@", Text("v2", Check)))}", TestContext.Current.CancellationToken);
+        _fleet.Pass(25);
+
+        _fleet.Expect(1, "scale w 1").Says("w@1.service is not healthy with its new file");
+
+        Assert.Equal(OperationPhase.Restored, _fleet.Finish());
+        Assert.DoesNotContain("w@2.service/m2", _fleet.Stops);
+        _fleet.Type("scale w 1");
+    }
+
+    [Fact]
     public void A_restart_fails_with_its_sidekick()
     {
         _fleet.Start(Text("v"), "a");
