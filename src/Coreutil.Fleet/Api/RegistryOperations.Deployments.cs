@@ -106,7 +106,7 @@ internal sealed partial class RegistryOperations
         };
         var (steps, refusal) = OperationRules.PlanDeployment(
             snapshot, files, isRollback: !plan.IsOfGivenFiles, request.IsDryRun, request.Pace.MaxUnavailable);
-        ThrowIfRefused(refusal);
+        ThrowIfRefused(refusal ?? (secrets.Length == 0 ? WhyLoginMissing(files, snapshot) : null));
         steps = secrets.Length > 0 ? DeploySteps.ExcuseDown(steps, ClusterState.Of(snapshot)) : steps;
         if (!request.IsSurge)
         {
@@ -142,6 +142,20 @@ internal sealed partial class RegistryOperations
         {
             await RestartAsync(job.Name, new(DeploymentStatus.IdOf(deployment.Number), job.TargetMachine!, limits), cancel);
         }
+    }
+
+    /// <summary>A machine that has the download asks for no login, so the fault would show only in a failover.</summary>
+    private static string? WhyLoginMissing(Dictionary<string, StoredUnit> files, RegistrySnapshot snapshot)
+    {
+        // A template's login may have %i, so its instances are judged in its place.
+        var reasons =
+            from name in files.Keys.Union(snapshot.Jobs.Keys).Where(name => !UnitName.IsTemplate(name))
+            let file = files.GetValueOrDefault(name) ?? files.GetValueOrDefault(Instance.ServiceOf(name))
+            where file is not null
+            from login in ApplicationSettings.Read(name, new(UnitText.Read(file.Text))).Settings.Logins
+            where snapshot.CurrentSecret(login) is null
+            select $"{name}: {SecretVersion.WhyMissing(login)}";
+        return reasons.FirstOrDefault();
     }
 
     private static SecretChange ChangeOf(SecretVersion wanted, RegistrySnapshot snapshot) =>

@@ -105,8 +105,9 @@ internal sealed class DeployRun(IOperationsApi operations, AppletContext context
 
     private async Task TellRestoreAsync(Deployment deployment, OperationStatus end)
     {
+        string logs = end.Reason?.Code == ReasonCode.NotPrepared ? "" : " 'fleetctl logs UNIT' shows the output of the new one.";
         await context.Error.WriteLineAsync(end.Phase == OperationPhase.Restored
-            ? "The old version is restored. 'fleetctl logs UNIT' shows the output of the new one."
+            ? $"The old version is restored.{logs}"
             : $"Deployment {deployment.Number} is halted: {end.Reason?.Text}.\n"
                 + "The units may have different versions. Remove the cause, then deploy again or run 'fleetctl rollback'.");
         foreach (var step in deployment.Plan.Steps.Where(step => step is { RunsOnce: true, IsCheck: false, Machine: null }))

@@ -69,7 +69,7 @@ internal static class SecretCommand
             return ExitCode.Success;
         }
 
-        string[] failed = await DeployAsync(api, new(api.Operations, context) { IsQuietIfIdle = true }, values, request, cancel);
+        string[] failed = await DeployAsync(api, context, values, request, cancel);
         foreach (string name in values.Keys)
         {
             await (failed.Contains(name)
@@ -108,12 +108,18 @@ internal static class SecretCommand
 
     /// <summary>Returns the names of the secrets that keep their old values, because their deployment has failed.</summary>
     private static async Task<string[]> DeployAsync(
-        IFleetApi api, DeployRun run, Dictionary<string, byte[]> values, DeployRequest request, CancellationToken cancel)
+        IFleetApi api, AppletContext context, Dictionary<string, byte[]> values, DeployRequest request, CancellationToken cancel)
     {
+        var run = new DeployRun(api.Operations, context) { IsQuietIfIdle = true };
         if (await OperationFollower.IsOfferedAsync(api, cancel))
         {
             var deployment = await api.Secrets.SetSecretsAsync(new(values, request.Pace, request.IsSurge), cancel);
             bool isDone = await run.ShowAsync(deployment, request, cancel) == ExitCode.Success;
+            if (deployment.Plan.Steps.IsEmpty && deployment.Plan.AllSecrets.Any(secret => secret.From != secret.To))
+            {
+                await context.Error.WriteLineAsync("Note: no unit changes, so this is no deployment that 'fleetctl rollback' could undo.");
+            }
+
             return isDone ? [] : [.. deployment.Plan.AllSecrets.Select(secret => secret.To.Name)];
         }
 

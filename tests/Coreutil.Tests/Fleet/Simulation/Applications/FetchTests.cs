@@ -59,12 +59,24 @@ public sealed class FetchTests : IDisposable
         _fleet.Start(Text("v1", $"{SimulatedDownloads.Line("v1")} login=key"), "private");
         var first = _fleet.Registry.CurrentSecret("key");
 
-        _fleet.SetSecret("key", "two");
+        _fleet.SetSecret("key", "two").Says("this is no deployment");
 
         Assert.NotEqual(first, _fleet.Registry.CurrentSecret("key"));
         Assert.Empty(_fleet.Stops);
         Assert.Empty(_fleet.MachineOf("private").Host.Units.SelectMany(unit => unit.Credentials));
         _fleet.Expect(1, "secret rm key").Says("private.service uses the secret key");
+    }
+
+    [Fact]
+    public void A_deployment_needs_its_login_although_the_machine_has_the_download()
+    {
+        _fleet.Start(Text("v1", SimulatedDownloads.Line("v1")), "w@1");
+        string line = $"deploy {_fleet.Files(("w@", Text("v1", $"{SimulatedDownloads.Line("v1")} login=key%i")))}";
+
+        _fleet.Expect(1, line).Says("w@1.service: the secret key1 is not set");
+
+        _fleet.SetSecret("key1", "one");
+        _fleet.Type(line);
     }
 
     [Fact]
