@@ -30,6 +30,12 @@ public sealed class ConnectionTests : IDisposable
 
         for (int number = 0; number < Connections; number++)
         {
+            if (number == Connections / 2)
+            {
+                // As in systemd, a socket fails after 200 connections in two seconds, which an idle machine reaches.
+                await Task.Delay(TimeSpan.FromSeconds(2.5), TestContext.Current.CancellationToken);
+            }
+
             Assert.Equal($"served {number}\n", await ConnectAsync(number.ToString(CultureInfo.InvariantCulture)));
         }
 
