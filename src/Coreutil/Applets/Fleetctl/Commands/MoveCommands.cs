@@ -95,9 +95,14 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
         return ExitCode.Success;
     }
 
-    /// <summary>An older fleetd refuses this dry run, and would ignore <c>--surge</c> in the drain itself.</summary>
+    /// <summary>An older fleetd would ignore <c>--surge</c> in the drain itself.</summary>
     private async Task TellExtrasAsync(string[] ids, StopLimits limits)
     {
+        if (!await OperationFollower.IsOfferedAsync(api, cancel))
+        {
+            throw new FleetApiException("--surge needs a fleetd of coreutil 0.4.0 or later: upgrade it, or drain without --surge");
+        }
+
         var plan = await api.Operations.BeginAsync(new(OperationKind.Drain) { Machines = ids, Limits = limits, IsDryRun = true }, cancel);
         foreach (var move in plan.Steps)
         {
