@@ -17,11 +17,17 @@ public sealed record ApplicationSettings
     /// <summary>The lowest revision of a fleetd that can run or place the unit.</summary>
     public int NeededRevision { get; private init; } = XFleetSetting.AnyRevision;
 
-    /// <summary>The names of the secrets that the unit gets.</summary>
+    /// <summary>The names of the secrets that the unit gets, as files or as variables.</summary>
     public ImmutableArray<string> Credentials { get; private init; } = [];
 
     /// <summary>The versions of those secrets. A secret that was not set when the unit was stored has none.</summary>
     public ImmutableArray<SecretVersion> Secrets { get; private init; } = [];
+
+    /// <summary>The versions that the unit gets as files.</summary>
+    public ImmutableArray<SecretVersion> FileSecrets { get; private init; } = [];
+
+    /// <summary>Whole files come first, so a single variable overrides them.</summary>
+    public ImmutableArray<SecretVariable> Variables { get; private init; } = [];
 
     public ImmutableArray<FetchItem> Fetches { get; internal init; } = [];
 
@@ -66,13 +72,17 @@ public sealed record ApplicationSettings
 
         var file = section.File;
         string type = UnitName.Suffix(section.Unit);
-        var credentials = section.All(XFleetTable.Credential);
+        var files = section.All(XFleetTable.Credential);
+        var variables = section.All(XFleetTable.CredentialEnvironmentFile).AddRange(section.All(XFleetTable.CredentialEnvironment));
+        ImmutableArray<string> credentials = [.. files.Union(variables.Select(variable => variable.Secret))];
         var settings = new ApplicationSettings
         {
             Used = used,
             NeededRevision = revision,
             Credentials = credentials,
             Secrets = [.. SecretPins.Read(file).Where(secret => credentials.Contains(secret.Name))],
+            FileSecrets = [.. SecretPins.Read(file).Where(secret => files.Contains(secret.Name))],
+            Variables = variables,
             Fetches = section.All(XFleetTable.Fetch),
             OnceHash = isOnce && type == "service" ? UnitText.HashOf(SecretPins.Remove(file).Serialise()) : null,
             HasAttempts = file.Value("Service", "Restart") is not (null or "" or "no"),

@@ -120,6 +120,24 @@ internal static class XFleetTable
         Revision = _ => ApplicationSettings.Revision,
     });
 
+    public static XFleetSetting<SecretVariable> CredentialEnvironment { get; } =
+        Add<SecretVariable>(new("CredentialEnvironment", SecretVariable.Parse)
+        {
+            Explain = _ => $"is not VARIABLE=SECRET, where SECRET is {SecretVersion.FormOfName}",
+            Count = XFleetCount.All,
+            Split = UnquotedWords,
+            Revision = _ => SecretVariable.Revision,
+        });
+
+    public static XFleetSetting<SecretVariable> CredentialEnvironmentFile { get; } =
+        Add<SecretVariable>(new("CredentialEnvironmentFile", SecretVariable.ParseFile)
+        {
+            Expected = SecretVersion.FormOfName,
+            Count = XFleetCount.All,
+            Split = UnquotedWords,
+            Revision = _ => SecretVariable.Revision,
+        });
+
     public static XFleetSetting<FetchItem> Fetch { get; } = Add<FetchItem>(new("Fetch", FetchItem.Parse)
     {
         Explain = FetchItem.FindError,

@@ -23,9 +23,9 @@ public static class XFleetWarnings
         var counting = byKind.ToDictionary(same => same.Key, FindCounting);
         foreach (var rule in options)
         {
-            if (FindInName(rule.Option) is { } misnamed)
+            if ((FindInName(rule.Option) ?? CredentialWarnings.Find(rule.Option, requirements.Application)) is { } misused)
             {
-                yield return (rule.Line, misnamed, false);
+                yield return (rule.Line, misused, false);
             }
         }
 

@@ -1,3 +1,4 @@
+using System.Text;
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Units;
@@ -25,34 +26,60 @@ public sealed class CredentialFiles(string directory, ISecretSource source)
 
     public string PathOf(SecretVersion version) => Path.Combine(directory, $"{version.Name}.{version.Id}");
 
-    /// <exception cref="InvalidDataException">The value is missing, or cannot be opened.</exception>
-    /// <exception cref="IOException">The file cannot be written.</exception>
-    public async Task ProvideAsync(SecretVersion version, CancellationToken cancel)
+    /// <summary>Returns the file with the unit's variables, or null if it has none. Other values give another path.</summary>
+    public string? EnvironmentOf(ApplicationSettings needs)
     {
-        if (File.Exists(PathOf(version)))
+        var content = needs.Variables.Select(one => $"{one.Name}={one.Secret}").Concat(needs.Secrets.Select(version => $"{version}"));
+        return needs.Variables.IsEmpty ? null : Path.Combine(directory, $"_environment.{UnitText.HashOf(string.Join(' ', content))}");
+    }
+
+    /// <exception cref="InvalidDataException">A value is missing, cannot be opened, or cannot be a variable.</exception>
+    /// <exception cref="IOException">A file cannot be written.</exception>
+    public async Task ProvideAsync(ApplicationSettings needs, CancellationToken cancel)
+    {
+        foreach (var version in needs.Secrets.Where(version => !File.Exists(PathOf(version))))
+        {
+            Write(PathOf(version), await source.ReadAsync(version, cancel), version.Name);
+        }
+
+        ProvideEnvironment(needs);
+    }
+
+    /// <summary>Removes all files but those of these units.</summary>
+    public void Keep(IEnumerable<ApplicationSettings> units)
+    {
+        var needed = units.SelectMany(unit => unit.Secrets.Select(PathOf).Append(EnvironmentOf(unit))).OfType<string>();
+        foreach (string path in Directory.Exists(directory) ? Directory.GetFiles(directory).Except(needed) : [])
+        {
+            File.Delete(path);
+        }
+    }
+
+    private void ProvideEnvironment(ApplicationSettings needs)
+    {
+        if (EnvironmentOf(needs) is not { } path || File.Exists(path))
         {
             return;
         }
 
-        byte[] value = await source.ReadAsync(version, cancel);
+        var lines =
+            from variable in needs.Variables
+            let version = needs.Secrets.First(version => version.Name == variable.Secret)
+            select SecretEnvironment.Format(variable, File.ReadAllBytes(PathOf(version)));
+        Write(path, Encoding.UTF8.GetBytes(string.Concat(lines)), needs.Variables[0].Secret);
+    }
+
+    private void Write(string path, byte[] content, string secret)
+    {
         try
         {
             Directory.CreateDirectory(directory, OnlyOwner);
             File.SetUnixFileMode(directory, OnlyOwner);
-            AtomicFile.Write(PathOf(version), value, AllRead, isDurable: false);
+            AtomicFile.Write(path, content, AllRead, isDurable: false);
         }
         catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
         {
-            throw new IOException($"the secret {version.Name} cannot be written to {directory}: check credentials_dir", refused);
-        }
-    }
-
-    /// <summary>Removes all values but these.</summary>
-    public void Keep(IEnumerable<SecretVersion> needed)
-    {
-        foreach (string path in Directory.Exists(directory) ? Directory.GetFiles(directory).Except(needed.Select(PathOf)) : [])
-        {
-            File.Delete(path);
+            throw new IOException($"the secret {secret} cannot be written to {directory}: check credentials_dir", refused);
         }
     }
 }

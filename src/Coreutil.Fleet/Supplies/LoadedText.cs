@@ -13,6 +13,9 @@ public sealed record UnitPaths(IEnumerable<(string Name, string Path)> Credentia
     /// <summary>The secrets are too large for <c>LoadCredential=</c>, so the unit sees them through mounts of its own.</summary>
     public bool MountsCredentials { get; init; }
 
+    /// <summary>The file with the secrets that are variables, or null.</summary>
+    public string? Environment { get; init; }
+
     /// <summary>The machine can give the unit a read-only mount of <see cref="FetchDirectory"/>.</summary>
     public bool CanProtectDownloads { get; init; }
 }
@@ -40,6 +43,11 @@ public static partial class LoadedText
         var options = UnitText.Read(text).Where(option => option.Section != XFleetRequirements.Section).ToList();
         options = options.ConvertAll(option => settings.Credentials.IsEmpty ? option : WithBraces(option));
         options.AddRange(CredentialSettings(paths));
+        if (paths.Environment is { } environment)
+        {
+            options.Add(Service("EnvironmentFile", Escape(environment)));
+        }
+
         if (paths.FetchDirectory is { } directory)
         {
             if (paths.CanProtectDownloads && DownloadProtection.AppliesTo(new([.. options]), settings))

@@ -92,16 +92,17 @@ public sealed partial class UnitSupplies(
     public void Clean(IEnumerable<ApplicationSettings> loaded)
     {
         ApplicationSettings[] needs = [.. loaded.Concat(_supplies.Values.Select(supply => supply.Needs)).Where(unit => unit.HasSupplies)];
-        credentials.Keep(needs.SelectMany(unit => unit.Secrets));
+        credentials.Keep(needs);
         cache.Clean(needs.Select(unit => unit.Fetches).Where(items => !items.IsEmpty));
     }
 
     public UnitPaths PathsOf(ApplicationSettings needs, string permit) => new(
-        needs.Secrets.Select(version => (version.Name, credentials.PathOf(version))),
+        needs.FileSecrets.Select(version => (version.Name, credentials.PathOf(version))),
         needs.Fetches.IsEmpty ? null : cache.DirectoryOf(needs.Fetches),
         permit)
     {
-        MountsCredentials = credentials.AreTooLarge(needs.Secrets),
+        MountsCredentials = credentials.AreTooLarge(needs.FileSecrets),
+        Environment = credentials.EnvironmentOf(needs),
         CanProtectDownloads = !needs.Fetches.IsEmpty && DownloadProtection.CanMount(),
     };
 
@@ -182,11 +183,7 @@ public sealed partial class UnitSupplies(
             throw new InvalidDataException(SecretVersion.WhyMissing(missing));
         }
 
-        foreach (var version in needs.Secrets)
-        {
-            await credentials.ProvideAsync(version, cancel);
-        }
-
+        await credentials.ProvideAsync(needs, cancel);
         if (needs.Fetches.IsEmpty)
         {
             return;

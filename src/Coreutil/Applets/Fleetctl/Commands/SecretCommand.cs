@@ -61,6 +61,11 @@ internal static class SecretCommand
         {
             string place = values.Count == 0 ? "the second argument" : $"argument {2 * (values.Count + 1)}";
             values[pair[0]] = await ReadValueAsync(context, pair[1], place, cancel);
+            if (values[pair[0]] is [.. var line, (byte)'\n'] && !line.Contains((byte)'\n'))
+            {
+                await context.Error.WriteLineAsync(
+                    $"Note: the line break at the end is a part of the value of {pair[0]}, except in a variable. 'printf %s' writes none.");
+            }
         }
 
         if (request.IsDryRun)
@@ -149,7 +154,7 @@ internal static class SecretCommand
         }
         catch (Exception missing) when (missing is FileNotFoundException or DirectoryNotFoundException)
         {
-            throw new FleetApiException($"{place} is no file", missing) { Advice = "Give a value on standard input." };
+            throw new FleetApiException($"{place} is no file", missing) { Advice = "Give a value on standard input, or in a file." };
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {
@@ -160,11 +165,6 @@ internal static class SecretCommand
         if (value.Length == 0 && path == "-")
         {
             throw new FleetApiException("standard input is empty") { Advice = "For an empty value, give the file /dev/null." };
-        }
-
-        if (value.Length > 0 && Array.IndexOf(value, (byte)'\n') == value.Length - 1)
-        {
-            await context.Error.WriteLineAsync("Note: the line break at the end is a part of the value. 'printf %s' writes none.");
         }
 
         return value;

@@ -1,0 +1,64 @@
+using System.Text;
+using System.Text.Unicode;
+using Coreutil.Core.Files;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Fleet.Supplies;
+
+/// <summary>Writes secrets in the syntax of <c>EnvironmentFile=</c>. No error repeats a value.</summary>
+internal static class SecretEnvironment
+{
+    /// <summary>Linux starts no program with a longer <c>NAME=value</c> (MAX_ARG_STRLEN in execve(2)).</summary>
+    private const int MaxAssignmentBytes = (128 << 10) - 1;
+
+    /// <exception cref="InvalidDataException">The value cannot be in an environment.</exception>
+    public static string Format(SecretVariable variable, byte[] value)
+    {
+        var assignments = variable.Name is { } name ? [new(name, ReadValue(variable.Secret, value))] : ReadFile(variable.Secret, value);
+        return string.Concat(assignments.Select(assignment => FormatLine(variable.Secret, assignment.Key, assignment.Value)));
+    }
+
+    /// <summary>A single line loses its line end, because echo and editors add one. A value with several lines stays whole.</summary>
+    private static string ReadValue(string secret, byte[] value)
+    {
+        string text = Utf8.IsValid(value) ? Encoding.UTF8.GetString(value).TrimStart('\uFEFF') : throw NoText(secret);
+        return text.Split('\n') is [var line, ""] ? line.TrimEnd('\r') : text;
+    }
+
+    private static KeyValuePair<string, string>[] ReadFile(string secret, byte[] value)
+    {
+        var file = TextFile.Decode(value, $"the secret {secret}");
+        return file.IsDamaged ? throw NoText(secret) : [.. EnvironmentText.ParseFile(file.Text, Refuse)];
+
+        void Refuse(int line, string reason) => throw new InvalidDataException($"line {line} of the secret {secret}: {reason}");
+    }
+
+    private static string FormatLine(string secret, string name, string value)
+    {
+        if (value.EnumerateRunes().Any(IsRefusedBySystemd))
+        {
+            throw NoText(secret);
+        }
+
+        if (Encoding.UTF8.GetByteCount($"{name}={value}") > MaxAssignmentBytes)
+        {
+            throw new InvalidDataException($"{name} from the secret {secret} is past the limit of 128 KiB for a variable: use Credential=");
+        }
+
+        // The quotes after a CR keep it apart from a LF, because unitd takes that pair for one line end.
+        string escaped = string.Concat(value.Select(letter => letter switch
+        {
+            '"' or '\\' or '`' or '$' => $"\\{letter}",
+            '\r' => "\r\"\"",
+            _ => $"{letter}",
+        }));
+        return $"{name}=\"{escaped}\"\n";
+    }
+
+    /// <summary>NUL and Unicode's noncharacters. systemd would log a value that has one of the latter.</summary>
+    private static bool IsRefusedBySystemd(Rune rune) => rune.Value is 0 or (>= 0xFDD0 and <= 0xFDEF) || (rune.Value & 0xFFFE) == 0xFFFE;
+
+    private static InvalidDataException NoText(string secret) =>
+        new($"the secret {secret} is not UTF-8 text, so it cannot be a variable: set it again, or use Credential=");
+}
