@@ -269,7 +269,7 @@ simulate() {
     fleet)
       prefix=COREUTIL_FLEETS seeds=${seeds:-500}
       tests=(-method '*.FleetSimulationTests.No_seed_*' -method '*.OperationsSimulationTests.No_seed_*'
-        -method '*.WantedSimulationTests.No_seed_*'
+        -method '*.WantedSimulationTests.No_seed_*' -method '*.PruningSimulationTests.No_seed_*'
         -method '*.ApplicationsSimulationTests.No_seed_*' -method '*.RetriesSimulationTests.No_seed_*') ;;
     mistakes)
       prefix=COREUTIL_FLEETS seeds=1 from=1

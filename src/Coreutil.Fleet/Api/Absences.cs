@@ -4,7 +4,7 @@ using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Api;
 
-/// <summary>Finds machines that vanished, and units that should run but have no machine.</summary>
+/// <summary>Finds machines that vanished, and units that should run but have no machine or lack a download.</summary>
 internal static class Absences
 {
     public static AbsenceReport Of(RegistrySnapshot snapshot)
@@ -21,7 +21,13 @@ internal static class Absences
             .Where(job => snapshot.StatesOf(job.Name).All(state => IsGone(snapshot, state.MachineId)))
             .Select(job => new WaitingUnit(job.Name, Schedule.WhyStuck(job.TargetMachine!)));
         var waiting = homeless.Select(job => new WaitingUnit(job.Name, reasons.GetValueOrDefault(job.Name, Schedule.NotYet)));
-        return new([.. lost.Select(id => Describe(snapshot, id))], [.. waiting, .. stuck])
+        var unprepared =
+            from job in snapshot.SupplyNotes.Keys.Select(snapshot.Jobs.GetValueOrDefault).OfType<Job>()
+            where job.TargetMachine is { } id && snapshot.Machines.ContainsKey(id) && !snapshot.StatesOf(job.Name).Any()
+            let note = snapshot.SupplyNotes[job.Name].GetValueOrDefault(job.TargetMachine!)
+            where note is { HasFailed: true } && note.Hash == job.Unit.Hash
+            select new WaitingUnit(job.Name, $"it {note.Text}");
+        return new([.. lost.Select(id => Describe(snapshot, id))], [.. waiting, .. stuck, .. unprepared])
         {
             Drained = [.. snapshot.Drained],
             Away = [.. away.Select(id => Describe(snapshot, id))],

@@ -23,11 +23,15 @@ public static class DeploymentStatus
             finished = finished.Concat(Leftovers.FindKept(plan, jobs).Order(StringComparer.Ordinal).Select(name => KeptStepOf(jobs[name])));
         }
 
-        var reason = progress.Failure is null ? null : OperationReason.Of(progress.Code, progress.Failure);
+        var removed = plan.Removals.Where(removal => progress.IsCommitted && !jobs.ContainsKey(removal.Unit));
+        finished = finished.Concat(removed.Select(removal => new OperationStep(StepAction.Destroy, [removal.Unit])));
+        var reason = progress.Failure is null
+            ? null
+            : OperationReason.Of(progress.Code, progress.Failure) with { Unit = progress.Unit, Machine = progress.Machine };
         var status = new OperationStatus(IdOf(number), OperationKind.Deploy, progress.Phase, [.. finished], reason);
         if (progress.IsOver)
         {
-            return progress.Error is { } error ? status.Halt(error) : status;
+            return (progress.Error ?? FindUnremoved(deployment)) is { } error ? status.Halt(error) : status;
         }
 
         return status with
@@ -47,6 +51,7 @@ public static class DeploymentStatus
         };
         string? note = step switch
         {
+            { Target: TargetState.Loaded } when job is { HasRun: true } => "it has run, and does not run again",
             { Target: TargetState.Loaded } => "only loaded, so not tested",
             { Target: TargetState.Inactive } when !UnitName.IsTemplate(step.Unit) => "not loaded, so not tested",
             { IsExcused: true } => "down before, so not tested",
@@ -55,6 +60,11 @@ public static class DeploymentStatus
         };
         return new(action, [step.Unit], step.Machine) { Note = note };
     }
+
+    private static OperationReason? FindUnremoved(Deployment deployment) =>
+        deployment is { Progress: { Phase: OperationPhase.Done, IsCommitted: false }, Plan.Removals: [var first, ..] }
+            ? new(ReasonCode.Incomplete, $"an older engine has ended it, so {first.Unit} is not removed: deploy again", first.Unit)
+            : null;
 
     private static OperationStep KeptStepOf(Job job) => OperationStep.Skip(
         job.Name, job.Requirements.IsSticky ? "it has Sticky=true, and its data is on its machine" : "a sticky unit needs it");

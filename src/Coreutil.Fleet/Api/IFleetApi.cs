@@ -91,6 +91,9 @@ public sealed class FleetApiException(string message, Exception? inner = null) :
     /// <summary>The fleetd does not know the request, because it is older or not coreutil's.</summary>
     public bool IsNotOffered { get; init; }
 
+    /// <summary>Nothing has begun, because another deployment is under way. The same request may succeed after it.</summary>
+    public bool IsBusy { get; init; }
+
     internal static void ThrowIfRefused(string? reason)
     {
         if (reason is not null)

@@ -30,6 +30,11 @@ public interface IOperationsApi
     /// <summary>Returns the deployments, oldest first.</summary>
     Task<Deployment[]> ListDeploymentsAsync(CancellationToken cancel);
 
+    /// <summary>Returns the old and the new unit files of a deployment, by their hashes.</summary>
+    Task<Dictionary<string, string>> ReadTextsAsync(int number, CancellationToken cancel);
+
+    Task<AppEntry[]> ListAppsAsync(CancellationToken cancel);
+
     /// <summary>Returns who has changed what, newest first.</summary>
     Task<ClusterEvent[]> ListChangesAsync(CancellationToken cancel);
 
@@ -75,7 +80,24 @@ public sealed record DeployRequest(ImmutableArray<DeployFile> Files, DeployPace 
 
     /// <summary>Asks for extra instances. A fleetd that knows this field sets <see cref="DeployPlan.Surge"/>.</summary>
     public bool IsSurge { get; init; }
+
+    /// <summary>The application that gets the units. A fleetd that does not list applications ignores this and what follows.</summary>
+    public string? App { get; init; }
+
+    /// <summary>The files are all that the application has, so the answer names its other units.</summary>
+    public bool IsWhole { get; init; }
+
+    /// <summary>Removes those other units after success.</summary>
+    public bool IsPruning { get; init; }
+
+    /// <summary>Further units to remove after success.</summary>
+    public string[] Remove { get => field ?? []; init; }
+
+    /// <summary>Asks for <see cref="Deployment.Texts"/>.</summary>
+    public bool WithTexts { get; init; }
 }
+
+public sealed record AppEntry(string Name, ImmutableArray<string> Units);
 
 /// <param name="Waiting">The reason why the deployment does not continue at present.</param>
 /// <param name="Revision">The revision of the plan that the progress refers to.</param>
@@ -98,6 +120,7 @@ public sealed record MoveReport(
 [JsonSerializable(typeof(SecretsRequest))]
 [JsonSerializable(typeof(DeployRequest))]
 [JsonSerializable(typeof(Deployment[]))]
+[JsonSerializable(typeof(AppEntry[]))]
 [JsonSerializable(typeof(ClusterEvent[]))]
 [JsonSerializable(typeof(DeployStatus))]
 [JsonSerializable(typeof(MoveReport))]

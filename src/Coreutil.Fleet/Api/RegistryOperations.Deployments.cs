@@ -1,10 +1,10 @@
+using Coreutil.Fleet.Apps;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units.Files;
-
 using static Coreutil.Fleet.Api.FleetApiException;
 
 namespace Coreutil.Fleet.Api;
@@ -37,28 +37,62 @@ internal sealed partial class RegistryOperations
         var given = await ReadFilesAsync(request.Files, cancel);
         var snapshot = await ReadNativeAsync(cancel);
         bool hasOperations = OperationRules.HasOperations(snapshot);
-        ThrowIfRefused(secrets.Length > 1 && !hasOperations ? OperationRules.TooOld : null);
-        var files = secrets.Length == 0 ? DeployFiles.Pin(given, snapshot) : DeployFiles.WithSecrets(secrets, snapshot);
-        var plan = Plan(request, [.. secrets.Select(secret => ChangeOf(secret, snapshot))], files, snapshot) with { By = by };
-        var deployment = new Deployment(snapshot.Deployments.Keys.LastOrDefault() + 1, plan, DeployProgress.Start);
+        if (request is { App: not null, IsDryRun: false } && OperationRules.WhyBusy(ClusterState.Of(snapshot)) is { } busy)
+        {
+            throw new FleetApiException(busy) { IsBusy = true };
+        }
+
+        var scope = secrets.Length == 0 ? DeployScope.OfFiles(request, given, snapshot) : DeployScope.OfSecrets(secrets, snapshot);
+        bool needsOperations = secrets.Length > 1 || request.App is not null || scope.Removals.Length > 0;
+        ThrowIfRefused(needsOperations && !hasOperations ? OperationRules.TooOld : null);
+        var files = scope.Files;
+        var plan = Plan(request, [.. secrets.Select(secret => ChangeOf(secret, snapshot))], scope, snapshot) with { By = by };
+        var deployment = new Deployment(snapshot.Deployments.Keys.LastOrDefault() + 1, plan, DeployProgress.Start)
+        {
+            Notes = scope.Notes,
+            Texts = request.WithTexts ? TextsOf(plan, files.Values, snapshot) : null,
+        };
         if (request.IsDryRun)
         {
             return deployment;
         }
 
-        if (plan.Steps.IsEmpty)
+        if (plan.App is { } app)
+        {
+            await RegistryCall.RunAsync(() => registry.SetAppAsync(scope.Adopted, app, cancel));
+        }
+
+        if (!plan.HasChanges)
         {
             await RegistryCall.RunAsync(() => Task.WhenAll(secrets.Select(secret => registry.SetCurrentSecretAsync(secret, cancel))));
             return deployment with { Operation = hasOperations ? await BeginCheckAsync(plan, snapshot, cancel) : null };
         }
 
         await RestartKeptAsync(deployment, snapshot, cancel);
-        bool hasBegun = await RegistryCall.RunAsync(registry.BeginDeploymentAsync(deployment, files.Values.Distinct(), cancel));
-        ThrowIfRefused(hasBegun ? null : "another deployment has just begun: see 'fleetctl history'");
+        await RegistryCall.RunAsync(() => registry.ForgetDeploymentsAsync(AppHistory.FindExpired(deployment, snapshot), cancel));
+        if (!await RegistryCall.RunAsync(registry.BeginDeploymentAsync(deployment, files.Values.Distinct(), cancel)))
+        {
+            throw new FleetApiException("another deployment has just begun: see 'fleetctl history'") { IsBusy = true };
+        }
+
         return deployment with { Operation = hasOperations ? DeploymentStatus.IdOf(deployment.Number) : null };
     }
 
     public async Task<Deployment[]> ListDeploymentsAsync(CancellationToken cancel) => [.. (await read(cancel)).Deployments.Values];
+
+    public async Task<Dictionary<string, string>> ReadTextsAsync(int number, CancellationToken cancel)
+    {
+        var snapshot = await read(cancel);
+        return TextsOf(Find(snapshot, number).Plan, [], snapshot);
+    }
+
+    public async Task<AppEntry[]> ListAppsAsync(CancellationToken cancel) =>
+    [
+        .. from job in (await read(cancel)).Jobs.Values
+           where job.App is not null
+           group job.Name by job.App! into units
+           select new AppEntry(units.Key, [.. units]),
+    ];
 
     public async Task<DeployStatus> ReadDeploymentAsync(int number, CancellationToken cancel)
     {
@@ -83,6 +117,11 @@ internal sealed partial class RegistryOperations
                 throw new FleetApiException($"deployment {number} is done: undo it with 'fleetctl rollback {number}'");
             }
 
+            if (deployment.Progress.IsCommitted)
+            {
+                throw new FleetApiException($"deployment {number} has succeeded, and is removing units: roll it back when it is done");
+            }
+
             var next = deployment.Progress.Fail(OperationReason.Aborted);
             if (await RegistryCall.RunAsync(registry.AdvanceDeploymentAsync(deployment, next, cancel)) > 0)
             {
@@ -95,18 +134,26 @@ internal sealed partial class RegistryOperations
         throw new FleetApiException($"deployment {number} has continued meanwhile: run the command again");
     }
 
-    private DeployPlan Plan(DeployRequest request, SecretChange[] secrets, Dictionary<string, StoredUnit> files, RegistrySnapshot snapshot)
+    private DeployPlan Plan(DeployRequest request, SecretChange[] secrets, DeployScope scope, RegistrySnapshot snapshot)
     {
+        var files = scope.Files;
         ulong knownIndex = snapshot.Jobs.Values.Select(job => job.CreatedIndex).DefaultIfEmpty().Max();
         var plan = new DeployPlan(time.GetUtcNow(), request.Pace, Steps: [], request.Undoes, knownIndex)
         {
             Secret = secrets.FirstOrDefault(),
             OtherSecrets = secrets.Length > 1 ? secrets[1..] : null,
             Files = files.ToDictionary(file => file.Key, file => file.Value.Hash),
+            App = scope.App,
+            Removals = scope.Removals,
         };
+
+        // An instance that goes keeps its present file, in place of its template's new one.
+        var leaving = scope.Removals.Select(removal => snapshot.Jobs[removal.Unit]).Where(job => files.ContainsKey(job.Service));
+        var wanted = files.Concat(leaving.Select(job => KeyValuePair.Create(job.Name, job.Unit))).ToDictionary();
         var (steps, refusal) = OperationRules.PlanDeployment(
-            snapshot, files, isRollback: !plan.IsOfGivenFiles, request.IsDryRun, request.Pace.MaxUnavailable);
+            snapshot, wanted, isRollback: !plan.IsOfGivenFiles, request.IsDryRun, request.Pace.MaxUnavailable);
         ThrowIfRefused(refusal ?? (secrets.Length == 0 ? WhyLoginMissing(files, snapshot) : null));
+        ThrowIfRefused(OperationRules.WhyTooMany(steps.Length + scope.Removals.Length));
         steps = secrets.Length > 0 ? DeploySteps.ExcuseDown(steps, ClusterState.Of(snapshot)) : steps;
         if (!request.IsSurge)
         {
@@ -157,6 +204,10 @@ internal sealed partial class RegistryOperations
             select $"{name}: {SecretVersion.WhyMissing(login)}";
         return reasons.FirstOrDefault();
     }
+
+    private static Dictionary<string, string> TextsOf(DeployPlan plan, IEnumerable<StoredUnit> given, RegistrySnapshot snapshot) =>
+        plan.Hashes.Select(ClusterState.Of(snapshot).FindFile).OfType<StoredUnit>().Concat(given).DistinctBy(file => file.Hash)
+            .ToDictionary(file => file.Hash, file => file.Text);
 
     private static SecretChange ChangeOf(SecretVersion wanted, RegistrySnapshot snapshot) =>
         snapshot.Secrets.GetValueOrDefault(wanted.Name) is { Current: { } current } stored && stored.Times.ContainsKey(wanted.Id)

@@ -22,7 +22,8 @@ public static class DeployResult
 
         // A new secret and a rollback do not bring a destroyed unit back.
         string? destroyed = plan.IsOfGivenFiles ? files.Keys.FirstOrDefault(name => !state.Jobs.ContainsKey(name)) : null;
-        string? missed = destroyed ?? state.Jobs.Values.FirstOrDefault(HasOtherFile)?.Name;
+        var staying = state.Jobs.RemoveRange(plan.Removals.Select(removal => removal.Unit));
+        string? missed = destroyed ?? staying.Values.FirstOrDefault(HasOtherFile)?.Name;
         return missed is null ? null : Missed(missed);
 
         bool HasOtherFile(Job job)
@@ -54,7 +55,8 @@ public static class DeployResult
         var triggered = state.Jobs.Values.Select(job => job.Requirements.Triggered).OfType<string>();
         return state.Jobs.Values.Where(job => files.ContainsKey(job.Name) || files.ContainsKey(job.Service))
             .Where(job => job is { TargetState: TargetState.Launched, IsExtra: false, RunsOnce: false })
-            .Select(job => job.Name).Except(plan.Steps.Select(step => step.Unit).Concat(triggered));
+            .Select(job => job.Name).Except(plan.Steps.Select(step => step.Unit).Concat(triggered))
+            .Except(plan.Removals.Select(removal => removal.Unit));
     }
 
     /// <summary>Returns the worst state among the units, or null if all are healthy.</summary>

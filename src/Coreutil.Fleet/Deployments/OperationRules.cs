@@ -101,6 +101,6 @@ internal static class OperationRules
         }
 
         var next = new Rollout(deployment, ClusterState.Of(snapshot)).Next();
-        return next is RolloutAction.Wait wait ? wait.Reason : null;
+        return next is RolloutAction.Wait wait ? wait.Reason.Text : null;
     }
 }

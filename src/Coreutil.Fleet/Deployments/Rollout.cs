@@ -8,7 +8,7 @@ namespace Coreutil.Fleet.Deployments;
 /// <summary>
 /// Decides how a deployment continues. It keeps nothing between two calls, so a new engine continues where the old one ended.
 /// <code>
-/// Running ──all steps are healthy──▶ Done
+/// Running ──all steps are healthy──▶ the removals ──▶ Done
 ///    └──a failure, the timeout or an abort──▶ Restoring ──all steps are undone──▶ Restored
 ///                                                 └──the timeout──▶ Halted
 /// </code>
@@ -58,6 +58,11 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
 
     public RolloutAction Next()
     {
+        if (_progress.IsCommitted)
+        {
+            return Removals.Next(deployment, state);
+        }
+
         if (!deployment.IsRestoring && _health.FindConflict(Applied) is { } conflict)
         {
             return Fail(ReasonCode.Conflict, conflict);
@@ -65,7 +70,7 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
 
         if (!deployment.IsRestoring && (_health.FindFailure(Applied) ?? _surge.FindFailure()) is { } failure)
         {
-            return Fail(ReasonCode.UnitFailed, failure);
+            return new RolloutAction.Advance(_progress.Fail(failure));
         }
 
         if (!deployment.Batch.IsEmpty)
@@ -90,7 +95,7 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
         }
 
         string part = $"deployment {deployment.Number} {(deployment.IsRestoring ? "restores" : "replaces")} it";
-        return Next() is RolloutAction.Wait wait ? $"{part}, and waits because {wait.Reason}" : part;
+        return Next() is RolloutAction.Wait wait ? $"{part}, and waits because {wait.Reason.Text}" : part;
     }
 
     private RolloutAction ContinueBatch(ImmutableArray<DeployStep> batch)
@@ -114,7 +119,7 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
 
         if (_health.FindTrouble(batch) is { } trouble)
         {
-            return new RolloutAction.Wait(ReasonCode.NotHealthy, trouble);
+            return new RolloutAction.Wait(trouble);
         }
 
         bool isIdle = batch.All(_changes.IsIdle);
@@ -131,7 +136,7 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
         // An instance that has passed may have become unhealthy since.
         if (_health.FindTrouble(Applied) is { } relapse)
         {
-            return new RolloutAction.Wait(ReasonCode.NotHealthy, relapse);
+            return new RolloutAction.Wait(relapse);
         }
 
         if (Unapplied.IsEmpty)
@@ -141,7 +146,7 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
 
         if (state.Move is { } move)
         {
-            return new RolloutAction.WaitForMove($"{string.Join(", ", move.Units)} is being moved");
+            return new RolloutAction.WaitForMove(new(ReasonCode.Conflict, $"{string.Join(", ", move.Units)} is being moved"));
         }
 
         // A missing file of the last step must not show only after a migration, or after other units have stopped.
@@ -165,7 +170,7 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
         var end = new StepForecast(state).End(_steps);
         if ((end.Loss ?? new StopRule(state).WhyNot(end.Stops, deployment.Plan.Pace.MaxUnavailable)) is { } obstacle)
         {
-            return new RolloutAction.Wait(ReasonCode.StopRefused, $"without Sticky=true, {obstacle}");
+            return new RolloutAction.Wait(new(ReasonCode.StopRefused, $"without Sticky=true, {obstacle}"));
         }
 
         return WaitFor(_preparations.OfEnd());
@@ -175,8 +180,10 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
     {
         var down = DeployResult.FindDown(DeployResult.UnchangedOf(deployment.Plan, state), state);
         var error = DeployResult.FindMissed(deployment.Plan, state) ?? down?.Reason;
-        var end = _surge.End(_progress with { Phase = OperationPhase.Done, Error = error });
-        return end is RolloutAction.Advance && down is { IsFinal: false } ? new RolloutAction.WaitForUnchanged(down.Reason.Text) : end;
+        bool mayRemove = error is null && deployment.Plan.Removals.Length > 0;
+        var next = mayRemove ? _progress with { IsCommitted = true } : _progress with { Phase = OperationPhase.Done, Error = error };
+        var end = _surge.End(next);
+        return end is RolloutAction.Advance && down is { IsFinal: false } ? new RolloutAction.WaitForUnchanged(down.Reason) : end;
     }
 
     /// <summary>Returns null if the machines have all these files.</summary>
@@ -188,7 +195,7 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
             return null;
         }
 
-        return missing.IsFinal ? Fail(reason.Code, reason.Text) : new RolloutAction.Wait(reason.Code, reason.Text);
+        return missing.IsFinal ? Fail(reason.Code, reason.Text) : new RolloutAction.Wait(reason);
     }
 
     private RolloutAction StepBack()
@@ -226,7 +233,7 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
     {
         if (next.Obstacle is { } obstacle)
         {
-            return new RolloutAction.Wait(ReasonCode.StopRefused, obstacle);
+            return new RolloutAction.Wait(new(ReasonCode.StopRefused, obstacle));
         }
 
         if (!steps.SequenceEqual(_steps))

@@ -18,16 +18,16 @@ public abstract record RolloutAction
     public sealed record ChangeExtra(string Unit, JobVersion? Present, StoredUnit? Next) : RolloutAction;
 
     /// <summary>The deployment fails with this reason if it lasts until the timeout.</summary>
-    public record Wait(string Code, string Reason) : RolloutAction;
+    public record Wait(OperationReason Reason) : RolloutAction;
 
     /// <summary>A unit without a step is not healthy. At the timeout the deployment ends without a restore.</summary>
-    public sealed record WaitForUnchanged(string Reason) : Wait(ReasonCode.Incomplete, Reason);
+    public sealed record WaitForUnchanged(OperationReason Reason) : Wait(Reason);
 
     /// <summary>Marks the record of a job, unless a machine has claimed its run by then.</summary>
     public sealed record Withdraw(string Unit, string OnceHash) : RolloutAction;
 
     /// <summary>The timeout does not run meanwhile, because the move has a limit of its own.</summary>
-    public sealed record WaitForMove(string Reason) : Wait(ReasonCode.Conflict, Reason);
+    public sealed record WaitForMove(OperationReason Reason) : Wait(Reason);
 
     /// <param name="After">The time for which this must have been the answer.</param>
     public sealed record Advance(DeployProgress Progress, TimeSpan After = default) : RolloutAction;

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 
@@ -14,10 +15,10 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
     public string? FindConflict(IEnumerable<DeployStep> steps) => FirstOf(steps.Select(FindConflict));
 
     /// <summary>Returns why the new version has failed for good, or null.</summary>
-    public string? FindFailure(IEnumerable<DeployStep> steps) => FirstOf(steps.Select(FindFailure));
+    public OperationReason? FindFailure(IEnumerable<DeployStep> steps) => FirstOf(steps.Select(FindFailure));
 
     /// <summary>Returns what the steps still wait for, or null.</summary>
-    public string? FindTrouble(IEnumerable<DeployStep> steps) =>
+    public OperationReason? FindTrouble(IEnumerable<DeployStep> steps) =>
         FirstOf(steps.Where(step => !IsSkipped(step)).Select(step => FindOwnTrouble(step) ?? FindOthersTrouble(step)));
 
     private string? FindConflict(DeployStep step)
@@ -35,7 +36,7 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
         return isAwaited && isEnded && !hasSucceeded ? $"somebody has stopped or destroyed {step.Unit} before it had succeeded" : null;
     }
 
-    private string? FindFailure(DeployStep step)
+    private OperationReason? FindFailure(DeployStep step)
     {
         if (FindJob(step) is not { } job || step.IsExcused)
         {
@@ -51,7 +52,7 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
         return FirstOf(
             from id in PlacesOf(job, step.Machine)
             where job.Version.On(id ?? "") == step.To
-            select Describe(job, id, Readiness.FindFailure(state, job, id)));
+            select Describe(ReasonCode.UnitFailed, job, id, Readiness.FindFailure(state, job, id)));
     }
 
     /// <summary>The earlier result of a job says nothing about a step that does not run it.</summary>
@@ -86,12 +87,12 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
     /// <summary>
     /// The new version must be healthy. The old version must be healthy only if it was before, and must otherwise be loaded.
     /// </summary>
-    private string? FindOwnTrouble(DeployStep step)
+    private OperationReason? FindOwnTrouble(DeployStep step)
     {
         if (FindJob(step) is not { } job)
         {
             bool isStopping = deployment.IsRestoring && state.HoldersOf(step.Unit).Any(state.HasAgent);
-            return isStopping ? $"{step.Unit} is still stopping" : null;
+            return isStopping ? new(ReasonCode.NotHealthy, $"{step.Unit} is still stopping") : null;
         }
 
         bool wasHealthy = step.Healthy.Contains(step.Unit) && !step.IsExcused;
@@ -114,7 +115,7 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
     }
 
     /// <summary>The units that were displaced, stopped with the step's unit or are tied to it must recover.</summary>
-    private string? FindOthersTrouble(DeployStep step)
+    private OperationReason? FindOthersTrouble(DeployStep step)
     {
         string? machineId = step.Machine ?? state.Jobs.GetValueOrDefault(step.Unit)?.TargetMachine;
         return FirstOf(
@@ -132,10 +133,10 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
         .Any(other => state.Jobs.GetValueOrDefault(other.Unit) is { TargetMachine: not null });
 
     /// <summary>A unit that waits for a stopped one cannot be tested, just like that one. It only has to be loaded.</summary>
-    private string? FindTrouble(Job job, string? only) => FirstOf(
+    private OperationReason? FindTrouble(Job job, string? only) => FirstOf(
         from id in PlacesOf(job, only)
         where !Readiness.WaitsForStoppedUnit(state, job, id)
-        select Describe(job, id, Readiness.FindTrouble(state, job, id)));
+        select Describe(ReasonCode.NotHealthy, job, id, Readiness.FindTrouble(state, job, id)));
 
     /// <summary>Returns the machines of a unit. The only item is null if it has none.</summary>
     /// <param name="only">Selects one machine of a global unit.</param>
@@ -149,8 +150,8 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
         return only is null ? _board.Value.MachinesOf(job).DefaultIfEmpty() : [only];
     }
 
-    private static string? Describe(Job job, string? machineId, string? trouble) =>
-        trouble is null ? null : $"{Instance.Of(job, machineId)} {trouble}";
+    private static OperationReason? Describe(string code, Job job, string? machineId, string? trouble) =>
+        trouble is null ? null : new(code, $"{Instance.Of(job, machineId)} {trouble}", job.Name, machineId);
 
-    private static string? FirstOf(IEnumerable<string?> reasons) => reasons.FirstOrDefault(reason => reason is not null);
+    private static T? FirstOf<T>(IEnumerable<T?> reasons) => reasons.FirstOrDefault(reason => reason is not null);
 }

@@ -33,8 +33,10 @@ public sealed class StopRule
     {
         (_state, _board) = (state, new(state));
 
-        // Nobody misses an extra instance that is down. Its stop is still held back while it stands in for another one.
-        _services = state.Jobs.Values.Where(job => Serves(job) && !job.IsExtra).ToLookup(job => job.Service, StringComparer.Ordinal);
+        // Nobody misses an extra or a surplus instance that is down. Its stop is still held back while it stands in for another one.
+        var surplus = (state.Deployment?.Plan.Removals ?? []).Select(removal => removal.Unit).ToHashSet(StringComparer.Ordinal);
+        _services = state.Jobs.Values.Where(job => Serves(job) && !job.IsExtra && !surplus.Contains(job.Name))
+            .ToLookup(job => job.Service, StringComparer.Ordinal);
         if (state.Deployment is { } deployment)
         {
             foreach (var step in deployment.Batch)

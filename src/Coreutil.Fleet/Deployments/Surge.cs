@@ -34,8 +34,8 @@ internal sealed class Surge(Deployment deployment, ClusterState state)
         state with { Jobs = state.Jobs.RemoveRange(state.Jobs.Values.Where(job => job.IsExtra).Select(job => job.Name)) };
 
     /// <summary>Returns why the new version has failed for good in an extra instance, or null.</summary>
-    public string? FindFailure() => _extras
-        .Select(extra => Describe(extra.Name, Readiness.FindFailure(state, extra, extra.TargetMachine) ?? FindRelapse(extra)))
+    public OperationReason? FindFailure() => _extras
+        .Select(job => Describe(ReasonCode.UnitFailed, job, Readiness.FindFailure(state, job, job.TargetMachine) ?? FindRelapse(job)))
         .FirstOrDefault(failure => failure is not null);
 
     /// <summary>Returns what must happen before the batch begins, or <paramref name="begin"/> if its extra instance is ready.</summary>
@@ -64,9 +64,9 @@ internal sealed class Surge(Deployment deployment, ClusterState state)
             return new RolloutAction.ChangeExtra(name, present?.Version, marked);
         }
 
-        if (Describe(name, FindTrouble(wanted)) is { } trouble)
+        if (Describe(ReasonCode.NotHealthy, wanted, FindTrouble(wanted)) is { } trouble)
         {
-            return new RolloutAction.Wait(ReasonCode.NotHealthy, trouble);
+            return new RolloutAction.Wait(trouble);
         }
 
         return IsTested(step) ? begin : begin with { After = observation };
@@ -91,7 +91,8 @@ internal sealed class Surge(Deployment deployment, ClusterState state)
 
     private static RolloutAction.ChangeExtra? Remove(Job? extra) => extra is null ? null : new(extra.Name, extra.Version, Next: null);
 
-    private static string? Describe(string name, string? trouble) => trouble is null ? null : $"the extra instance {name} {trouble}";
+    private static OperationReason? Describe(string code, Job extra, string? trouble) =>
+        trouble is null ? null : new(code, $"the extra instance {extra.Name} {trouble}", extra.Name, extra.TargetMachine);
 
     /// <summary>
     /// An instance may be down only for a moment, so it gets no untested file either. A restore frees such an instance at once, and needs

@@ -28,6 +28,9 @@ public sealed record Job
     /// <summary>The runs of a job or a timer.</summary>
     public RunRecord Runs { get; init; } = RunRecord.Empty;
 
+    /// <summary>The application that owns the unit or its template, or null.</summary>
+    public string? App { get; init; }
+
     public RepairRecord? Repairs { get; init; }
 
     /// <summary>Differs for each stop by a user. An earlier release leaves it when it starts the unit.</summary>

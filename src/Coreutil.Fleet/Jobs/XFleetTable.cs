@@ -169,6 +169,9 @@ internal static class XFleetTable
             : null,
     });
 
+    /// <summary>Only a deployment reads it, through <see cref="InstanceCount"/>.</summary>
+    public static XFleetSetting<string> Instances { get; } = Add<string>(new("Instances", AnyText));
+
     /// <summary>fleet writes these lines itself, one for each secret, and <see cref="SecretPins"/> reads them.</summary>
     public static XFleetSetting<string> CredentialVersion { get; } = Add<string>(new(SecretPins.Setting, AnyText)
     {

@@ -34,6 +34,9 @@ public static class StepAction
     public const string Replace = "replace";
     public const string Destroy = "destroy";
 
+    /// <summary>The unit becomes a part of an application.</summary>
+    public const string Adopt = "adopt";
+
     /// <summary>The desired state becomes "launched".</summary>
     public const string Launch = "launch";
     public const string Stop = "stop";

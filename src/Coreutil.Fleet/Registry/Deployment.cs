@@ -8,16 +8,26 @@ namespace Coreutil.Fleet.Registry;
 /// <summary>One run of <c>fleetctl deploy</c> or <c>fleetctl rollback</c>. It is in the registry, so it outlives its client and each engine.</summary>
 public sealed record Deployment(int Number, DeployPlan Plan, DeployProgress Progress)
 {
-    /// <summary>The number of deployments that the registry keeps, with their unit files.</summary>
+    /// <summary>The number of deployments that the registry keeps of each application, with their unit files.</summary>
     public const int Kept = 20;
 
     /// <summary>In the answer to a request: the ID to follow. Null if nothing has begun, and in a cluster of older engines.</summary>
     public string? Operation { get; init; }
 
+    /// <summary>In the answer to a request: the units that it adopts, and those that stay although their files are gone.</summary>
+    public OperationStep[]? Notes { get; init; }
+
+    /// <summary>In the answer to a request for them: the texts of <see cref="DeployPlan.Hashes"/>.</summary>
+    public Dictionary<string, string>? Texts { get; init; }
+
     /// <summary>The steps that are being carried out, or undone.</summary>
     [JsonIgnore]
     public ImmutableArray<DeployStep> Batch =>
         Plan.Steps[Math.Min(Progress.Applied, Progress.Checked)..Math.Max(Progress.Applied, Progress.Checked)];
+
+    /// <summary>The number and the phase, such as <c>3 done</c>.</summary>
+    [JsonIgnore]
+    public string Summary => $"{Number} {Progress.Phase}".ToLowerInvariant();
 
     [JsonIgnore]
     public bool IsRestoring => Progress.Phase == OperationPhase.Restoring;
@@ -57,6 +67,20 @@ public sealed record DeployPlan(
     /// <summary>The names for the extra instances, one for each template that gets one. Null without <c>--surge</c>.</summary>
     public ImmutableArray<string>? Surge { get; init; }
 
+    /// <summary>The application whose history has this deployment, or null.</summary>
+    public string? App { get; init; }
+
+    /// <summary>The units that are destroyed when all steps have succeeded.</summary>
+    public DeployRemoval[] Removals { get => field ?? []; init; }
+
+    [JsonIgnore]
+    public bool HasChanges => !Steps.IsEmpty || Removals.Length > 0;
+
+    /// <summary>The old and the new files, which a restore or a rollback may need.</summary>
+    [JsonIgnore]
+    public IEnumerable<string> Hashes =>
+        Steps.SelectMany(step => (string?[])[step.From, step.To]).OfType<string>().Union(Removals.Select(removal => removal.From));
+
     public bool Creates(string unit) => Steps.Any(step => step.From is null && step.Unit == unit);
 
     /// <summary>
@@ -69,6 +93,10 @@ public sealed record DeployPlan(
         return stored?.From ?? replaced.GroupBy(step => step.From).MaxBy(steps => steps.Count())?.Key;
     }
 }
+
+/// <param name="From">The hash of the unit's file. A unit that gets another one meanwhile stays.</param>
+/// <param name="CanReturn">False for a command and for a stopped unit, which a rollback must not start.</param>
+public sealed record DeployRemoval(string Unit, string From, bool CanReturn);
 
 /// <param name="Batch">The number of instances that are replaced together.</param>
 /// <param name="MaxUnavailable">No healthy instance is stopped while this many instances of its service are not healthy.</param>
@@ -120,6 +148,18 @@ public sealed record DeployProgress(OperationPhase Phase, int Applied, int Check
     /// <summary>The <see cref="ReasonCode"/> of the first failure.</summary>
     public string? Code { get; init; }
 
+    /// <summary>The unit of the first failure, if it is known.</summary>
+    public string? Unit { get; init; }
+
+    public string? Machine { get; init; }
+
+    /// <summary>Later output of <see cref="Unit"/> comes from the restored version.</summary>
+    public DateTimeOffset? FailedAt { get; init; }
+
+    /// <summary>The removals have begun. No restore follows any more, because the old version may need the removed units.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsCommitted { get; init; }
+
     /// <summary>Why the wanted state does not hold although all steps are done. They stay, because a restore would not help.</summary>
     public OperationReason? Error { get; init; }
 
@@ -127,7 +167,23 @@ public sealed record DeployProgress(OperationPhase Phase, int Applied, int Check
     public bool IsOver => Phase is not (OperationPhase.Running or OperationPhase.Restoring);
 
     /// <summary>Begins to restore the old version in all applied steps. A failure during this ends the deployment.</summary>
-    public DeployProgress Fail(OperationReason reason) => Phase == OperationPhase.Running
-        ? new(OperationPhase.Restoring, Applied, Checked: Applied, reason.Text) { Code = reason.Code }
-        : this with { Phase = OperationPhase.Halted, Failure = $"{Failure}; then, with the old version, {reason.Text}" };
+    public DeployProgress Fail(OperationReason reason)
+    {
+        if (IsCommitted)
+        {
+            return this with { Phase = OperationPhase.Done, Error = reason with { Code = ReasonCode.Incomplete } };
+        }
+
+        if (Phase != OperationPhase.Running)
+        {
+            return this with { Phase = OperationPhase.Halted, Failure = $"{Failure}; then, with the old version, {reason.Text}" };
+        }
+
+        return new(OperationPhase.Restoring, Applied, Checked: Applied, reason.Text)
+        {
+            Code = reason.Code,
+            Unit = reason.Unit,
+            Machine = reason.Machine,
+        };
+    }
 }

@@ -22,10 +22,15 @@ public sealed partial class EtcdRegistry
     public async Task<bool> BeginDeploymentAsync(Deployment deployment, IEnumerable<StoredUnit> files, CancellationToken cancel)
     {
         await Waiting.EachAsync(files, Writers, file => StoreUnitAsync(file, cancel));
-        await TryDeleteAsync(paths.Deployment(deployment.Number - Deployment.Kept), new(IsRecursive: true), cancel);
         string plan = JsonSerializer.Serialize(deployment.Plan, OperationJson.Default.DeployPlan);
         return await SwapAsync(paths.DeployPlan(deployment.Number), text => text is null, plan, cancel) > 0;
     }
+
+    public Task ForgetDeploymentsAsync(IEnumerable<int> numbers, CancellationToken cancel) =>
+        Waiting.EachAsync(numbers, Writers, number => TryDeleteAsync(paths.Deployment(number), new(IsRecursive: true), cancel));
+
+    public Task SetAppAsync(IEnumerable<string> units, string app, CancellationToken cancel) =>
+        Waiting.EachAsync(units, Writers, name => EchoAsync(keys.SetAsync(paths.App(name), app, new(), cancel), cancel));
 
     public Task<ulong> AdvanceDeploymentAsync(Deployment deployment, DeployProgress wanted, CancellationToken cancel) => SwapAsync(
         paths.DeployProgress(deployment.Number),

@@ -66,8 +66,13 @@ public interface IRegistry : IApplicationRegistry
 
     Task<ulong> UnscheduleAsync(string name, string machineId, CancellationToken cancel);
 
-    /// <summary>Stores the files and the plan, and removes the oldest deployment. Returns false if another deployment has taken the number.</summary>
+    /// <summary>Stores the files and the plan. Returns false if another deployment has taken the number.</summary>
     Task<bool> BeginDeploymentAsync(Deployment deployment, IEnumerable<StoredUnit> files, CancellationToken cancel);
+
+    Task ForgetDeploymentsAsync(IEnumerable<int> numbers, CancellationToken cancel);
+
+    /// <summary>Gives the units to an application, until they are destroyed.</summary>
+    Task SetAppAsync(IEnumerable<string> units, string app, CancellationToken cancel);
 
     /// <summary>Returns the index of the write, or 0 if the deployment has another progress by now.</summary>
     Task<ulong> AdvanceDeploymentAsync(Deployment deployment, DeployProgress wanted, CancellationToken cancel);

@@ -43,7 +43,7 @@ public sealed class RegistryCare(IKeysApi keys, RegistryKeys layout, TimeProvide
         await NoteLostAsync(snapshot, patience, cancel);
         var used = snapshot.Jobs.Values.SelectMany(job => job.Version.Hashes)
             .Concat(snapshot.BrokenJobs.Values.Select(job => job.UnitHash))
-            .Concat(snapshot.Deployments.Values.SelectMany(deployment => deployment.Plan.Steps).SelectMany(step => (string?[])[step.From, step.To]))
+            .Concat(snapshot.Deployments.Values.SelectMany(deployment => deployment.Plan.Hashes))
             .Concat(snapshot.Operations.Values.SelectMany(operation => operation.Request.Files).Select(file => file.Hash))
             .ToHashSet(StringComparer.Ordinal);
         var seen = new HashSet<string>(StringComparer.Ordinal);

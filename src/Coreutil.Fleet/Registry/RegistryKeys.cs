@@ -143,6 +143,9 @@ public sealed class RegistryKeys(string prefix)
     /// <summary>Has the hash of the file for which <see cref="Jobs.Job.StaysSticky"/> holds.</summary>
     public string Sticky(string name) => $"{Root}/job/{name}/x-sticky";
 
+    /// <summary>The application of a unit. It is not in the unit's file, so an adoption restarts nothing.</summary>
+    public string App(string name) => $"{Root}/job/{name}/x-app";
+
     public string Heartbeat(string name) => $"{Root}/job/{name}/job-state";
 
     /// <summary>Exists from a user's stop of the unit until its start or unload.</summary>

@@ -4,6 +4,7 @@ using System.Text.Json.Serialization.Metadata;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Watching;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -138,6 +139,7 @@ internal sealed class RegistryView
             return _snapshot;
         }
 
+        MarkInstancesOfNewOwners();
         var machines = _snapshot.Machines.ToBuilder();
         var absent = _snapshot.Absent.ToBuilder();
         var hosts = _snapshot.Hosts.ToBuilder();
@@ -261,6 +263,20 @@ internal sealed class RegistryView
         };
     }
 
+    private string? OwnerOf(string unit) => _branches.GetValueOrDefault(new("job", unit))?.GetValueOrDefault("x-app").Value;
+
+    /// <summary>An instance belongs to the application of its template, whatever has created it.</summary>
+    private void MarkInstancesOfNewOwners()
+    {
+        var templates = _dirty.Where(branch => branch.Category == "job").Select(branch => branch.Name)
+            .Where(name => UnitName.IsTemplate(name) && OwnerOf(name) != _snapshot.Jobs.GetValueOrDefault(name)?.App).ToHashSet();
+        if (templates.Count > 0)
+        {
+            var instances = _snapshot.Jobs.Values.Where(job => templates.Contains(job.Service));
+            _dirty.UnionWith(instances.Select(job => new Branch("job", job.Name)));
+        }
+    }
+
     private void NoteChange(Branch branch)
     {
         if (_changes is not { } changes)
@@ -348,6 +364,7 @@ internal sealed class RegistryView
             TargetState = target,
             TargetMachine = requirements.IsGlobal ? null : Value("target"),
             LaunchedOn = Value("job-state"),
+            App = Value("x-app") ?? OwnerOf(Instance.ServiceOf(name)),
             StopId = Value("x-stopped"),
             CreatedIndex = stored.CreatedIndex,
             Requirements = staysSticky ? requirements with { IsSticky = true } : requirements,

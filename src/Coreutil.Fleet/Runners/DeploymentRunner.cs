@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 namespace Coreutil.Fleet.Runners;
 
 /// <summary>Writes the decisions of <see cref="Rollout"/>, and enforces the timeout of a deployment.</summary>
-internal sealed class DeploymentRunner(IRegistry registry, ILogger log)
+internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, ILogger log)
 {
     private const int Writers = 16;
 
@@ -53,7 +53,7 @@ internal sealed class DeploymentRunner(IRegistry registry, ILogger log)
             _ => action,
         };
 
-        OperationReason TimeOut(RolloutAction.Wait wait) => new OperationReason(wait.Code, wait.Reason).After(timeout);
+        OperationReason TimeOut(RolloutAction.Wait wait) => wait.Reason.After(timeout);
 
         RolloutAction FailToWrite(string unit) => Fail(new(ReasonCode.RegistryError, $"{unit} cannot be written to the registry"));
 
@@ -65,7 +65,7 @@ internal sealed class DeploymentRunner(IRegistry registry, ILogger log)
         {
             RolloutAction.Advance advance => AdvanceAsync(deployment, advance.Progress, state, cancel),
             RolloutAction.Withdraw job => WithdrawAsync(job, cancel),
-            RolloutAction.Change change => ChangeVersionsAsync(change, cancel),
+            RolloutAction.Change change => ChangeVersionsAsync(change, deployment.Plan.App, cancel),
             RolloutAction.ChangeExtra change => ChangeExtraAsync(change, cancel),
             RolloutAction.Replan replan => registry.ReplanDeploymentAsync(deployment, replan.Steps, cancel),
             _ => throw new InvalidOperationException("unknown action"),
@@ -73,6 +73,11 @@ internal sealed class DeploymentRunner(IRegistry registry, ILogger log)
 
     private async Task<ulong> AdvanceAsync(Deployment deployment, DeployProgress next, ClusterState state, CancellationToken cancel)
     {
+        if (next is { Unit: not null, FailedAt: null })
+        {
+            next = next with { FailedAt = time.GetUtcNow() };
+        }
+
         if (next.IsOver)
         {
             // This comes first, because no engine looks at a deployment that is over. After an abort in between, it is written again.
@@ -120,8 +125,13 @@ internal sealed class DeploymentRunner(IRegistry registry, ILogger log)
     }
 
     /// <summary>Returns 0, because the batch has claimed these units already.</summary>
-    private async Task<ulong> ChangeVersionsAsync(RolloutAction.Change change, CancellationToken cancel)
+    private async Task<ulong> ChangeVersionsAsync(RolloutAction.Change change, string? app, CancellationToken cancel)
     {
+        if (app is not null)
+        {
+            await registry.SetAppAsync(change.Units.Where(unit => unit.Present is null).Select(unit => unit.Unit), app, cancel);
+        }
+
         await Waiting.EachAsync(
             change.Units, Writers, unit => registry.ChangeVersionAsync(unit.Unit, unit.Present, unit.Next, unit.FirstTarget, cancel));
         return 0;

@@ -11,7 +11,7 @@ namespace Coreutil.Fleet.Runners;
 internal sealed class OperationRunner(IRegistry registry, TimeProvider time, ILogger log)
 {
     private readonly Steadiness _timers = new(time);
-    private readonly DeploymentRunner _deployments = new(registry, log);
+    private readonly DeploymentRunner _deployments = new(registry, time, log);
     private readonly MoveRunner _moves = new(registry, time, log);
     private readonly StepRunner _steps = new(registry);
 

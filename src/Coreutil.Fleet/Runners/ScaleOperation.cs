@@ -20,6 +20,8 @@ internal sealed class ScaleOperation(Operation operation, RegistrySnapshot snaps
 
     private readonly OperationRequest _request = operation.Request;
 
+    private bool IsWatching => _request.Wait > TimeSpan.Zero;
+
     public static (ImmutableArray<OperationStep> Steps, string? Refusal) Plan(OperationRequest request, ClusterState state)
     {
         if (request is not { Units: [var template], Count: >= 0 and <= OperationRequest.MaxUnits } || !UnitName.IsTemplate(template))
@@ -71,7 +73,7 @@ internal sealed class ScaleOperation(Operation operation, RegistrySnapshot snaps
             return new OperationAction.Advance(next);
         }
 
-        var watched = operation.Finished.Where(step => step.Action == StepAction.Start && _request.Wait > TimeSpan.Zero).ToArray();
+        var watched = operation.Finished.Where(step => IsWait(step) && IsWatching).ToArray();
         var waits = operation.Pending.Concat(watched).Select(FindWait).OfType<OperationAction.Wait>();
         return waits.MinBy(wait => wait.Timeout ?? TimeSpan.MaxValue)
             ?? OperationStages.Finish(operation, after: watched.Length > 0 ? _request.Wait : TimeSpan.Zero);
@@ -122,7 +124,7 @@ internal sealed class ScaleOperation(Operation operation, RegistrySnapshot snaps
             Array.Find(_request.Files, file => file.Name == name)?.Hash is { } hash ? state.FindFile(hash) : null;
     }
 
-    /// <summary>Returns null if the instance is up. Like <c>start</c>, a scale waits neither for a check nor for a global unit.</summary>
+    /// <summary>Returns null if the instance is up, and with --wait healthy. Like <c>start</c>, it waits for no global unit.</summary>
     private OperationAction.Wait? FindWait(OperationStep step)
     {
         if (state.Jobs.GetValueOrDefault(step.Unit) is not { TargetState: TargetState.Launched } job)
@@ -131,7 +133,7 @@ internal sealed class ScaleOperation(Operation operation, RegistrySnapshot snaps
         }
 
         string? machineId = job.TargetMachine;
-        int allowedRestarts = step.Action == StepAction.Start && _request.Wait > TimeSpan.Zero ? 0 : int.MaxValue;
+        int allowedRestarts = step.Action == StepAction.Start && IsWatching ? 0 : int.MaxValue;
         if (job.IsGlobal || Readiness.WaitsForStoppedUnit(state, job, machineId))
         {
             return null;
@@ -152,7 +154,13 @@ internal sealed class ScaleOperation(Operation operation, RegistrySnapshot snaps
         string? trouble = Readiness.FindTrouble(state, job, machineId);
         if (isLaunched && (job.RunsOnce ? trouble is null : unit?.Activity.IsUp() == true))
         {
-            return null;
+            bool isDone = trouble is null || !IsWatching;
+            return isDone ? null : new(new(ReasonCode.NotHealthy, $"{job.Name} {trouble}"), _request.Limits.Timeout);
+        }
+
+        if (IsWatching && !job.Application.IsJob && unit?.SubState == "auto-restart")
+        {
+            return new(new(ReasonCode.UnitFailed, $"{job.Name} ended and is started again", job.Name, machineId), TimeSpan.Zero);
         }
 
         if (isLaunched && !job.Application.IsJob && (unit?.Activity.IsDown() == true || unit?.SubState == "auto-restart"))

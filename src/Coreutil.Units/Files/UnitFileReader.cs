@@ -67,7 +67,7 @@ public static class UnitFileReader
     }
 
     /// <summary>Converts the other line ends that systemd knows, CRLF and CR, to newlines.</summary>
-    internal static string WithNewlines(string text) => text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
+    public static string WithNewlines(string text) => text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
 
     /// <summary>Returns the joined lines without comments, each with the number of its first line.</summary>
     private static IEnumerable<(string Line, int Number)> JoinLines(string text)

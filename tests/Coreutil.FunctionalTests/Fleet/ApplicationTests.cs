@@ -1,3 +1,5 @@
+using Coreutil.FunctionalTests.Fleet.Apps;
+
 namespace Coreutil.FunctionalTests.Fleet;
 
 /// <summary>Secrets, jobs, timers and repair with each real unit manager and store (fleetctl(1)).</summary>
@@ -22,6 +24,8 @@ public abstract class ApplicationTests(StoreKind? store)
         await AFailingCheckRestartsItsUnitAsync(site);
         await ATimerWithClaimsReportsItsResultAsync(site);
         await APersistentTimerCatchesUpOnceAsync(site);
+        await AppSteps.ValuesAndSecretsArriveUnchangedAsync(site);
+        await AppSteps.AFailedDeploymentShowsItsCauseAsync(site);
     }
 
     private static async Task RunReturnsTheOutputAndTheExitCodeAsync(ApplicationSite site)

@@ -142,6 +142,7 @@ internal static class FleetTour
             POST /fleet/v1/x-deployments {"files":{{files}},"pace":{{pace}}}
             GET /fleet/v1/x-deployments
             GET /fleet/v1/x-deployments/1
+            GET /fleet/v1/x-apps
             POST /fleet/v1/x-deployments/1/abort
             POST /fleet/v1/x-units/a.service/stop
             POST /fleet/v1/x-units/a.service/start

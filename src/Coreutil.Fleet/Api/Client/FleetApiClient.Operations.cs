@@ -26,6 +26,11 @@ public sealed partial class FleetApiClient : IOperationsApi, ISecretsApi
 
     public Task<Deployment[]> ListDeploymentsAsync(CancellationToken cancel) => CallAsync<Deployment[]>(HttpMethod.Get, "x-deployments", null, cancel);
 
+    public Task<Dictionary<string, string>> ReadTextsAsync(int number, CancellationToken cancel) =>
+        CallAsync<Dictionary<string, string>>(HttpMethod.Get, $"x-deployments/{number}/texts", null, cancel);
+
+    public Task<AppEntry[]> ListAppsAsync(CancellationToken cancel) => CallAsync<AppEntry[]>(HttpMethod.Get, "x-apps", null, cancel);
+
     public Task<ClusterEvent[]> ListChangesAsync(CancellationToken cancel) =>
         CallAsync<ClusterEvent[]>(HttpMethod.Get, "x-changes", null, cancel);
 
@@ -95,7 +100,10 @@ public sealed partial class FleetApiClient : IOperationsApi, ISecretsApi
 
             using var document = JsonDocument.Parse(await reply.Content.ReadAsByteArrayAsync(cancel));
             return reply.IsSuccessStatusCode && document.Deserialize(typeof(T), OperationsApiJson.Default) is T answer ? answer
-                : throw new FleetApiException(FleetJson.Text(FleetJson.Member(document.RootElement, "error") ?? default, "message") ?? "");
+                : throw new FleetApiException(FleetJson.Text(FleetJson.Member(document.RootElement, "error") ?? default, "message") ?? "")
+                {
+                    IsBusy = reply.Headers.RetryAfter is not null,
+                };
         }
         catch (Exception broken) when (broken is HttpRequestException or IOException or JsonException)
         {

@@ -30,6 +30,8 @@ internal sealed class OperationsHandler(IRegistry registry, RegistryOperations o
                 ("POST", ["x-deployments"]) => await WithBodyAsync(http, json.DeployRequest, Recorded().DeployAsync),
                 ("GET", ["x-deployments", var number]) => await operations.ReadDeploymentAsync(Number(number), cancel),
                 ("POST", ["x-deployments", var number, "abort"]) => await Recorded().AbortAsync(Number(number), cancel),
+                ("GET", ["x-deployments", var number, "texts"]) => await operations.ReadTextsAsync(Number(number), cancel),
+                ("GET", ["x-apps"]) => await operations.ListAppsAsync(cancel),
                 ("GET", ["x-changes"]) => await operations.ListChangesAsync(cancel),
                 ("GET", ["x-moves"]) => await PlanMovesAsync(query, cancel),
                 ("POST", ["x-moves"]) =>
@@ -54,6 +56,11 @@ internal sealed class OperationsHandler(IRegistry registry, RegistryOperations o
         }
         catch (FleetApiException refused)
         {
+            if (refused.IsBusy)
+            {
+                http.Response.Headers.RetryAfter = "1";
+            }
+
             await ApiReply.RefuseAsync(http, StatusCodes.Status409Conflict, refused.Message);
         }
 

@@ -135,7 +135,8 @@ internal sealed class RecordedOperations(IRegistry registry, RegistryOperations 
     {
         var (number, plan, _) = deployment;
         string what = plan.Undoes is { } undone ? $"rollback {undone} (deployment {number})" : $"deploy {number}";
-        foreach (string service in plan.Steps.Select(step => Instance.ServiceOf(step.Unit)).Distinct())
+        var units = plan.Steps.Select(step => step.Unit).Concat(plan.Removals.Select(removal => removal.Unit));
+        foreach (string service in units.Select(Instance.ServiceOf).Distinct())
         {
             caller.Record(what, service);
         }

@@ -1,3 +1,4 @@
+using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Applets.Fleetctl.Older;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
@@ -9,10 +10,12 @@ using Coreutil.Output;
 namespace Coreutil.Applets.Fleetctl;
 
 /// <summary>Prints the plan of a deployment, and follows it to its end. deploy and rollback use it.</summary>
-internal sealed class DeployRun(IOperationsApi operations, AppletContext context)
+internal sealed class DeployRun(IFleetApi api, AppletContext context)
 {
     /// <summary>The engine enforces the time limits. fleetctl gives up only if no engine works.</summary>
     private static readonly TimeSpan _margin = TimeSpan.FromMinutes(2);
+
+    private static readonly TimeSpan _turnPause = TimeSpan.FromMilliseconds(250);
 
     /// <summary>True: a deployment without steps prints nothing.</summary>
     public bool IsQuietIfIdle { get; init; }
@@ -21,25 +24,34 @@ internal sealed class DeployRun(IOperationsApi operations, AppletContext context
 
     public async Task<int> RunAsync(DeployRequest request, CancellationToken cancel)
     {
-        var deployment = request.IsSurge
-            ? await SurgeRun.BeginAsync(operations.DeployAsync, request, cancel)
-            : await operations.DeployAsync(request, cancel);
-        return await ShowAsync(deployment, request, cancel);
+        if (request.WithTexts || request.Remove.Length > 0)
+        {
+            await AppUnits.ListAsync(api.Operations, request.WithTexts ? "--diff" : "removing units", cancel);
+        }
+
+        return await ShowAsync(await BeginAsync(request, cancel), request, cancel);
     }
 
     /// <summary>Prints the answer to a request, follows the deployment, and returns the exit code.</summary>
     public async Task<int> ShowAsync(Deployment deployment, DeployRequest request, CancellationToken cancel)
     {
-        if (deployment.Plan.Steps.IsEmpty)
+        await TellNotesAsync(deployment, request);
+        if (!deployment.Plan.HasChanges)
         {
             await CheckAsync(deployment, cancel);
             await context.Out.WriteAsync(IsQuietIfIdle ? "" : "Nothing to do: all units have these files.\n");
             return ExitCode.Success;
         }
 
-        string[][] rows = [["UNIT", "CHANGE", "FROM", "TO"], .. deployment.Plan.Steps.Select(RowOf)];
+        var removals = deployment.Plan.Removals.Select(one => (string[])[one.Unit, StepAction.Destroy, ShortHash(one.From), "-"]);
+        string[][] rows = [["UNIT", "CHANGE", "FROM", "TO"], .. deployment.Plan.Steps.Select(RowOf), .. removals];
         string table = context.OutTerminal?.Table(rows, hasHeading: true) ?? ColumnWriter.Format(rows);
         await context.Out.WritePaintedAsync(table, CancellationToken.None);
+        if (deployment.Texts is { } texts)
+        {
+            await context.Out.WriteLineAsync(DeployDiff.Format(FileChange.Join(FileChange.Of(deployment.Plan)), texts));
+        }
+
         await SurgeRun.TellAsync(deployment.Plan, context);
         if (request.IsDryRun)
         {
@@ -61,15 +73,15 @@ internal sealed class DeployRun(IOperationsApi operations, AppletContext context
     {
         var (number, plan, progress) = deployment;
         bool hasFailed = progress.Failure is not null;
-        string advice = $"Deployment {number} continues in the cluster: see 'fleetctl history', or abort it with 'fleetctl rollback'.";
-        var follower = new OperationFollower(context, advice, plan.Pace.Timeout + plan.Pace.Wait + _margin)
+        string advice = $"Deployment {number} continues in the cluster: see 'fleetctl history', or abort it with {RollbackOf(plan)}.";
+        var follower = new OperationFollower(context, advice, TimeoutOf(plan))
         {
             OnStatus = TellFailureAsync,
             OnStep = step => hasFailed ? Task.CompletedTask : context.Out.WriteLineAsync(Describe(step)),
         };
         var read = deployment.Operation is { } id
-            ? limit => operations.ReadAsync(id, limit)
-            : OlderOperations.Follow(operations, deployment, request);
+            ? limit => api.Operations.ReadAsync(id, limit)
+            : OlderOperations.Follow(api.Operations, deployment, request);
         var end = await follower.FollowAsync(read, cancel);
         if (hasFailed)
         {
@@ -84,7 +96,73 @@ internal sealed class DeployRun(IOperationsApi operations, AppletContext context
             {
                 hasFailed = true;
                 await context.Error.WriteLineAsync($"Deployment {number} failed: {reason.Text}. Restoring the old version.");
+                await TellCauseAsync(deployment, reason, cancel);
             }
+        }
+    }
+
+    private static TimeSpan TimeoutOf(DeployPlan plan) => plan.Pace.Timeout + plan.Pace.Wait + _margin;
+
+    private static string RollbackOf(DeployPlan plan) => plan.App is null ? "'fleetctl rollback'" : $"'fleetctl rollback --app {plan.App}'";
+
+    private async Task<Deployment> BeginAsync(DeployRequest request, CancellationToken cancel)
+    {
+        while (true)
+        {
+            try
+            {
+                // A fleetd that knows applications knows --surge too.
+                return request is { IsSurge: true, App: null }
+                    ? await SurgeRun.BeginAsync(api.Operations.DeployAsync, request, cancel)
+                    : await api.Operations.DeployAsync(request, cancel);
+            }
+            catch (FleetApiException refused) when (refused.IsBusy && request.App is not null)
+            {
+                await WaitForTurnAsync(cancel);
+            }
+        }
+    }
+
+    private async Task WaitForTurnAsync(CancellationToken cancel)
+    {
+        await Task.Delay(_turnPause, context.Time, cancel);
+        if (await api.Operations.ListDeploymentsAsync(cancel) is not [.., { Progress.IsOver: false } running])
+        {
+            return;
+        }
+
+        string owner = running.Plan.App is { } app ? $" of {app}" : "";
+        await context.Error.WriteLineAsync($"Waiting for the end of deployment {running.Number}{owner}.");
+        var follower = new OperationFollower(context, "This deployment has not begun, so nothing was changed.", TimeoutOf(running.Plan));
+        await follower.FollowAsync(limit => api.Operations.ReadAsync(DeploymentStatus.IdOf(running.Number), limit), cancel);
+    }
+
+    private async Task TellNotesAsync(Deployment deployment, DeployRequest request)
+    {
+        string unwanted = request.Undoes is null ? "has no file any more" : "is not in the old version";
+        foreach (var note in deployment.Notes ?? [])
+        {
+            await (note.Action == StepAction.Adopt
+                ? context.Out.WriteLineAsync($"{(request.IsDryRun ? "Would adopt" : "Adopted")} {note.Unit}")
+                : context.Error.WriteLineAsync($"{note.Unit} {unwanted}, but stays, because {note.Note}."));
+        }
+    }
+
+    private async Task TellCauseAsync(Deployment deployment, OperationReason reason, CancellationToken cancel)
+    {
+        if (reason is not { Code: ReasonCode.UnitFailed or ReasonCode.NotHealthy, Machine: not null })
+        {
+            return;
+        }
+
+        try
+        {
+            string report = await Observation.AskAsync(limit => FailureReport.ReadAsync(api, deployment, limit), context.Time, cancel);
+            await context.Error.WriteAsync(report);
+        }
+        catch (Exception unreadable) when (unreadable is FleetApiException or IOException)
+        {
+            await context.Error.WriteLineAsync($"The journal of {reason.Unit} cannot be read: {unreadable.Message}");
         }
     }
 
@@ -97,7 +175,7 @@ internal sealed class DeployRun(IOperationsApi operations, AppletContext context
         }
 
         var follower = new OperationFollower(context, "Nothing was changed.", deployment.Plan.Pace.Timeout + _margin);
-        if ((await follower.FollowAsync(limit => operations.ReadAsync(id, limit), cancel)).Reason is { } reason)
+        if ((await follower.FollowAsync(limit => api.Operations.ReadAsync(id, limit), cancel)).Reason is { } reason)
         {
             throw new FleetApiException(reason.Text);
         }
@@ -109,7 +187,7 @@ internal sealed class DeployRun(IOperationsApi operations, AppletContext context
         await context.Error.WriteLineAsync(end.Phase == OperationPhase.Restored
             ? $"The old version is restored.{logs}"
             : $"Deployment {deployment.Number} is halted: {end.Reason?.Text}.\n"
-                + "The units may have different versions. Remove the cause, then deploy again or run 'fleetctl rollback'.");
+                + $"The units may have different versions. Remove the cause, then deploy again or run {RollbackOf(deployment.Plan)}.");
         foreach (var step in deployment.Plan.Steps.Where(step => step is { RunsOnce: true, IsCheck: false, Machine: null }))
         {
             await context.Error.WriteLineAsync($"{step.Unit} is a oneshot command. If it has begun with its new file, it keeps it.");
@@ -133,6 +211,7 @@ internal sealed class DeployRun(IOperationsApi operations, AppletContext context
         {
             StepAction.Create => "Created",
             StepAction.Check => "Checked",
+            StepAction.Destroy => "Destroyed",
             _ => "Replaced",
         };
         return step.Note is null ? $"{verb} {NameOf(step)}" : $"{verb} {NameOf(step)} ({step.Note})";

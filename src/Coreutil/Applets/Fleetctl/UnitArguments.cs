@@ -139,7 +139,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context)
             return false;
         }
 
-        bool isSame = SecretPins.Remove(local.File).Serialise() == SecretPins.Remove(present.File).Serialise();
+        bool isSame = ComparedTextOf(local.File) == ComparedTextOf(present.File);
         if (isSame)
         {
             await _warnings.TellAsync(present.Name, local, cancel);
@@ -171,6 +171,8 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context)
         await CreateOneAsync(present.Name, local, cancel);
         return true;
     }
+
+    private static string ComparedTextOf(UnitFile file) => InstanceCount.Remove(SecretPins.Remove(file)).Serialise();
 
     /// <param name="path">The unit's own file, or its template.</param>
     private async Task WarnOfDifferenceAsync(string name, string path, CancellationToken cancel)

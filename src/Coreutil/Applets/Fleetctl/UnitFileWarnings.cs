@@ -12,7 +12,8 @@ internal sealed class UnitFileWarnings(AppletContext context)
     // Several instances may be links to the same template.
     private readonly HashSet<string> _files = new(StringComparer.Ordinal);
 
-    public async Task TellAsync(string name, UnitArguments.Source source, CancellationToken cancel)
+    /// <param name="filled">The text after its placeholders were filled.</param>
+    public async Task TellAsync(string name, UnitArguments.Source source, CancellationToken cancel, string? filled = null)
     {
         if (source.Text is not { } text || !_files.Add(FinalTargetOf(Path.GetFullPath(source.Path))))
         {
@@ -24,7 +25,7 @@ internal sealed class UnitFileWarnings(AppletContext context)
             await context.Error.WriteLineAsync(warning.AsMemory(), cancel);
         }
 
-        foreach (var problem in UnitFileProblems.Find(_verifier, name, source.Path, text.WithOwnLineEnds))
+        foreach (var problem in UnitFileProblems.Find(_verifier, name, source.Path, filled ?? text.WithOwnLineEnds))
         {
             await context.Error.WriteLineAsync($"{source.Path}:{problem.Line}: {problem.What}".AsMemory(), cancel);
         }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl;
@@ -36,6 +37,12 @@ internal static class UnitPatterns
             ? UnitName.Mangle(names[0])
             : throw new FleetApiException($"'{argument}' matches {names.Length} units") { Advice = $"This command takes one unit, such as {names[0]}." };
     }
+
+    /// <summary>True if the word is the unit, its template, the part before the @, or a pattern that fits.</summary>
+    /// <param name="app">An application whose name the word may leave out.</param>
+    public static bool Means(string word, string unit, string? app = null) =>
+        word == UnitName.Prefix(unit) || UnitName.Mangle(word) == Instance.ServiceOf(unit) || IsMatch(word, unit)
+        || (app is not null && Means($"{app}-{word}", unit));
 
     /// <summary>
     /// Compares the type only if the pattern has a dot, so that <c>*serv*</c> does not match every service. A backslash is a part of names, as in <c>\x2d</c>.

@@ -1,6 +1,6 @@
 using System.CommandLine;
+using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
-using Coreutil.Core.Files;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Operations;
@@ -17,42 +17,57 @@ internal static class DeployCommand
         var options = new DeployOptions();
         var command = new Command("deploy", "Replace units by these files or directories, one instance after the other") { paths };
         options.AddTo(command);
+        var release = new ReleaseOptions(command, "the application's units whose files are gone");
+        var input = new DeployInput(command, session.Context);
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed,
-            api => RunAsync(api, session.Context, parsed.GetRequiredValue(paths), options.Read(parsed), cancel),
+            api => RunAsync(api, parsed, parsed.GetRequiredValue(paths), cancel),
             message => $"Error deploying units: {message}",
             cancel));
         return command;
+
+        async Task<int> RunAsync(IFleetApi api, ParseResult parsed, string[] given, CancellationToken cancel)
+        {
+            if (given.Length == 0)
+            {
+                await session.Context.Error.WriteLineAsync("No files given");
+                return ExitCode.Usage;
+            }
+
+            var request = release.Apply(options.Read(parsed), parsed) with { IsWhole = given.Any(Directory.Exists) };
+            var units = await input.ReadAsync(api, parsed, given, request.App, cancel);
+            return await DeployAsync(api, session.Context, units, request, cancel);
+        }
     }
 
-    private static async Task<int> RunAsync(
-        IFleetApi api, AppletContext context, string[] paths, DeployRequest request, CancellationToken cancel)
+    private static async Task<int> DeployAsync(
+        IFleetApi api, AppletContext context, List<LocalUnit> units, DeployRequest request, CancellationToken cancel)
     {
-        if (paths.Length == 0)
+        if (request.IsPruning || units.Exists(unit => InstanceCount.Read(unit.File) is not null))
         {
-            await context.Error.WriteLineAsync("No files given");
-            return ExitCode.Usage;
+            await AppUnits.ListAsync(api.Operations, request.IsPruning ? "--prune" : "Instances=", cancel);
         }
 
-        var warnings = new UnitFileWarnings(context);
-        var files = new List<DeployFile>();
-        try
+        if (request.App is not null)
         {
-            foreach (string path in paths.SelectMany(Expand))
-            {
-                string name = Path.GetFileName(path);
-                var source = UnitArguments.ReadLocal(name, path) ?? throw new FleetApiException($"{path}: {(Permission.Hides(path) ? Permission.Denied : "no such file")}");
-                await warnings.TellAsync(name, source, cancel);
-                files.Add(new(name, source.File.Serialise()));
-            }
-        }
-        catch (Exception unreadable) when (unreadable is UnitCreationException or IOException or UnauthorizedAccessException)
-        {
-            throw new FleetApiException(unreadable is UnitCreationException ? unreadable.Message : unreadable.Reason(), unreadable);
+            await WarnOfIdleTemplatesAsync(api, context, units, cancel);
         }
 
+        var files = units.ConvertAll(unit => new DeployFile(unit.Name, unit.File.Serialise()));
         await CheckFilesAsync(api, context, files, cancel);
-        return await new DeployRun(api.Operations, context).RunAsync(request with { Files = [.. files] }, cancel);
+        return await new DeployRun(api, context).RunAsync(request with { Files = [.. files] }, cancel);
+    }
+
+    private static async Task WarnOfIdleTemplatesAsync(
+        IFleetApi api, AppletContext context, List<LocalUnit> units, CancellationToken cancel)
+    {
+        var uncounted = units.FindAll(unit => UnitName.IsTemplate(unit.Name) && InstanceCount.Read(unit.File) is null);
+        var present = uncounted.Count == 0 ? [] : await api.ListUnitsAsync(cancel);
+        var used = present.Select(unit => unit.Name).Concat(units.Select(unit => unit.Name)).Select(UnitName.Template);
+        foreach (var template in uncounted.ExceptBy(used, unit => unit.Name))
+        {
+            await context.Error.WriteLineAsync($"WARNING: {template.Path} has no instance, so nothing runs: add Instances=1 to [X-Fleet]");
+        }
     }
 
     /// <summary>Warns of files that would not work as their author expects. Refuses settings that this fleetd would ignore.</summary>
@@ -82,8 +97,4 @@ internal static class DeployCommand
     private static bool IsAccepting(DeployFile socket, List<DeployFile> files) =>
         files.Exists(file => file.Name == $"{UnitName.WithoutSuffix(socket.Name)}@.service")
         && new UnitFile(UnitText.Read(socket.Text!)).Value("Socket", "Accept") is "yes" or "true" or "on" or "1";
-
-    private static string[] Expand(string path) => !Directory.Exists(path) ? [Path.Combine(Path.GetDirectoryName(path) ?? "", UnitName.Mangle(path))]
-        : Directory.GetFiles(path).Where(file => UnitName.HasType(file) && !Path.GetFileName(file).StartsWith('.')).Order(StringComparer.Ordinal).ToArray() is [_, ..] found ? found
-        : throw new FleetApiException($"the directory {path} has no unit files");
 }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Api;
@@ -23,9 +24,13 @@ internal static class DestroyCommand
             new Option<bool>("--no-block"),
         };
         var force = new ForceOption(command);
+        var app = new AppOption();
+        app.AddTo(command);
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed,
-            async api => await RunAsync(api, session.Context, await force.ExpandAsync(api, parsed, units, cancel), AtOnce, cancel),
+            async api => await app.FindAsync(api, parsed, cancel) is { } own
+                ? await DestroyAppAsync(api, session.Context, own, parsed.GetRequiredValue(units), cancel)
+                : await RunAsync(api, session.Context, await force.ExpandAsync(api, parsed, units, cancel), AtOnce, cancel),
             message => $"Error destroying units: {message}",
             cancel));
         return command;
@@ -64,6 +69,25 @@ internal static class DestroyCommand
         }
 
         await UnitTargets.TellUnknownAsync(context, unknown, cancel);
+
+        return ExitCode.Success;
+    }
+
+    private static async Task<int> DestroyAppAsync(
+        IFleetApi api, AppletContext context, AppUnits app, string[] words, CancellationToken cancel)
+    {
+        // A deployment would go on to create its remaining units.
+        var last = words.Length == 0 ? (await api.Operations.ListDeploymentsAsync(cancel)).LastOrDefault() : null;
+        if (last is { Progress: { IsOver: false, IsCommitted: false } } && last.Plan.App == app.Name)
+        {
+            await api.Operations.AbortDeploymentAsync(last.Number, cancel);
+        }
+
+        // Templates go last, so that a second attempt still finds the instances that a scale has made.
+        foreach (var units in app.Select(words).GroupBy(UnitName.IsTemplate).OrderBy(units => units.Key))
+        {
+            await RunAsync(api, context, [.. units], AtOnce, cancel);
+        }
 
         return ExitCode.Success;
     }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
@@ -17,31 +18,65 @@ internal static class HistoryCommand
     public static Command Create(FleetctlSession session)
     {
         var isOfChanges = new Option<bool>("--changes") { Description = "List who has changed what, in place of the deployments" };
+        var hasDiff = new Option<bool>("--diff") { Description = "Also show the changed lines" };
+        var app = new AppOption("Only the history of this application");
         var command = ListCommand.CreateChoosing(
             session, "history", "List the latest deployments", "number,time,unit,from,to,state,note", fieldOfAll: null,
-            message => $"Error reading the history: {message}", parsed => parsed.GetValue(isOfChanges) ? ListChangesAsync : RunAsync);
+            message => $"Error reading the history: {message}", Choose);
         command.Add(isOfChanges);
+        command.Add(hasDiff);
+        app.AddTo(command);
         command.Add(new Argument<string[]>("[UNIT...]") { Arity = ArgumentArity.ZeroOrMore });
         return command;
+
+        ListCommand.Run Choose(ParseResult parsed) => async (api, context, request, cancel) => parsed.GetValue(isOfChanges)
+            ? await ListChangesAsync(api, context, request, await app.FindAsync(api, parsed, cancel), cancel)
+            : await ListAsync(api, context, request, app.Read(parsed), parsed.GetValue(hasDiff), cancel);
     }
 
-    private static async Task<int> RunAsync(IFleetApi api, AppletContext context, ListCommand.Request request, CancellationToken cancel)
+    private static async Task<int> ListAsync(
+        IFleetApi api, AppletContext context, ListCommand.Request request, string? app, bool hasDiff, CancellationToken cancel)
     {
-        var rows =
-            from deployment in await api.Operations.ListDeploymentsAsync(cancel)
-            from steps in request.Words.DefaultIfEmpty().SelectMany(word => RollbackCommand.Select(deployment, word)).Distinct()
-                .GroupBy(step => (Service: Instance.ServiceOf(step.Unit), step.From, step.To))
-            select new Row(deployment, steps.Count() == 1 ? steps.First() : steps.First() with { Unit = steps.Key.Service });
+        if (hasDiff && request.IsJson)
+        {
+            throw new FleetApiException("--diff prints text: leave out -o json");
+        }
+
+        if (hasDiff || app is not null)
+        {
+            await AppUnits.ListAsync(api.Operations, hasDiff ? "--diff" : "--app", cancel);
+        }
+
+        Row[] rows =
+        [
+            .. from deployment in await api.Operations.ListDeploymentsAsync(cancel)
+               let changes = request.Words.DefaultIfEmpty().SelectMany(word => RollbackCommand.Select(deployment, word, app))
+               from change in FileChange.Join(changes)
+               select new Row(deployment, change),
+        ];
+        int code = await PrintAsync(context, request, rows, cancel);
+        foreach (var changes in hasDiff ? rows.GroupBy(row => row.Deployment.Number, row => row.Change) : [])
+        {
+            var texts = await api.Operations.ReadTextsAsync(changes.Key, cancel);
+            await context.Out.WriteAsync($"\nDeployment {changes.Key}:{DeployDiff.Format(changes, texts)}");
+        }
+
+        return code;
+    }
+
+    private static async Task<int> PrintAsync(AppletContext context, ListCommand.Request request, Row[] rows, CancellationToken cancel)
+    {
         var columns = new Dictionary<string, Func<Row, string>>
         {
             ["number"] = row => $"{row.Deployment.Number}",
             ["time"] = row => ListMachinesCommand.TimeText(row.Deployment.Plan.Time),
-            ["unit"] = row => row.Step.Unit,
-            ["from"] = row => Hash(row.Step.From),
-            ["to"] = row => Hash(row.Step.To),
+            ["unit"] = row => row.Change.Unit,
+            ["from"] = row => Hash(row.Change.From),
+            ["to"] = row => Hash(row.Change.To),
             ["state"] = row => row.Deployment.Progress.Phase.ToString().ToLowerInvariant(),
             ["note"] = row => row.Deployment.Progress.Failure ?? row.Deployment.Progress.Error?.Text ?? NoteOf(row.Deployment.Plan),
             ["by"] = row => ListCommand.OrDash(row.Deployment.Plan.By),
+            ["app"] = row => ListCommand.OrDash(row.Deployment.Plan.App),
         };
         request = request with { TerminalColumn = ("by", "time") };
         return await ListCommand.PrintAsync(context, request, columns, rows, cancel, new Dictionary<string, Func<Row, JsonNode?>> { ["number"] = row => row.Deployment.Number });
@@ -50,10 +85,10 @@ internal static class HistoryCommand
     }
 
     private static async Task<int> ListChangesAsync(
-        IFleetApi api, AppletContext context, ListCommand.Request request, CancellationToken cancel)
+        IFleetApi api, AppletContext context, ListCommand.Request request, AppUnits? app, CancellationToken cancel)
     {
-        var changes = (await api.Operations.ListChangesAsync(cancel))
-            .Where(change => request.Words.Count == 0 || request.Words.Any(word => Concerns(change, word))).Reverse();
+        var changes = (await api.Operations.ListChangesAsync(cancel)).Where(change => app?.Contains(change.Unit) != false)
+            .Where(change => request.Words.Count == 0 || request.Words.Any(word => Concerns(change, word, app?.Name))).Reverse();
         var absences = await api.FindAbsencesAsync(cancel) ?? new([], []);
         var absent = absences.Machines.Concat(absences.Away).Select(MachineLegend.EntryOf);
         var machines = (await api.ListMachinesAsync(cancel)).AddRange(absent);
@@ -71,8 +106,8 @@ internal static class HistoryCommand
     }
 
     /// <summary>The change of a template, which is a deployment, concerns each of its instances.</summary>
-    private static bool Concerns(ClusterEvent change, string word) =>
-        change.Unit.Length > 0 && (RollbackCommand.Means(word, change.Unit) || Instance.ServiceOf(UnitName.Mangle(word)) == change.Unit);
+    private static bool Concerns(ClusterEvent change, string word, string? app) =>
+        change.Unit.Length > 0 && (UnitPatterns.Means(word, change.Unit, app) || Instance.ServiceOf(UnitName.Mangle(word)) == change.Unit);
 
     private static string NoteOf(DeployPlan plan) => plan switch
     {
@@ -81,5 +116,5 @@ internal static class HistoryCommand
         _ => "-",
     };
 
-    private sealed record Row(Deployment Deployment, DeployStep Step);
+    private sealed record Row(Deployment Deployment, FileChange Change);
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
@@ -18,6 +19,9 @@ internal static class ListCommand
 
         /// <summary>The arguments, if the command takes any.</summary>
         public IReadOnlyList<string> Words { get; init; } = [];
+
+        /// <summary>--app: the only units to list.</summary>
+        public AppUnits? App { get; init; }
 
         public bool IsJson { get; init; }
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Units;
@@ -17,14 +18,21 @@ internal static class ListUnitsCommand
     private const string Lost = "lost";
     private const string Pending = "pending";
 
-    public static Command Create(FleetctlSession session) => ListCommand.Create(
-        session,
-        "list-units",
-        "List the current state of units in the cluster",
-        "unit,machine,active,sub",
-        "reason",
-        message => $"Error retrieving list of units from repository: {message}",
-        RunAsync);
+    public static Command Create(FleetctlSession session)
+    {
+        var app = new AppOption("Only the units of this application");
+        var command = ListCommand.CreateChoosing(
+            session,
+            "list-units",
+            "List the current state of units in the cluster",
+            "unit,machine,active,sub",
+            "reason",
+            message => $"Error retrieving list of units from repository: {message}",
+            parsed => async (api, context, request, cancel) =>
+                await RunAsync(api, context, request with { App = await app.FindAsync(api, parsed, cancel) }, cancel));
+        app.AddTo(command);
+        return command;
+    }
 
     internal static async Task<int> RunAsync(IFleetApi api, AppletContext context, ListCommand.Request request, CancellationToken cancel)
     {
@@ -37,7 +45,8 @@ internal static class ListUnitsCommand
 
         // The states of a forgotten machine stay in the registry for a while. Upstream fleetd does not tell which machines are lost.
         var ids = known.Select(machine => machine.Id).ToHashSet(StringComparer.Ordinal);
-        var rows = Rows([.. states.Where(state => reported is null || ids.Contains(state.MachineId))], machines, absences);
+        var rows = Rows([.. states.Where(state => reported is null || ids.Contains(state.MachineId))], machines, absences)
+            .RemoveAll(row => request.App?.Contains(row.State.Name) == false);
         string hidden = Count(rows);
         if (!request.IsAll && hidden.Length > 0)
         {

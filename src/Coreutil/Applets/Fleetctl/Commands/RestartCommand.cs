@@ -1,9 +1,12 @@
 using System.CommandLine;
+using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Applets.Fleetctl.Older;
 using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Operations;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
 
@@ -32,13 +35,17 @@ internal static class RestartCommand
         var limits = new StopOptions();
         limits.AddTo(command);
         var force = new ForceOption(command);
+        var app = new AppOption();
+        app.AddTo(command);
         command.SetAction((parsed, cancel) => session.RunConnectedAsync(
             parsed,
             async connection => await RunAsync(
                 connection.Api,
                 session.Context,
                 new(
-                    await force.ExpandAsync(connection.Api, parsed, units, cancel),
+                    await app.FindAsync(connection.Api, parsed, cancel) is { } own
+                        ? await SelectAsync(connection.Api, own, parsed.GetRequiredValue(units), cancel)
+                        : await force.ExpandAsync(connection.Api, parsed, units, cancel),
                     new(parsed.GetValue(attempts), IsNotWaiting: false) { Watch = watch.Read(parsed) })
                 {
                     Limits = limits.Read(parsed),
@@ -87,6 +94,24 @@ internal static class RestartCommand
         }
 
         return ExitCode.Failure;
+    }
+
+    /// <summary>The restart of a whole application runs no command again, and starts no unit that a user has stopped.</summary>
+    private static async Task<IReadOnlyList<string>> SelectAsync(IFleetApi api, AppUnits app, string[] words, CancellationToken cancel)
+    {
+        if (words.Length > 0)
+        {
+            return app.SelectInstances(words);
+        }
+
+        string[] services =
+        [
+            .. from unit in await api.ListUnitsAsync(cancel)
+               where app.Contains(unit.Name) && unit.DesiredState == "launched" && UnitName.Suffix(unit.Name) == "service"
+               where XFleetRequirements.Read(unit.Name, unit.File) is { IsOneTime: false, ExtraOf: null }
+               select unit.Name,
+        ];
+        return services.Length > 0 ? services : throw new FleetApiException($"{app.Name} has no launched service: name a unit to start it");
     }
 
     private static async Task<bool> HasIdleGlobalAsync(IFleetApi api, IEnumerable<string> names, CancellationToken cancel)

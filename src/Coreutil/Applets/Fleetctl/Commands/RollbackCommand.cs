@@ -1,7 +1,7 @@
 using System.CommandLine;
+using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units.Files;
@@ -17,24 +17,26 @@ internal static class RollbackCommand
         var options = new DeployOptions();
         var command = new Command("rollback", "Abort or undo a deployment, by default the last one") { which };
         options.AddTo(command);
+        var release = new ReleaseOptions(command, "the units that the deployment has created");
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed,
-            api => RunAsync(api, session.Context, parsed.GetRequiredValue(which), options.Read(parsed), cancel),
+            api => RunAsync(api, session.Context, parsed.GetRequiredValue(which), release.Apply(options.Read(parsed), parsed), cancel),
             message => $"Error rolling back: {message}",
             cancel));
         return command;
     }
 
     /// <summary>Returns the units of a deployment that a word selects: its number, a unit, a template with or without "@", or a pattern.</summary>
-    internal static DeployStep[] Select(Deployment deployment, string? word) =>
-    [
-        .. deployment.Plan.Steps.Where(step => step.Machine is null
-            && (word is null || word == $"{deployment.Number}" || Means(word, step.Unit))),
-    ];
+    internal static FileChange[] Select(Deployment deployment, string? word, string? app)
+    {
+        if (app is not null && deployment.Plan.App != app)
+        {
+            return [];
+        }
 
-    /// <summary>True if the word is the unit, its template, the part before the @, or a pattern that fits.</summary>
-    internal static bool Means(string word, string unit) =>
-        word == UnitName.Prefix(unit) || UnitName.Mangle(word) == Instance.ServiceOf(unit) || UnitPatterns.IsMatch(word, unit);
+        bool isWhole = word is null || word == $"{deployment.Number}";
+        return [.. FileChange.Of(deployment.Plan).Where(change => isWhole || UnitPatterns.Means(word!, change.Unit, app))];
+    }
 
     private static async Task<int> RunAsync(IFleetApi api, AppletContext context, string[] words, DeployRequest request, CancellationToken cancel)
     {
@@ -45,8 +47,8 @@ internal static class RollbackCommand
         }
 
         string? word = words.FirstOrDefault();
-        var deployment = (await api.Operations.ListDeploymentsAsync(cancel)).LastOrDefault(one => Select(one, word).Length > 0)
-            ?? throw new FleetApiException($"there is no deployment{(word is null ? "" : $" for {word}")}: see 'fleetctl history'");
+        var deployment = await FindAsync(api, word, request.App, cancel);
+        var selected = Select(deployment, word, request.App).Select(change => change.Unit).ToHashSet(StringComparer.Ordinal);
         if (!deployment.Progress.IsOver)
         {
             if (request.IsSurge && deployment.Plan.Surge is null)
@@ -64,27 +66,75 @@ internal static class RollbackCommand
             return ExitCode.Success;
         }
 
-        if (deployment.Plan.Secret is { } secret)
+        request = request with { App = deployment.Plan.App, Undoes = deployment.Number };
+        var back = deployment.Plan.Secret is { } secret
+            ? request with { Secret = secret.From }
+            : await PlanAsync(api, context, deployment, selected, request, cancel);
+        return await new DeployRun(api, context).RunAsync(back, cancel);
+    }
+
+    private static async Task<Deployment> FindAsync(IFleetApi api, string? word, string? app, CancellationToken cancel)
+    {
+        var all = await api.Operations.ListDeploymentsAsync(cancel);
+        if (all.LastOrDefault(one => Select(one, word, app).Length > 0) is not { } last)
         {
-            var back = request with { Secret = secret.From, Undoes = deployment.Number };
-            return await new DeployRun(api.Operations, context).RunAsync(back, cancel);
+            string which = (app is null ? "" : $" of {app}") + (word is null ? "" : $" for {word}");
+            throw new FleetApiException($"there is no deployment{which}: see 'fleetctl history'");
         }
 
+        if (word is null && last.Plan.App != app)
+        {
+            throw new FleetApiException($"the last deployment is of the application {last.Plan.App}")
+            {
+                Advice = $"Add --app {last.Plan.App} if you mean that, or give a number from 'fleetctl history'.",
+            };
+        }
+
+        return last;
+    }
+
+    /// <summary>Returns the request that undoes a deployment in the selected units, and names those that stay as they are.</summary>
+    private static async Task<DeployRequest> PlanAsync(
+        IFleetApi api, AppletContext context, Deployment undone, HashSet<string> selected, DeployRequest request, CancellationToken cancel)
+    {
+        var (number, plan, progress) = undone;
         var present = (await api.ListUnitsAsync(cancel)).Select(unit => unit.Name).ToHashSet(StringComparer.Ordinal);
-        var steps = Select(deployment, word).Where(step => !step.IsCheck && present.Contains(step.Unit)).DistinctBy(step => step.Unit)
-            .Select(step => UnitName.IsTemplate(step.Unit) ? step with { From = deployment.Plan.FindOldFile(step.Unit) } : step)
-            .ToLookup(step => step is { From: not null, RunsOnce: false });
-        foreach (var kept in steps[false])
+        var files = new List<DeployFile>();
+        var created = new List<string>();
+        var steps = plan.Steps.Where(step => step is { Machine: null, IsCheck: false } && selected.Contains(step.Unit));
+        foreach (var step in steps.IntersectBy(present, step => step.Unit))
         {
-            await context.Error.WriteLineAsync(kept.From is null
-                ? $"Deployment {deployment.Number} created {kept.Unit}. It stays until you destroy it."
-                : $"{kept.Unit} keeps its file, because the old command would run again.");
+            string? old = UnitName.IsTemplate(step.Unit) ? plan.FindOldFile(step.Unit) : step.From;
+            if (old is not null && !step.RunsOnce)
+            {
+                files.Add(new(step.Unit, Hash: old));
+            }
+            else if (old is null && (request.IsPruning || RaisesCount(step)))
+            {
+                created.Add(step.Unit);
+            }
+            else
+            {
+                await context.Error.WriteLineAsync(old is null
+                    ? $"Deployment {number} created {step.Unit}. It stays until you destroy it."
+                    : $"{step.Unit} keeps its file, because the old command would run again.");
+            }
         }
 
-        return steps.Contains(true)
-            ? await new DeployRun(api.Operations, context).RunAsync(
-                request with { Files = [.. steps[true].Select(step => new DeployFile(step.Unit, Hash: step.From))], Undoes = deployment.Number }, cancel)
-            : throw new FleetApiException($"no unit of deployment {deployment.Number} can go back");
+        var removals = plan.Removals.Where(one => progress.IsCommitted && selected.Contains(one.Unit) && !present.Contains(one.Unit))
+            .ToLookup(removal => removal.CanReturn);
+        files.AddRange(removals[true].Select(removal => new DeployFile(removal.Unit, Hash: removal.From)));
+        foreach (var removal in removals[false])
+        {
+            await context.Error.WriteLineAsync($"{removal.Unit} does not come back, because it was stopped or would run again.");
+        }
+
+        return files.Count + created.Count > 0
+            ? request with { Files = [.. files], Remove = [.. created], IsPruning = false }
+            : throw new FleetApiException($"no unit of deployment {number} can go back");
+
+        bool RaisesCount(DeployStep step) => plan.App is not null && !step.RunsOnce
+            && UnitName.Template(step.Unit) is { } template && present.Contains(template) && !plan.Creates(template);
     }
 
     private static async Task<int> AbortAsync(
@@ -98,7 +148,7 @@ internal static class RollbackCommand
 
         string? id = await OperationFollower.IsOfferedAsync(api, cancel) ? DeploymentStatus.IdOf(deployment.Number) : null;
         await api.Operations.AbortDeploymentAsync(deployment.Number, cancel);
-        var phase = await new DeployRun(api.Operations, context).FollowAsync(deployment with { Operation = id }, request: null, cancel);
+        var phase = await new DeployRun(api, context).FollowAsync(deployment with { Operation = id }, request: null, cancel);
         return phase == OperationPhase.Restored ? ExitCode.Success : ExitCode.Failure;
     }
 }

@@ -115,7 +115,7 @@ internal static class SecretCommand
     private static async Task<string[]> DeployAsync(
         IFleetApi api, AppletContext context, Dictionary<string, byte[]> values, DeployRequest request, CancellationToken cancel)
     {
-        var run = new DeployRun(api.Operations, context) { IsQuietIfIdle = true };
+        var run = new DeployRun(api, context) { IsQuietIfIdle = true };
         if (await OperationFollower.IsOfferedAsync(api, cancel))
         {
             var deployment = await api.Secrets.SetSecretsAsync(new(values, request.Pace, request.IsSurge), cancel);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.CommandLine;
+using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
@@ -26,7 +27,9 @@ internal static class StatusCommand
         // For an unknown flag, fleet 1.0 prints its help and exits with 0. Scripts, such as fleet's own tests, use this flag, so accept it.
         var noBlock = new Option<bool>("--no-block");
         var command = new Command("status", "Output the status of one or more units in the cluster") { units, port, machine, noBlock };
-        var overview = new StatusOverview();
+        var app = new AppOption();
+        app.AddTo(command);
+        var overview = new StatusOverview(app);
         overview.AddTo(command);
         command.SetAction((parsed, cancel) => parsed.GetRequiredValue(units).Length == 0 || overview.HasOptions(parsed)
             ? overview.RunAsync(session, parsed, hasSelection: parsed.GetRequiredValue(units).Length > 0 || parsed.GetValue(machine) is not null, cancel)
@@ -35,10 +38,10 @@ internal static class StatusCommand
 
         Task<int> RunUnitsAsync(ParseResult parsed, CancellationToken cancel) => session.RunConnectedAsync(
             parsed,
-            connection => RunAsync(
+            async connection => await RunAsync(
                 connection.Api,
                 session.Context,
-                new(parsed.GetRequiredValue(units), parsed.GetValue(machine)),
+                new(await app.SelectAsync(connection.Api, parsed, parsed.GetRequiredValue(units), cancel), parsed.GetValue(machine)),
                 new MachineCommands(connection, session.Context, parsed.GetValue(port)).RunAsync,
                 cancel),
             message => $"Error retrieving unit status: {message}",

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
@@ -10,7 +11,7 @@ using Coreutil.Output;
 namespace Coreutil.Applets.Fleetctl.Commands;
 
 /// <summary>Implements <c>status</c> without a unit. It is an addition of coreutil. The text has a limited length in any cluster, and JSON is complete.</summary>
-internal sealed partial class StatusOverview
+internal sealed partial class StatusOverview(AppOption app)
 {
     private const int LongestTable = 10;
     private readonly OutputOption _output = new();
@@ -36,13 +37,17 @@ internal sealed partial class StatusOverview
         return await session.RunAsync(
             parsed,
             api => parsed.GetValue(_isWatching)
-                ? ListWatch.RunAsync(session.Context, isJson, (context, limit) => PrintAsync(api, context, isJson, limit), cancel)
-                : PrintAsync(api, session.Context, isJson, cancel),
+                ? ListWatch.RunAsync(session.Context, isJson, (context, limit) => ShowAsync(api, context, limit), cancel)
+                : ShowAsync(api, session.Context, cancel),
             message => $"Error retrieving the overview: {message}",
             cancel);
+
+        async Task<int> ShowAsync(IFleetApi api, AppletContext context, CancellationToken stop) =>
+            await PrintAsync(api, context, isJson, stop, await app.FindAsync(api, parsed, stop));
     }
 
-    internal static async Task<int> PrintAsync(IFleetApi api, AppletContext context, bool isJson, CancellationToken cancel)
+    internal static async Task<int> PrintAsync(
+        IFleetApi api, AppletContext context, bool isJson, CancellationToken cancel, AppUnits? only = null)
     {
         if (await api.ReadOverviewAsync(cancel) is not { } overview)
         {
@@ -50,12 +55,25 @@ internal sealed partial class StatusOverview
             return ExitCode.Failure;
         }
 
-        string text = isJson ? OutputOption.Format(json => JsonSerializer.Serialize(json, overview, OverviewJson.Default.ClusterOverview)) : Write(overview, context.OutTerminal);
+        if (only is not null)
+        {
+            var last = (await api.Operations.ListDeploymentsAsync(cancel)).LastOrDefault(one => one.Plan.App == only.Name);
+            overview = overview with
+            {
+                Units = overview.Units.RemoveAll(unit => !only.Contains(unit.Name)),
+                Events = overview.Events.RemoveAll(happened => !only.Contains(happened.Unit)),
+                Deployment = last?.Summary ?? "",
+            };
+        }
+
+        string text = isJson
+            ? OutputOption.Format(json => JsonSerializer.Serialize(json, overview, OverviewJson.Default.ClusterOverview))
+            : Write(overview, context.OutTerminal, hasAllUnits: only is not null);
         await context.Out.WritePaintedAsync(text, cancel);
         return ExitCode.Success;
     }
 
-    private static string Write(ClusterOverview overview, Terminal? terminal)
+    private static string Write(ClusterOverview overview, Terminal? terminal, bool hasAllUnits)
     {
         var etcd = overview.Etcd ?? EtcdHealth.Unknown("this fleetd is of an earlier release: ask another one, or use --driver=etcd");
         var members = etcd.Members.Where(member => member.Detail.Length > 0)
@@ -68,8 +86,9 @@ internal sealed partial class StatusOverview
             machine.Id, machine.Ip, .. hasHosts ? (string[])[machine.Name] : [],
             machine.State, $"{machine.Running}/{machine.Wanted}", LastSeenOf(machine),
         ]);
-        var units = overview.Units.Where(unit => unit is not ({ State: UnitRow.Running, Restarts: 0 } or { State: UnitRow.Stopped }))
-            .OrderBy(unit => unit.State is UnitRow.Running or UnitRow.Inactive or UnitRow.Skipped)
+        var units = overview.Units
+            .Where(unit => hasAllUnits || unit is not ({ State: UnitRow.Running, Restarts: 0 } or { State: UnitRow.Stopped }))
+            .OrderBy(unit => unit.State is UnitRow.Running or UnitRow.Inactive or UnitRow.Skipped or UnitRow.Stopped)
             .ThenBy(unit => unit.State is not (UnitRow.Failed or UnitRow.Lost))
             .Select(unit => (string[])[unit.Name, NameOf(unit.Machine), unit.State, $"{unit.Restarts}", DetailOf(unit)]);
         var events = overview.Events.Take(LongestTable).Reverse().Select(happened => (string[])

@@ -59,6 +59,23 @@ public sealed class ResultTests : IDisposable
     }
 
     [Fact]
+    public void A_unit_whose_download_fails_is_listed_as_pending()
+    {
+        _fleet.Start(Text("v", SimulatedDownloads.Line("wrong")), "a");
+
+        _fleet.Type("list-units --all").Says("it cannot be prepared");
+    }
+
+    [Fact]
+    public void A_scale_that_watches_its_instances_needs_their_checks()
+    {
+        _fleet.Type($"submit {_fleet.Files(("a@", Text("sick", "Check=http://:800%i/")))}");
+
+        _fleet.Expect(1, "scale --wait 1s a 1").Says("a@1.service");
+        _fleet.Expect(1, "scale --wait 1s a 1").Says("a@1.service");
+    }
+
+    [Fact]
     public void A_scale_fails_while_an_instance_is_down()
     {
         _fleet.Start(Text("v"), "w@1");

@@ -1,0 +1,100 @@
+using System.Text.RegularExpressions;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Applets.Fleetctl.Apps;
+
+/// <summary>Gives the files of an application their names in the cluster, and lets the references among them follow.</summary>
+internal sealed partial class AppNames
+{
+    /// <summary>The settings whose words are units, by section.</summary>
+    private static readonly Dictionary<string, string[]> _references = new()
+    {
+        ["Unit"] =
+        [
+            "After", "Before", "Requires", "Requisite", "Wants", "BindsTo", "BindTo", "PartOf", "Upholds", "Conflicts", "OnFailure",
+            "OnSuccess", "PropagatesReloadTo", "ReloadPropagatedFrom", "PropagatesStopTo", "StopPropagatedFrom", "JoinsNamespaceOf",
+        ],
+        ["Service"] = ["Sockets"],
+        ["Socket"] = ["Service"],
+        ["Timer"] = ["Unit"],
+        ["Path"] = ["Unit"],
+        ["Install"] = ["Also", "WantedBy", "RequiredBy", "UpheldBy"],
+        [XFleetRequirements.Section] = ["MachineOf", "X-ConditionMachineOf", "Conflicts", "X-Conflicts", "Replaces"],
+    };
+
+    private readonly string _prefix;
+
+    // Adopted units keep their names. This has the parts before the @ or the type, so a new timer still finds its service.
+    private readonly HashSet<string> _adopted;
+
+    // The plain units and the templates, as the files call them.
+    private readonly HashSet<string> _services;
+
+    /// <param name="owned">The units that the application has or adopts.</param>
+    public AppNames(string app, IEnumerable<string> files, IReadOnlyCollection<string> owned)
+    {
+        _prefix = $"{app}-";
+        _adopted = [.. owned.Select(UnitName.Prefix)];
+        _services = [.. files.Concat(owned.Select(name => HasPrefix(name) ? name[_prefix.Length..] : name)).Select(Instance.ServiceOf)];
+    }
+
+    /// <exception cref="FleetApiException">A file runs already without an application, and would get a twin.</exception>
+    public static async Task<AppNames> ReadAsync(IFleetApi api, string app, string[] files, bool isAdopting, CancellationToken cancel)
+    {
+        var present = await api.ListUnitsAsync(cancel);
+        var apps = await AppUnits.ListAsync(api.Operations, "--app", cancel);
+        var owned = Array.Find(apps, one => one.Name == app)?.Units ?? [];
+        var names = new AppNames(app, files, owned);
+        var existing = owned.Select(Instance.ServiceOf).ToHashSet(StringComparer.Ordinal);
+        var renamed = files.Select(Instance.ServiceOf).Where(file => names.Of(file) != file && !existing.Contains(names.Of(file)));
+        var ownerless = present.Select(unit => unit.Name).Except(apps.SelectMany(one => one.Units));
+        string[] twins = [.. ownerless.Select(Instance.ServiceOf).Intersect(renamed)];
+        if (twins is [var twin, ..] && !isAdopting)
+        {
+            throw new FleetApiException($"{twin} is in the cluster without --app, so {names.Of(twin)} would be a twin without its data")
+            {
+                Advice = $"Add --adopt to make it a part of {app}, with its name, machine and data. "
+                    + $"If it is another program, rename the file to {names.Of(twin)}.",
+            };
+        }
+
+        return new(app, files, [.. owned, .. twins]);
+    }
+
+    public string Of(string file)
+    {
+        bool isNamedByPath = UnitName.Suffix(file) is "mount" or "automount" or "swap" or "device";
+        return isNamedByPath || HasPrefix(file) || _adopted.Contains(UnitName.Prefix(file)) ? file : _prefix + file;
+    }
+
+    public UnitFile Follow(UnitFile file) => new([.. file.Options.Select(Follow)]);
+
+    private UnitOption Follow(UnitOption option) => _references.GetValueOrDefault(option.Section, []).Contains(option.Name)
+        ? option with { Value = Word().Replace(option.Value, word => Follow(word.Value)) }
+        : option;
+
+    /// <summary>A word that begins with a wildcard or a specifier fits the new names as it is.</summary>
+    private string Follow(string word)
+    {
+        if (word[0] is '*' or '%')
+        {
+            return word;
+        }
+
+        if (_services.Contains(Instance.ServiceOf(word)))
+        {
+            return Of(word);
+        }
+
+        string pattern = word.Replace("%i", "*", StringComparison.Ordinal);
+        var matches = ShellPattern.IsPattern(pattern) ? _services.Where(name => ShellPattern.IsMatch(pattern, name)) : [];
+        return matches.Any(name => Of(name) != name) ? _prefix + word : word;
+    }
+
+    private bool HasPrefix(string name) => name.StartsWith(_prefix, StringComparison.Ordinal);
+
+    [GeneratedRegex("""([^\s"'\\]|\\x)+""")]
+    private static partial Regex Word();
+}

@@ -1,0 +1,41 @@
+using System.CommandLine;
+using Coreutil.Fleet.Api;
+
+namespace Coreutil.Applets.Fleetctl.Apps;
+
+/// <summary>The option <c>--app</c>, which limits a command to the units of one application.</summary>
+internal sealed class AppOption(string description = "Only the units of this application, which may have their short names")
+{
+    private readonly Option<string?> _name = new("--app") { Description = description };
+
+    public void AddTo(Command command) => command.Add(_name);
+
+    public string? Read(ParseResult parsed) => parsed.GetValue(_name);
+
+    /// <summary>Returns <see cref="AppUnits.SelectInstances"/>, or the words themselves without the option.</summary>
+    public async Task<string[]> SelectAsync(IFleetApi api, ParseResult parsed, string[] words, CancellationToken cancel) =>
+        await FindAsync(api, parsed, cancel) is { } app ? [.. app.SelectInstances(words)] : words;
+
+    /// <summary>Returns null without the option.</summary>
+    /// <exception cref="FleetApiException">The cluster has no such application.</exception>
+    public async Task<AppUnits?> FindAsync(IFleetApi api, ParseResult parsed, CancellationToken cancel)
+    {
+        if (Read(parsed) is not { } name)
+        {
+            return null;
+        }
+
+        var apps = await AppUnits.ListAsync(api.Operations, "--app", cancel);
+        if (Array.Find(apps, app => app.Name == name) is { } found)
+        {
+            return new(name, found.Units);
+        }
+
+        throw new FleetApiException($"there is no application '{name}'")
+        {
+            Advice = apps.Length == 0
+                ? "'fleetctl deploy --app NAME DIRECTORY' makes one."
+                : $"The cluster has: {string.Join(", ", apps.Select(app => app.Name))}.",
+        };
+    }
+}

@@ -1,0 +1,58 @@
+using System.Text.RegularExpressions;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Registry;
+using Coreutil.Units;
+
+namespace Coreutil.Applets.Fleetctl.Apps;
+
+/// <summary>Tells the exit code and the last lines of the unit that has failed a deployment.</summary>
+internal static partial class FailureReport
+{
+    private const int LinesShown = 20;
+
+    /// <summary>The restored version may have written lines since the failure.</summary>
+    private const int LinesRead = 500;
+
+    /// <summary>Returns an empty text if no unit has failed, or its journal has nothing of the new version.</summary>
+    public static async Task<string> ReadAsync(IFleetApi api, Deployment deployment, CancellationToken cancel)
+    {
+        var progress = (await api.Operations.ReadDeploymentAsync(deployment.Number, cancel)).Progress;
+        if (progress is not { Unit: { } unit, Machine: { } machineId, FailedAt: { } failedAt })
+        {
+            return "";
+        }
+
+        if (await api.OpenJournalAsync(unit, machineId, new JournalQuery(LinesRead) { IsJson = true }, cancel) is not { } journal)
+        {
+            return "";
+        }
+
+        var entries = (await journal.ToListAsync(cancel)).Select(JournalEntry.Parse).OfType<JournalEntry>();
+        return Format(unit, [.. entries.Where(entry => entry.Time >= deployment.Plan.Time && entry.Time <= failedAt)]);
+    }
+
+    /// <param name="entries">The journal from the begin of the deployment to the failure.</param>
+    internal static string Format(string unit, JournalEntry[] entries)
+    {
+        // Only a requested stop logs "Stopping", so that was the end of the old version.
+        int stopping = Array.FindIndex(entries, entry => Says(entry, "Stopping "));
+        var own = stopping < 0 ? entries : [.. entries[stopping..].SkipWhile(entry => !Says(entry, "Stopped ")).Skip(1)];
+        int exit = Array.FindIndex(own, entry => entry.IsOfManager && Exit().IsMatch(entry.Text));
+        var firstRun = own.TakeWhile((entry, index) => index <= exit || !Says(entry, $"{unit}: Scheduled restart"));
+        string lines = string.Concat(firstRun.TakeLast(LinesShown).Select(entry => $"  {entry.Text}\n"));
+        if (exit < 0)
+        {
+            return lines.Length == 0 ? "" : $"The last lines of {unit}:\n{lines}";
+        }
+
+        var end = Exit().Match(own[exit].Text).Groups;
+        string how = end["code"].Value == "exited" ? "exited with code" : "was killed by signal";
+        return $"{unit} {how} {end["status"].Value}. Its last lines:\n{lines}";
+    }
+
+    private static bool Says(JournalEntry entry, string begin) =>
+        entry.IsOfManager && entry.Text.StartsWith(begin, StringComparison.Ordinal);
+
+    [GeneratedRegex(@" process exited, code=(?<code>\w+),? status=(?<status>\d+)")]
+    private static partial Regex Exit();
+}

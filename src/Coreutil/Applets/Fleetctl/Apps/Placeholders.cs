@@ -1,0 +1,105 @@
+using System.Text.RegularExpressions;
+using Coreutil.Core.Files;
+using Coreutil.Fleet.Api;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Applets.Fleetctl.Apps;
+
+/// <summary>Fills <c>@NAME@</c> in the values of a unit file. <c>@@NAME@@</c> stands for the text <c>@NAME@</c>.</summary>
+internal sealed partial class Placeholders
+{
+    public const string App = "APP";
+    private const int LargestFile = 1 << 20;
+    private readonly Dictionary<string, string> _values = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _unused = new(StringComparer.Ordinal);
+
+    /// <param name="paths">The files of --set-file. A later value replaces an earlier one, and those of --set come last.</param>
+    /// <exception cref="FleetApiException">An assignment is invalid.</exception>
+    /// <exception cref="IOException">A file cannot be read.</exception>
+    public Placeholders(string? app, IEnumerable<string> paths, IEnumerable<string> assignments)
+    {
+        KeyValuePair<string, string>[] typed = [.. assignments.Select(ParseAssignment)];
+        foreach (var (name, value) in paths.SelectMany(ReadFile).Concat(typed))
+        {
+            _values[name] = name != App ? value : throw new FleetApiException("@APP@ is the application: set it with --app");
+        }
+
+        _unused.UnionWith(typed.Select(pair => pair.Key));
+        if (app is not null)
+        {
+            _values[App] = app;
+        }
+    }
+
+    /// <summary>The names of --set that no file has had so far.</summary>
+    public IEnumerable<string> Unused => _unused;
+
+    /// <summary>Returns the filled file. Its text keeps all lines in their places, so warnings name the right ones.</summary>
+    /// <exception cref="FleetApiException">A name is not set, or a value does not fit its setting.</exception>
+    public (UnitFile File, string Text) Fill(string path, string text)
+    {
+        var parsed = (UnitFileResult.Parsed)TypedUnitFile.Parse(text);
+        string[] lines = UnitFileReader.WithNewlines(text).Split('\n');
+        var filled = new List<UnitOption>();
+        foreach (var (option, line) in parsed.File.Options.Zip(parsed.Lines))
+        {
+            filled.Add(option with { Value = Fill(option, $"{path}:{line}") });
+            var parts = option.Value.Split('\n').Zip(filled[^1].Value.Split('\n')).Index();
+            foreach (var (offset, (before, after)) in parts.Where(part => part.Item.First != part.Item.Second))
+            {
+                lines[line - 1 + offset] = lines[line - 1 + offset].Replace(before, after, StringComparison.Ordinal);
+            }
+        }
+
+        return (new([.. filled]), string.Join('\n', lines));
+    }
+
+    private static KeyValuePair<string, string> ParseAssignment(string word) => EnvironmentText.ParseAssignment(word)
+        ?? throw new FleetApiException($"--set {word.Split('=')[0]}: write NAME=VALUE, with letters, digits and _ in the name");
+
+    private static IEnumerable<KeyValuePair<string, string>> ReadFile(string path)
+    {
+        if (!Path.Exists(path))
+        {
+            throw new FleetApiException($"--set-file {path}: no such file") { Advice = "It takes a file with lines NAME=VALUE." };
+        }
+
+        var file = TextFile.Read(path, LargestFile);
+        return file.IsDamaged
+            ? throw new FleetApiException($"{path} is not UTF-8 text: save it as that")
+            : EnvironmentText.ParseFile(file.Text, (line, reason) => throw new FleetApiException($"{path}:{line}: {reason}"));
+    }
+
+    private string Fill(UnitOption option, string place)
+    {
+        string filled = Placeholder().Replace(option.Value, Replace);
+        if (filled.Length == 0 && option.Value.Length > 0)
+        {
+            throw new FleetApiException($"{place}: {option.Value} is empty, which would reset {option.Name}=: give it a value");
+        }
+
+        return filled;
+
+        string Replace(Match match)
+        {
+            if (match.Groups["name"] is not { Success: true, Value: var name })
+            {
+                return match.Value[1..^1];
+            }
+
+            if (!_values.TryGetValue(name, out string? value))
+            {
+                string missing = name == App ? "--app NAME" : $"--set {name}=VALUE";
+                throw new FleetApiException($"{place}: @{name}@ is not set: add {missing}, or write @@{name}@@ for this text itself");
+            }
+
+            _unused.Remove(name);
+            return SettingValue.WhyUnfit(value, option) is { } reason
+                ? throw new FleetApiException($"{place}: the value of @{name}@ {reason}")
+                : SettingValue.Escape(value, option, match.Index);
+        }
+    }
+
+    [GeneratedRegex("@@[A-Za-z_][A-Za-z0-9_]*@@|@(?<name>[A-Za-z_][A-Za-z0-9_]*)@")]
+    private static partial Regex Placeholder();
+}

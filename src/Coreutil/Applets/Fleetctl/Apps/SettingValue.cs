@@ -1,0 +1,79 @@
+using System.Text.RegularExpressions;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Applets.Fleetctl.Apps;
+
+/// <summary>Writes a user's text into a setting so that it stays one value (systemd.syntax(7)).</summary>
+internal static partial class SettingValue
+{
+    private const string Separators = " \"'\\";
+
+    /// <summary>Continues a sentence about the value, or returns null if the setting can hold it.</summary>
+    public static string? WhyUnfit(string value, UnitOption option)
+    {
+        if (value.Any(char.IsControl))
+        {
+            return "has a line break or another control character: remove it, or use a secret";
+        }
+
+        if (option.Section == XFleetRequirements.Section && FleetSpecifier().Match(value) is { Success: true } specifier)
+        {
+            return $"has {specifier.Value}, which [X-Fleet] would replace: write that into the file";
+        }
+
+        if (HasWords(option))
+        {
+            return null;
+        }
+
+        if (WholeLineSetting().IsMatch(option.Name))
+        {
+            return value.TrimEnd().EndsWith('\\') ? "ends with a backslash, which would continue the line: remove it" : null;
+        }
+
+        return value.Any(letter => char.IsWhiteSpace(letter) || Separators.Contains(letter))
+            ? $"has a blank, a quote or a backslash, so it would not stay one value in {option.Name}=: use a name for each value"
+            : null;
+    }
+
+    /// <param name="position">The place of the value in the option's text.</param>
+    public static string Escape(string value, UnitOption option, int position)
+    {
+        if (!HasWords(option))
+        {
+            bool hasNoSpecifiers = option.Section == XFleetRequirements.Section || Percentage().IsMatch(value);
+            return hasNoSpecifiers ? value : value.Replace("%", "%%", StringComparison.Ordinal);
+        }
+
+        // Where the unit manager replaces no variables, fleet would still replace $FETCH_DIRECTORY.
+        bool hasVariables = option.Name != "Environment" && !LiteralCommand().IsMatch(option.Value);
+        string escaped = string.Concat(value.Select(letter => letter switch
+        {
+            '%' => "%%",
+            '$' => hasVariables ? "$$" : @"\x24",
+            '"' or '\'' or '\\' => $"\\{letter}",
+            _ => $"{letter}",
+        }));
+        bool isInQuotes = UnitWords.Split(option.Value[..position]) is null;
+        bool needsQuotes = value is "" or ";" || value.Any(char.IsWhiteSpace) || value.EndsWith('\\');
+        return needsQuotes && !isInQuotes ? $"\"{escaped}\"" : escaped;
+    }
+
+    private static bool HasWords(UnitOption option) => SettingWithWords().IsMatch(option.Name);
+
+    [GeneratedRegex("^(Environment|Exec(Condition|Reload|St(art|op)(Pre|Post)?))$")]
+    private static partial Regex SettingWithWords();
+
+    [GeneratedRegex("^(Description|OnCalendar|WorkingDirectory|EnvironmentFile|SyslogIdentifier|.*Sec|(Condition|Assert|Path).+)$")]
+    private static partial Regex WholeLineSetting();
+
+    [GeneratedRegex("^[-@+!]*:")]
+    private static partial Regex LiteralCommand();
+
+    [GeneratedRegex("%[nNpi]")]
+    private static partial Regex FleetSpecifier();
+
+    [GeneratedRegex("^[0-9.]+%$")]
+    private static partial Regex Percentage();
+}

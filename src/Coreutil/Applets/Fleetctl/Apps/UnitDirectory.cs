@@ -1,0 +1,87 @@
+using System.Text.RegularExpressions;
+using Coreutil.Fleet.Api;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Applets.Fleetctl.Apps;
+
+/// <summary>Finds the unit files of a directory, and the files that only look like units.</summary>
+internal static partial class UnitDirectory
+{
+    private const int HeadLength = 4096;
+
+    /// <summary>Returns the unit files of a directory, or the one file that another path means.</summary>
+    /// <exception cref="FleetApiException">The directory has none.</exception>
+    public static string[] Expand(string path)
+    {
+        if (!Directory.Exists(path))
+        {
+            return [Path.Combine(Path.GetDirectoryName(path) ?? "", UnitName.Mangle(path))];
+        }
+
+        string[] units = [.. Directory.GetFiles(path).Where(IsUnit).Order(StringComparer.Ordinal)];
+        return units.Length > 0 ? units : throw new FleetApiException($"the directory {path} has no unit files");
+    }
+
+    public static IEnumerable<(string Path, string Reason)> FindSkipped(string directory) =>
+        from path in Directory.GetFileSystemEntries(directory).Order(StringComparer.Ordinal)
+        let reason = Directory.Exists(path) ? WhyDirectoryIsSkipped(path) : WhyFileIsSkipped(path)
+        where reason is not null
+        select (path, reason);
+
+    private static bool IsUnit(string path) => UnitName.HasType(path) && !Path.GetFileName(path).StartsWith('.');
+
+    private static string? WhyDirectoryIsSkipped(string path)
+    {
+        if (Path.GetExtension(path) == ".d" && IsUnit(Path.ChangeExtension(path, null)))
+        {
+            return "fleet has no drop-ins: move their settings into the unit's file";
+        }
+
+        return Directory.EnumerateFiles(path, "*", new EnumerationOptions()).Any(file => IsUnit(file) && BeginsLikeUnit(file))
+            ? "deploy reads no units in subdirectories: move them up, or name this directory too"
+            : null;
+    }
+
+    private static string? WhyFileIsSkipped(string path)
+    {
+        if (IsUnit(path))
+        {
+            return null;
+        }
+
+        if (Path.GetExtension(path) is ".container" or ".pod" or ".kube" or ".volume" or ".network")
+        {
+            return "fleet does not read this type: write a .service file";
+        }
+
+        if (!BeginsLikeUnit(path))
+        {
+            return null;
+        }
+
+        return UnitName.HasType(path) ? "its name begins with a dot" : "its name does not end with a unit type such as .service";
+    }
+
+    private static bool BeginsLikeUnit(string path)
+    {
+        try
+        {
+            // A pipe or a device has no length, and a read of it may never end.
+            if (new FileInfo(File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path).Length == 0)
+            {
+                return false;
+            }
+
+            using var reader = new StreamReader(path);
+            char[] head = new char[HeadLength];
+            return UnitHead().IsMatch(head.AsSpan(0, reader.ReadBlock(head)));
+        }
+        catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+
+    [GeneratedRegex(@"\A(?>\s|[#;].*)*\[(Unit|Service|Socket|Timer|Path|Mount|Automount|Container|X-Fleet)\]\s*[\r\n]")]
+    private static partial Regex UnitHead();
+}

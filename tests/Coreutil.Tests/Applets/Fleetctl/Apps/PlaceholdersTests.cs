@@ -1,0 +1,63 @@
+using Coreutil.Applets.Fleetctl.Apps;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Tests.Applets.Fleetctl.Apps;
+
+// docs/apps.md
+public sealed class PlaceholdersTests
+{
+    [Theory]
+    [InlineData("Environment=A=@V@ B=@APP@", "x y", "Environment=A=\"x y\" B=shop")]
+    [InlineData("Environment=A=me@@V@ B=@@V@@", "@APP@", "Environment=A=me@@APP@ B=@V@")]
+    [InlineData("ExecStart=/bin/a @V@ b", ";", "ExecStart=/bin/a \";\" b")]
+    [InlineData("ExecStart=/bin/a '@V@'", "$A 5% it's", @"ExecStart=/bin/a '$$A 5%% it\'s'")]
+    [InlineData("# @UNSET@\nCPUQuota=@V@", "50%", "CPUQuota=50%")]
+    [InlineData("WorkingDirectory=@V@", "/a b%h", "WorkingDirectory=/a b%%h")]
+    public void A_value_is_written_in_the_syntax_of_its_setting(string line, string value, string expected) =>
+        Assert.Equal($"[Service]\n{expected}\n", Fill(line, value).Serialise());
+
+    [Theory]
+    [InlineData("User=@W@", "x", "web.service:2: @W@ is not set")]
+    [InlineData("User=@V@", "", "would reset User=")]
+    [InlineData("Environment=A=@V@", "x\nUser=root", "line break")]
+    [InlineData("WorkingDirectory=@V@", "/a\\ ", "ends with a backslash")]
+    [InlineData("StateDirectory=@V@", "a b", "one value")]
+    [InlineData("[X-Fleet]\nCredential=@V@", "a%i", "has %i")]
+    public void A_value_that_cannot_stay_one_value_is_refused(string line, string value, string reason) =>
+        Assert.Contains(reason, Assert.Throws<FleetApiException>(() => Fill(line, value)).Message, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("A=@V@")]
+    [InlineData("\"A=@V@\"")]
+    [InlineData("A='@V@'")]
+    public void Any_text_arrives_as_one_variable(string assignment)
+    {
+        var random = new Random(1);
+        for (int round = 0; round < 500; round++)
+        {
+            string value = random.GetString(" \"'\\%$;#=@né", random.Next(6));
+
+            var stored = UnitText.Read(Fill($"Environment={assignment}\nUser=u", value).Serialise());
+
+            var variables = EnvironmentText.ParseAssignments(stored[0].Value, word => word.Replace("%%", "%", StringComparison.Ordinal));
+            Assert.Equal((value, 2), (Assert.Single(variables).Value, stored.Length));
+        }
+    }
+
+    [Fact]
+    public void A_file_of_values_may_come_from_Windows_and_set_overrides_it()
+    {
+        string path = Path.GetTempFileName();
+        File.WriteAllText(path, "# ours\r\nA = one\r\nB=two\r\n", System.Text.Encoding.Unicode);
+
+        var (_, text) = new Placeholders(null, [path], ["B=three"]).Fill("a.service", "[Service]\r\n\r\nUser = @A@@B@\r\n");
+
+        File.Delete(path);
+        Assert.Equal("[Service]\n\nUser = onethree\n", text);
+    }
+
+    private static UnitFile Fill(string line, string value) =>
+        new Placeholders("shop", [], [$"V={value}"]).Fill("web.service", $"[Service]\n{line}\n").File;
+}
