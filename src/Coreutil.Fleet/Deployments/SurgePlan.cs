@@ -23,6 +23,7 @@ internal static class SurgePlan
         var state = Surge.WithoutExtras(ClusterState.Of(snapshot));
         var forecast = new StepForecast(state);
         var followers = FindFollowers(state, steps, files);
+        string[] taken = [.. snapshot.BrokenJobs.Keys, .. state.Jobs.Keys, .. files.Keys];
         var extras = new OrderedDictionary<string, string>(StringComparer.Ordinal);
         foreach (var step in steps.Where(step => !step.IsCheck))
         {
@@ -32,7 +33,7 @@ internal static class SurgePlan
             if (old is not null && CanSurge(old) && CanSurge(changed))
             {
                 bool isFirst = !extras.TryGetValue(old.Service, out string? name);
-                extras[old.Service] = name ??= ChooseName(old.Service, [.. snapshot.BrokenJobs.Keys, .. state.Jobs.Keys, .. extras.Values]);
+                extras[old.Service] = name ??= ChooseName(old.Service, [.. taken, .. extras.Values]);
                 string? follower = followers[old.Name].FirstOrDefault();
                 string? obstacle = WhyPointless(old, name, state, follower) ?? WhyPointless(changed, name, state, follower);
                 obstacle ??= isFirst ? Place(name, file, step, forecast) : null;

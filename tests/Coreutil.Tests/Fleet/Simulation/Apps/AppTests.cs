@@ -59,7 +59,7 @@ public sealed class AppTests : IDisposable
     [InlineData("StateDirectory=db", "StateDirectory=other \"./db//main/\"")]
     [InlineData("StateDirectory=db/main", "StateDirectory=db")]
     [InlineData("StateDirectory=%p", "StateDirectory=x:shop-db")]
-    [InlineData("[X-Fleet]\nAnnounce=/db", "[X-Fleet]\nAnnounce=/db")]
+    [InlineData("[X-Fleet]\nAnnounce=/db\nAnnouncePort=1", "[X-Fleet]\nAnnounce=/db")]
     public void Two_applications_share_no_data(string first, string second)
     {
         _fleet.Type($"deploy --app shop {_fleet.Folder(("db", Text("db", settings: first)))}");
