@@ -162,10 +162,13 @@ run_story() {
 
 # A managed program does not know the name of the link that started it. So each link is a script beside the program, where units look for it.
 link_managed() {
-  local names name
+  local names name flags
   names=$("$1/coreutil" --list)
   for name in $names; do
-    printf '#!/bin/sh\nexec "${0%%/*}/coreutil" %s "$@"\n' "$name" >"$1/$name"
+    # The compilation of its first request takes a managed etcdctl longer than its default timeouts on a busy machine.
+    flags=''
+    [ "$name" != etcdctl ] || flags=' --timeout 30s --total-timeout 60s'
+    printf '#!/bin/sh\nexec "${0%%/*}/coreutil" %s%s "$@"\n' "$name" "$flags" >"$1/$name"
     chmod +x "$1/$name"
   done
 }
