@@ -16,7 +16,10 @@ public sealed record Availability(ImmutableArray<UnavailableInstance> Unavailabl
     {
         var all = new StopRule(ClusterState.Of(snapshot)).AllUnavailable;
         var instances = all.Select(one => new UnavailableInstance(one.Instance.Unit, one.Reason, one.Instance.Machine));
-        return new([.. instances], OperationRules.HasRestarts(snapshot)) { HasOperations = OperationRules.HasOperations(snapshot) };
+
+        // After an outage no machine may be registered. That is no older cluster, where a client would restart units by itself.
+        bool hasRestarts = snapshot.Machines.IsEmpty ? !snapshot.Assignments.IsEmpty : OperationRules.HasRestarts(snapshot);
+        return new([.. instances], hasRestarts) { HasOperations = OperationRules.HasOperations(snapshot) };
     }
 }
 

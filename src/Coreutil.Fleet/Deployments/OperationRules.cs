@@ -73,8 +73,16 @@ internal static class OperationRules
     public static string? WhyTooMany(int steps) =>
         steps > DeployPlan.MaxSteps ? $"a deployment changes at most {DeployPlan.MaxSteps} units, and this one has {steps}" : null;
 
-    public static string? WhyNotNative(RegistrySnapshot snapshot) =>
-        snapshot.Layout.HasOperations() ? null : "this needs coreutil's fleetd on all machines";
+    public static string? WhyNotNative(RegistrySnapshot snapshot)
+    {
+        if (snapshot.Layout.HasOperations())
+        {
+            return null;
+        }
+
+        string cause = snapshot.Machines.IsEmpty ? ", and none is registered at present" : "";
+        return $"this needs coreutil's fleetd on all machines{cause}";
+    }
 
     public static string? WhyBusy(ClusterState state) => state.Deployment is { } running
         ? $"deployment {running.Number} is under way: wait for it, or abort it with 'fleetctl rollback'"

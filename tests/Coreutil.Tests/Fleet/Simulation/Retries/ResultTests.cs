@@ -59,6 +59,18 @@ public sealed class ResultTests : IDisposable
     }
 
     [Fact]
+    public void A_restart_changes_nothing_while_no_machine_is_registered()
+    {
+        _fleet.Start(Text("v"), "a");
+        _fleet.Do(() => _fleet.Machines.ToList().ForEach(machine => machine.Kill()));
+        _fleet.Until(() => _fleet.Registry.Machines.IsEmpty);
+
+        _fleet.Expect(1, "restart a").Says("none is registered");
+
+        Assert.False(_fleet.Registry.Jobs["a.service"].IsStopped);
+    }
+
+    [Fact]
     public void A_unit_whose_download_fails_is_listed_as_pending()
     {
         _fleet.Start(Text("v", SimulatedDownloads.Line("wrong")), "a");
