@@ -21,6 +21,9 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
     /// <summary>Returns the present value of a secret, or null if it is not set. Only a download with a login asks for it.</summary>
     public Func<string, CancellationToken, Task<byte[]?>> ReadSecret { get; init; } = (_, _) => Task.FromResult<byte[]?>(null);
 
+    /// <summary>Writes the checked content of an upload into a file. Null: the cache has only URLs.</summary>
+    public Func<FetchItem, Stream, CancellationToken, Task>? CopyUpload { get; init; }
+
     /// <summary>The unit's <c>$FETCH_DIRECTORY</c>. It does not depend on the order, servers or logins of the items.</summary>
     public string DirectoryOf(ImmutableArray<FetchItem> items) => CacheEntry.TreeOf(_directory, items).Content;
 
@@ -122,7 +125,7 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
         await MakeAsync(download, async path =>
         {
             await using var file = File.Create(path);
-            await new Download(item, login, limit, time).CopyToAsync(file, cancel);
+            await (item.IsUpload ? CopyUpload!(item, file, cancel) : new Download(item, login, limit, time).CopyToAsync(file, cancel));
             return file.Length;
         });
     }

@@ -41,6 +41,10 @@ internal static class TarUnpacker
             case TarType.Directory or TarType.DirectoryList:
                 tree.AddDirectory(item, name);
                 break;
+            case TarType.File when item.IsUpload && header.File.Modified == DateTimeOffset.UnixEpoch:
+                // fleetctl packs no times. With one time for all versions, a web server would call a changed file "not modified".
+                tree.AddFile(item, header.File with { Modified = null }, content);
+                break;
             case TarType.File:
                 tree.AddFile(item, header.File, content);
                 break;

@@ -1,4 +1,5 @@
 using System.Net;
+using Coreutil.Core.Tasks;
 using Coreutil.Core.Tls;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Registry;
@@ -18,6 +19,7 @@ public sealed class MachineRemovedException() : Exception("this machine was remo
 /// <summary>Follows the roster for a fleetd, and judges the other side of its TLS connections. It outlasts a reload.</summary>
 public sealed class RosterWatch
 {
+    private readonly TaskCompletionSource _read = Waiting.NewSignal();
     private volatile Roster? _roster;
 
     public RosterWatch(Host own)
@@ -32,6 +34,9 @@ public sealed class RosterWatch
 
     /// <summary>It is open until the store has answered, so that fleetd can reach the store.</summary>
     public Roster Current => _roster ?? Roster.Open;
+
+    /// <summary>Completes when <see cref="Current"/> is from the store.</summary>
+    public Task FirstReading => _read.Task;
 
     /// <summary>Judges the clients of the API.</summary>
     public KeyFilter Clients { get; }
@@ -64,6 +69,7 @@ public sealed class RosterWatch
             Clients.Review();
             Machines.Review();
             Members.Review();
+            _read.TrySetResult();
         }
     }
 

@@ -7,14 +7,19 @@ namespace Coreutil.Fleet.Jobs;
 /// <param name="Sha256">64 hexadecimal digits in lower case.</param>
 public sealed record FetchItem(Uri Url, string Sha256)
 {
-    /// <summary>The lowest revision of a fleetd that knows the options.</summary>
+    /// <summary>The lowest revision of a fleetd that knows the options and uploads.</summary>
     public const int RevisionOfOptions = 5;
+
+    /// <summary>Begins the address of a file that the members keep. Its name follows.</summary>
+    public const string UploadPrefix = $"{UploadScheme}:";
+
+    public const int SumDigits = 64;
 
     public const int MaxNameBytes = 255;
 
     private const string Form = "an http or https URL without a user or password, followed by a space, sha256: and 64 hexadecimal digits";
     private const string SumPrefix = "sha256:";
-    private const int SumDigits = 64;
+    private const string UploadScheme = "cluster";
     private const int WordsBeforeOptions = 2;
 
     public static ImmutableArray<string> Formats { get; } =
@@ -29,18 +34,11 @@ public sealed record FetchItem(Uri Url, string Sha256)
     /// <summary>The name of the secret with the login for the server, or null.</summary>
     public string? Login { get; init; }
 
+    public bool IsUpload => Url.Scheme == UploadScheme;
+
     /// <summary>The last part of the URL's path, or "download" if that is no name for a file.</summary>
-    public string FileName
-    {
-        get
-        {
-            string name = Uri.UnescapeDataString(Path.GetFileName(Url.AbsolutePath));
-            bool isUsable = name is not ("" or "." or "..")
-                && !name.Any(character => character == '/' || char.IsControl(character))
-                && Encoding.UTF8.GetByteCount(name) <= MaxNameBytes;
-            return isUsable ? name : "download";
-        }
-    }
+    public string FileName =>
+        Uri.UnescapeDataString(Path.GetFileName(Url.AbsolutePath)) is var name && IsFileName(name) ? name : "download";
 
     /// <summary>The first bytes cannot tell, because a .jar must stay whole. Stored units expect that other endings stay packed.</summary>
     public string FormatByName => FileName.ToLowerInvariant().Split('.') switch
@@ -57,23 +55,44 @@ public sealed record FetchItem(Uri Url, string Sha256)
     public static string? FindError(string text) => Read(text).Error;
 
     /// <summary>Also works on a line whose specifiers are not expanded.</summary>
-    public static bool HasOptions(string line) => XFleetSyntax.Words(line).Skip(WordsBeforeOptions).Any(IsOption);
+    public static int RevisionOf(string line)
+    {
+        bool isUpload = line.TrimStart().StartsWith(UploadPrefix, StringComparison.OrdinalIgnoreCase);
+        bool hasOptions = XFleetSyntax.Words(line).Skip(WordsBeforeOptions).Any(IsOption);
+        return isUpload || hasOptions ? RevisionOfOptions : ApplicationSettings.Revision;
+    }
+
+    /// <summary>Also works on a line with specifiers in its options.</summary>
+    public static FetchItem? ParseWithoutOptions(string line) =>
+        XFleetSyntax.Words(line) is [var address, var checksum, ..] ? ParseSource(address, checksum) : null;
 
     /// <summary>The URL for messages. It lacks the query, because that can hold a token.</summary>
-    public override string ToString() => Url.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped);
+    public override string ToString() =>
+        IsUpload ? UploadPrefix + FileName : Url.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped);
+
+    internal static bool IsFileName(string name) => name is not ("" or "." or "..")
+        && !name.Any(character => character == '/' || char.IsControl(character))
+        && Encoding.UTF8.GetByteCount(name) <= MaxNameBytes;
 
     private static bool IsOption(string word) => word.Split('=', 2) is ["format" or "dir" or "login", _];
 
     private static (FetchItem? Item, string? Error) Read(string text)
     {
+        if (LocalFetch.Parse(text) is not null)
+        {
+            return (null, "names a local path, which only fleetctl 0.4.0 or later can upload");
+        }
+
         if (XFleetSyntax.Words(text) is not [var address, var checksum, .. var words] || ParseSource(address, checksum) is not { } source)
         {
-            return (null, $"is not {Form}");
+            return (null, $"is not {Form}, or a path that begins with ./");
         }
 
         if (!words.All(IsOption))
         {
-            return (null, "has a word after the checksum that is not format=FORMAT, dir=PATH or login=SECRET");
+            return (null, source.IsUpload
+                ? "has a word after the path that is not format=FORMAT or dir=PATH: put a path with blanks into double quotes"
+                : "has a word after the checksum that is not format=FORMAT, dir=PATH or login=SECRET");
         }
 
         var options = words.Select(word => word.Split('=', 2)).ToLookup(pair => pair[0], pair => pair[1].Trim('"'));
@@ -99,12 +118,12 @@ public sealed record FetchItem(Uri Url, string Sha256)
             return null;
         }
 
-        if (!Uri.TryCreate(address, UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https") || url.UserInfo.Length > 0)
+        if (!Uri.TryCreate(address, UriKind.Absolute, out var url) || url.UserInfo.Length > 0)
         {
             return null;
         }
 
-        return new FetchItem(url, sum.ToLowerInvariant());
+        return url.Scheme is "http" or "https" or UploadScheme ? new FetchItem(url, sum.ToLowerInvariant()) : null;
     }
 
     private static bool IsPlainName(string name) =>
@@ -120,6 +139,11 @@ public sealed record FetchItem(Uri Url, string Sha256)
         if (Subdirectory is not null && !Subdirectory.Split('/').All(IsPlainName))
         {
             return "has a dir= that is not a relative path such as lib/app, with letters, digits and ._-+@ and without \".\" or \"..\"";
+        }
+
+        if (IsUpload && Login is not null)
+        {
+            return "has a login=, which only a URL needs: remove it";
         }
 
         return Login is null || SecretVersion.IsName(Login) ? null : $"has a login= that is not {SecretVersion.FormOfName}";

@@ -20,6 +20,7 @@ namespace Coreutil.Fleet.Api.Server;
 /// <summary>The listening sockets of the API. They are passed by the service manager, unix sockets, or TCP sockets with or without TLS.</summary>
 internal sealed class FleetApiServer : IAsyncDisposable
 {
+    private const string OfListener = "this listener is read-only";
     private const string OfWorker = "a worker may not change the cluster: run the command on a member";
 
     private static readonly object _readOnly = new();
@@ -90,6 +91,8 @@ internal sealed class FleetApiServer : IAsyncDisposable
 
     /// <summary>True if the request arrived at a read-only listener, or comes from a worker.</summary>
     public static bool IsReadOnly(HttpContext http) => WhyReadOnly(http) is not null;
+
+    public static bool IsReadOnlyListener(HttpContext http) => WhyReadOnly(http) == OfListener;
 
     public static string? WhyReadOnly(HttpContext http) =>
         http.Features.Get<IConnectionItemsFeature>()?.Items.TryGetValue(_readOnly, out object? reason) == true ? (string?)reason : null;
@@ -172,7 +175,7 @@ internal sealed class FleetApiServer : IAsyncDisposable
         {
             listen.Use(next => connection =>
             {
-                connection.Items[_readOnly] = "this listener is read-only";
+                connection.Items[_readOnly] = OfListener;
                 return next(connection);
             });
         }
@@ -207,7 +210,7 @@ internal sealed class FleetApiServer : IAsyncDisposable
             // The store would refuse each change of a worker's own users. An external etcd gives it the rights of its user.
             if (roster.Own is { IsWorker: true, EtcdCredentials: null })
             {
-                connection.Items[_readOnly] = OfWorker;
+                connection.Items.TryAdd(_readOnly, OfWorker);
             }
 
             await next(connection);
@@ -219,7 +222,7 @@ internal sealed class FleetApiServer : IAsyncDisposable
         connection.Features.Set(present.Find(key));
         if (present.StandingOf(key) != Standing.Member)
         {
-            connection.Items[_readOnly] = OfWorker;
+            connection.Items.TryAdd(_readOnly, OfWorker);
         }
 
         await next(connection);
