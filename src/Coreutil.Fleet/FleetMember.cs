@@ -48,6 +48,9 @@ internal sealed record MemberGround(IKeysApi Keys, IUnitManager Manager, Machine
     /// <summary>Gives a worker its secrets. Null: the machine opens them itself.</summary>
     public ISecretSource? Members { get; init; }
 
+    /// <inheritdoc cref="FetchCache.CopyUpload"/>
+    public Func<FetchItem, Stream, CancellationToken, Task>? CopyUpload { get; init; }
+
     public Random Random { get; init; } = Random.Shared;
 
     /// <summary>Answers a <c>Check=</c> with its failure or null. Null: request the URL.</summary>
@@ -116,6 +119,7 @@ internal sealed class FleetMember
         };
         var cache = new FetchCache(Path.GetFullPath(config.FetchDirectory), config.FetchLimit, _time)
         {
+            CopyUpload = ground.CopyUpload,
             ReadSecret = async (name, cancel) =>
                 await Registry.ReadCurrentSecretAsync(name, cancel) is { } version ? await secrets.ReadAsync(version, cancel) : null,
         };

@@ -14,6 +14,7 @@ using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
 using Coreutil.Fleet.Supplies;
+using Coreutil.Fleet.Uploads;
 using Coreutil.Units;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
@@ -30,13 +31,14 @@ public sealed class FleetServer : IAsyncDisposable
     private readonly MachineContainers _containers;
     private readonly FleetMember _member;
     private readonly MachineForwarder _forwarder;
+    private readonly MachineFiles _files;
     private readonly FleetApi _api;
     private readonly MachineMetrics _machineMetrics;
     private readonly EventRecorder _events;
     private readonly HostRecorder _hosts;
     private readonly ChangeRecorder _changes;
 
-    // The loops that follow the members of etcd, and the roster.
+    // The loops that follow the members of etcd, the roster, and the uploads.
     private readonly List<Func<CancellationToken, Task>> _memberLoops = [];
 
     private readonly CancellationTokenSource _stopWatches = new();
@@ -62,9 +64,12 @@ public sealed class FleetServer : IAsyncDisposable
         var ownKey = roster is not null && config.TlsKeyFile is { } keyFile ? new MachineKey(File.ReadAllText(keyFile)) : null;
         var shared = ownKey is null ? null : new SharedKeys(keys, paths, ownKey, time);
         var secretKeys = key is null ? null : new SecretKeys(key, shared);
+        _files = new(config, roster, tls, keys, time, log, _stopLoops.Token);
+        _memberLoops.AddRange(_files.Loops);
         _member = new(config, ReadMachine, new(keys, manager, _containers, time, log)
         {
             SecretKeys = secretKeys,
+            CopyUpload = _files.Cluster.DownloadAsync,
             Members = worker is null ? null : new MemberSecrets(roster!, tls),
         });
         var registry = _member.Registry;
@@ -94,14 +99,16 @@ public sealed class FleetServer : IAsyncDisposable
         var parts = new FleetApiParts(
             registry,
             new(registry, config.TokenLimit),
-            new(registry, config.TokenLimit, log),
+            new(registry, _files.Cluster, config.TokenLimit, log),
             new(registry, manager, _member.Units, _containers, _forwarder, _id, _member.Agent.RestartAsync),
             new(registry, _member.Agent.LastFailureOf, _id),
             new(registry, etcd, async cancel => !_isStopped && await IsAvailableAsync(config.EtcdRequestTimeout, cancel), time),
             Metrics,
             _changes,
             secretKeys,
-            new(registry, new StoredSecrets(secretKeys, registry), keys, paths));
+            new(registry, new StoredSecrets(secretKeys, registry), keys, paths),
+            _files.Cluster,
+            new(_files.Cluster, _files.Own, ReadCurrentAsync));
         _api = new(parts, cancel => IsAvailableAsync(config.EtcdRequestTimeout, cancel), log);
         _machineMetrics = new(Metrics, ReadCurrentAsync, etcd, new(config, _http), time);
 
@@ -209,6 +216,7 @@ public sealed class FleetServer : IAsyncDisposable
         await _watching.EndAsync();
         _containers.Dispose();
         _forwarder.Dispose();
+        _files.Dispose();
         _http.Dispose();
         _stopLoops.Dispose();
         _stopWatches.Dispose();

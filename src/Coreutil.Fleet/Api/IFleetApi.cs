@@ -3,6 +3,7 @@ using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
+using Coreutil.Fleet.Uploads;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
@@ -112,6 +113,9 @@ public interface IFleetApi
     IOperationsApi Operations { get; }
 
     ISecretsApi Secrets { get; }
+
+    /// <summary>Null without a fleetd.</summary>
+    IFilesApi? Files { get; }
 
     Task<ImmutableArray<MachineEntry>> ListMachinesAsync(CancellationToken cancel);
 

@@ -4,6 +4,7 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
+using Coreutil.Fleet.Uploads;
 using Coreutil.Units.Files;
 using static Coreutil.Fleet.Api.FleetApiException;
 
@@ -35,6 +36,7 @@ internal sealed partial class RegistryOperations
         ThrowIfRefused(OperationRules.WhyTooMany(request.Files.Length));
         ThrowIfRefused(request.Files.IsEmpty || secrets.Length == 0 ? null : "a deployment changes either files or a secret");
         var given = await ReadFilesAsync(request.Files, cancel);
+        ThrowIfRefused(request.IsDryRun ? null : await UploadRule.EnforceAsync(Files, given.Values, read, cancel));
         var snapshot = await ReadNativeAsync(cancel);
         bool hasOperations = OperationRules.HasOperations(snapshot);
         if (request is { App: not null, IsDryRun: false } && OperationRules.WhyBusy(ClusterState.Of(snapshot)) is { } busy)

@@ -5,8 +5,8 @@ using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Runners;
 using Coreutil.Fleet.Scheduling;
+using Coreutil.Fleet.Uploads;
 using Coreutil.Units.Files;
-
 using static Coreutil.Fleet.Api.FleetApiException;
 
 namespace Coreutil.Fleet.Api;
@@ -45,6 +45,7 @@ internal sealed partial class RegistryOperations
             return (new(id, request.Kind, OperationPhase.Done, planned), []);
         }
 
+        ThrowIfRefused(await UploadRule.EnforceAsync(Files, files.Values, read, cancel));
         var stored = request with { Files = [.. files.Select(file => new DeployFile(file.Key, Hash: file.Value.Hash))] };
         var operation = new Operation(id, stored, OperationPhase.Running, Finished: [], Pending: [], time.GetUtcNow());
         await RegistryCall.RunAsync(() => registry.BeginOperationAsync(operation, files.Values.Distinct(), cancel));

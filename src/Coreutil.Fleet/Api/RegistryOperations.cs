@@ -5,6 +5,7 @@ using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
+using Coreutil.Fleet.Uploads;
 using static Coreutil.Fleet.Api.FleetApiException;
 
 namespace Coreutil.Fleet.Api;
@@ -17,6 +18,9 @@ internal sealed partial class RegistryOperations(
     private const int MaxListedMoves = 1000;
     private const int AbortAttempts = 10;
     private static readonly TimeSpan _abortPause = TimeSpan.FromMilliseconds(100);
+
+    /// <inheritdoc cref="IFleetApi.Files"/>
+    public IFilesApi? Files { get; init; }
 
     public async Task<ClusterEvent[]> ListChangesAsync(CancellationToken cancel) => ClusterEvents.Changes(await read(cancel));
 

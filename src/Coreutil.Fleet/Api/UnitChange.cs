@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Uploads;
 using Coreutil.Units.Files;
 using Microsoft.AspNetCore.Http;
 
@@ -72,6 +73,10 @@ internal sealed record UnitChange(StoredUnit? Unit, TargetState Target)
 
         return new(isNew ? unit : null, target ?? TargetState.Inactive);
     }
+
+    /// <inheritdoc cref="UploadRule.EnforceAsync"/>
+    public Task<string?> ReplicateUploadsAsync(IFilesApi? files, RegistrySnapshot before, CancellationToken cancel) =>
+        UploadRule.EnforceAsync(files, Unit is null ? [] : [Unit], _ => Task.FromResult(before), cancel);
 
     public Task WriteAsync(string name, IRegistry registry, RegistrySnapshot before, CancellationToken cancel) =>
         new UserOrder(Unit, Target, IsStop).WriteAsync(name, registry, before, cancel);

@@ -143,7 +143,7 @@ internal static class XFleetTable
         Explain = FetchItem.FindError,
         Count = XFleetCount.All,
         Split = line => [Joined(line)],
-        Revision = line => FetchItem.HasOptions(Joined(line)) ? FetchItem.RevisionOfOptions : ApplicationSettings.Revision,
+        Revision = line => FetchItem.RevisionOf(Joined(line)),
         HasUrl = true,
         Warn = line => line.FindInDownload(),
     });

@@ -45,7 +45,8 @@ internal sealed partial class XFleetValueWarnings(string unit, UnitOption rule, 
 
     public string? FindInDownload()
     {
-        if (FetchItem.Parse(Words(rule.Value).First().Replace(AnyInstance, "1", StringComparison.Ordinal)) is not { Format: null } item)
+        string line = Words(LocalFetch.AsUploaded(rule).Value).First();
+        if (FetchItem.Parse(line.Replace(AnyInstance, "1", StringComparison.Ordinal)) is not { Format: null } item)
         {
             return null;
         }

@@ -17,7 +17,7 @@ public static class XFleetWarnings
     {
         var options = ReadOptions(TypedUnitFile.Tidy(text));
         Rule[] rules = [.. options.Where(rule => rule.Option.Section == Section && rule.Setting is not null)];
-        var requirements = XFleetRequirements.Read(unit, new([.. options.Select(rule => rule.Option)]));
+        var requirements = XFleetRequirements.Read(unit, new([.. options.Select(rule => LocalFetch.AsUploaded(rule.Option))]));
         string instance = UnitName.IsTemplate(unit) ? $"{UnitName.Prefix(unit)}@%i.{UnitName.Suffix(unit)}" : unit;
         var byKind = rules.ToLookup(rule => rule.Setting!.Name);
         var counting = byKind.ToDictionary(same => same.Key, FindCounting);

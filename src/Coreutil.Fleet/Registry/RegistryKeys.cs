@@ -51,6 +51,8 @@ public sealed class RegistryKeys(string prefix)
     /// <summary>Exists since the first unit that only a fleetd of revision 3 can place.</summary>
     public string NewerUnits => $"{Root}/x-registry/newer-units";
 
+    public string Units => $"{Root}/unit";
+
     /// <summary>Exists for some seconds after <c>coreutil setup</c> has tried its rights in an external etcd.</summary>
     public string Trial => $"{Root}/x-registry/trial";
 
@@ -130,7 +132,7 @@ public sealed class RegistryKeys(string prefix)
 
     public string DeployProgress(int number) => $"{Deployment(number)}/progress";
 
-    public string Unit(string hash) => $"{Root}/unit/{hash}";
+    public string Unit(string hash) => $"{Units}/{hash}";
 
     public string Job(string name) => $"{Root}/job/{name}";
 

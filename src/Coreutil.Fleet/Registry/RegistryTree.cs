@@ -1,10 +1,21 @@
 using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Client;
 
 namespace Coreutil.Fleet.Registry;
 
 /// <summary>Converts a listing of the store to keys relative to the registry's root.</summary>
 internal static class RegistryTree
 {
+    /// <summary>Reads the newest state of the whole registry with one request.</summary>
+    public static async Task<RegistrySnapshot> ReadAsync(
+        IKeysApi keys, RegistryKeys layout, CancellationToken cancel, TimeSpan patience = default)
+    {
+        var options = new GetOptions(IsRecursive: true, IsQuorum: true, Patience: patience);
+        var view = new RegistryView();
+        view.Replace(Flatten(await keys.FindAsync(layout.Tree, options, cancel), layout.Root));
+        return view.Snapshot();
+    }
+
     public static Dictionary<string, MirroredKey> Flatten(KeyNode? root, string rootKey)
     {
         var flat = new Dictionary<string, MirroredKey>(StringComparer.Ordinal);

@@ -120,6 +120,9 @@ public sealed record FleetConfig
     /// <summary>The size of that cache in bytes.</summary>
     public ulong FetchLimit { get; init; } = 4UL << 30;
 
+    /// <summary>The bytes of all uploads that a member keeps.</summary>
+    public ulong UploadLimit { get; init; } = 8UL << 30;
+
     /// <summary>The bytes that units can reserve with <c>Memory=</c>. Null: all memory of the machine.</summary>
     public ulong? Memory { get; init; }
 

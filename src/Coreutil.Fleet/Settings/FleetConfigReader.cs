@@ -26,6 +26,7 @@ public static class FleetConfigReader
         "metrics_listen", "confd_metrics_file",
         "unit_manager", "state_dir", "machine_id", "leave_running", "engine_reschedule_grace", "fence", "fence_margin",
         "docker_endpoint", "memory", "etcd_peers", "secret_key_file", "credentials_dir", "fetch_dir", "fetch_limit", "roster_file",
+        "upload_limit",
     ];
 
     /// <param name="fileText">The text of fleet.conf; null for none.</param>
@@ -147,6 +148,7 @@ public static class FleetConfigReader
         "credentials_dir" => config with { CredentialsDirectory = setting.Optional() ?? throw setting.Refuse("a directory") },
         "fetch_dir" => config with { FetchDirectory = setting.Optional() ?? throw setting.Refuse("a directory") },
         "fetch_limit" => config with { FetchLimit = SizeText.Parse(setting.Value) ?? throw setting.Refuse("a size such as 4G") },
+        "upload_limit" => config with { UploadLimit = SizeText.Parse(setting.Value) ?? throw setting.Refuse("a size such as 8G") },
         "state_dir" => config with { StateDirectory = setting.Value },
         "machine_id" => config with { MachineId = setting.Optional() },
         "leave_running" => config with { LeaveRunning = setting.Boolean() },

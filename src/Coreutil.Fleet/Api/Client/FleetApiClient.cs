@@ -12,6 +12,7 @@ using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Uploads;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
@@ -58,6 +59,7 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
 
         // Upstream fleet uses this host name for unix sockets, and its error messages contain it.
         _base = socket is null ? endpoint : new Uri("http://domain-sock");
+        handler.Expect100ContinueTimeout = FileRequests.ConsentPatience;
         _http = new HttpClient(handler, disposeHandler: true) { Timeout = Timeout.InfiniteTimeSpan };
     }
 

@@ -6,6 +6,7 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Supplies;
+using Coreutil.Fleet.Uploads;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -52,7 +53,10 @@ public sealed class RegistryApi : IFleetApi, IDisposable
         _etcd = new(_ => Task.FromResult(EtcdHealth.Unknown("a simulated store has no members")), time);
     }
 
-    public IOperationsApi Operations => new RegistryOperations(_registry, ReadAsync, _time);
+    public IOperationsApi Operations => new RegistryOperations(_registry, ReadAsync, _time) { Files = Files };
+
+    /// <summary>Only a simulation has them.</summary>
+    public IFilesApi? Files { get; internal init; }
 
     public ISecretsApi Secrets => new RegistrySecrets(_registry, ReadAsync, Key is null ? null : new(Key), _time);
 
@@ -99,6 +103,7 @@ public sealed class RegistryApi : IFleetApi, IDisposable
         var snapshot = await ReadAsync(cancel);
         var change = UnitChange.Judge(name, new(name, desiredState, options ?? []), snapshot, out var refusal)
             ?? throw new FleetApiException(refusal!.Message);
+        FleetApiException.ThrowIfRefused(await change.ReplicateUploadsAsync(Files, snapshot, cancel));
         await RegistryCall.RunAsync(() => change.WriteAsync(name, _registry, snapshot, cancel));
     }
 
@@ -174,23 +179,5 @@ public sealed class RegistryApi : IFleetApi, IDisposable
         (await ReadAsync(cancel)).Machines.GetValueOrDefault(machineId)?.ApiAddress is { } address ? new(new(address)) : null;
 
     public Task<RegistrySnapshot> ReadAsync(CancellationToken cancel) =>
-        _read is null ? ListAsync(cancel) : RegistryCall.RunAsync(_read(cancel));
-
-    private async Task<RegistrySnapshot> ListAsync(CancellationToken cancel)
-    {
-        var view = new RegistryView();
-        await RegistryCall.RunAsync(async () =>
-        {
-            try
-            {
-                var listed = await _keys.GetAsync(_layout.Tree, new(IsRecursive: true, IsQuorum: true), cancel);
-                view.Replace(RegistryTree.Flatten(listed.Node, _layout.Root));
-            }
-            catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
-            {
-                // A missing registry key means an empty registry.
-            }
-        });
-        return view.Snapshot();
-    }
+        RegistryCall.RunAsync(_read is null ? RegistryTree.ReadAsync(_keys, _layout, cancel) : _read(cancel));
 }

@@ -5,6 +5,7 @@ using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
 using Coreutil.Fleet.Supplies;
+using Coreutil.Fleet.Uploads;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 
@@ -12,7 +13,8 @@ namespace Coreutil.Fleet.Api.Server;
 
 internal sealed record FleetApiParts(
     IRegistry Registry, ReadHandlers Reads, UnitsHandler Units, LocalUnitHandler Local, PlacementHandler Placement,
-    OverviewHandler Overview, EngineMetrics Metrics, ChangeRecorder Changes, SecretKeys? Key, GivenSecretsHandler Given);
+    OverviewHandler Overview, EngineMetrics Metrics, ChangeRecorder Changes, SecretKeys? Key, GivenSecretsHandler Given,
+    IFilesApi Uploads, FilesHandler Files);
 
 /// <summary>
 /// fleet's HTTP API. It selects the handler, refuses requests while the registry is unavailable, and writes failures in the format of upstream fleet.
@@ -21,7 +23,10 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
 {
     private readonly OperationsHandler _operations = new(
         parts.Registry,
-        new RegistryOperations(parts.Registry, _ => Task.FromResult(parts.Registry.Snapshot), TimeProvider.System),
+        new RegistryOperations(parts.Registry, _ => Task.FromResult(parts.Registry.Snapshot), TimeProvider.System)
+        {
+            Files = parts.Uploads,
+        },
         new RegistrySecrets(parts.Registry, _ => Task.FromResult(parts.Registry.Snapshot), parts.Key, TimeProvider.System));
 
     private readonly Turns _planners = new();
@@ -33,7 +38,7 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
         try
         {
             log.RequestCame(http.Request.Method, http.Request.Path, http.Request.QueryString);
-            await AnswerAvailableAsync(http);
+            await (FilesHandler.Serves(http.Request) ? parts.Files.AnswerAsync(http) : AnswerAvailableAsync(http));
         }
         catch (OperationCanceledException) when (http.RequestAborted.IsCancellationRequested)
         {

@@ -2,7 +2,6 @@ using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Scheduling;
 using Coreutil.Fleet.Supplies;
 using Microsoft.AspNetCore.Http;
 
@@ -37,30 +36,8 @@ internal sealed class GivenSecretsHandler(IRegistry registry, ISecretSource secr
         }
     }
 
-    internal static bool IsNeeded(SecretVersion version, string machineId, RegistrySnapshot snapshot)
-    {
-        if (!snapshot.Machines.TryGetValue(machineId, out var machine))
-        {
-            return false;
-        }
-
-        // During a deployment, the machines of a global unit have different files.
-        return snapshot.Jobs.Values.Any(job => IsOnMachine(job) && Uses(job.Name, job.Version.On(machineId)))
-            || snapshot.Preparations.Any(one => one.Machine == machineId && Uses(one.Unit, one.Hash));
-
-        bool IsOnMachine(Job job) => job.TargetState != TargetState.Inactive
-            && (job.IsGlobal ? Placement.FindMismatch(job, machine, []) is null : job.TargetMachine == machineId);
-
-        bool Uses(string unit, string hash) =>
-            snapshot.UnitFiles.GetValueOrDefault(hash) is { } stored && RegistryJson.ReadUnit(stored) is { } text
-            && SecretsOf(unit, text, snapshot).Contains(version);
-    }
-
-    private static IEnumerable<SecretVersion> SecretsOf(string unit, string text, RegistrySnapshot snapshot)
-    {
-        var needs = ApplicationSettings.Read(unit, new(UnitText.Read(text))).Settings;
-        return needs.Secrets.Concat(needs.Logins.Select(snapshot.CurrentSecret).OfType<SecretVersion>());
-    }
+    private static bool IsNeeded(SecretVersion version, string machineId, RegistrySnapshot snapshot) => MachineNeeds.Of(machineId, snapshot)
+        .Any(needs => needs.Secrets.Contains(version) || needs.Logins.Select(snapshot.CurrentSecret).Contains(version));
 
     private static Task RefuseAsync(HttpContext http, int status, string reason)
     {

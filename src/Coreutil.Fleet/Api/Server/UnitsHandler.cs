@@ -1,6 +1,7 @@
 using System.Net.Http.Headers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Uploads;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 using Microsoft.AspNetCore.Http;
@@ -9,7 +10,7 @@ using Microsoft.Extensions.Logging;
 namespace Coreutil.Fleet.Api.Server;
 
 /// <summary>Serves <c>/units</c> and <c>/units/NAME</c>.</summary>
-internal sealed class UnitsHandler(IRegistry registry, int tokenLimit, ILogger log)
+internal sealed class UnitsHandler(IRegistry registry, IFilesApi files, int tokenLimit, ILogger log)
 {
     public async Task AnswerListAsync(HttpContext http)
     {
@@ -97,6 +98,11 @@ internal sealed class UnitsHandler(IRegistry registry, int tokenLimit, ILogger l
     {
         var (body, refusal) = await ReadBodyAsync(http);
         var change = body is null ? null : UnitChange.Judge(name, body, registry.Snapshot, out refusal);
+        if (change is not null && await change.ReplicateUploadsAsync(files, registry.Snapshot, http.RequestAborted) is { } missing)
+        {
+            (change, refusal) = (null, new(StatusCodes.Status409Conflict, missing));
+        }
+
         var before = registry.Snapshot.Jobs.GetValueOrDefault(name)?.TargetState;
         switch (change)
         {

@@ -83,6 +83,7 @@ internal sealed class FleetdFlags
         "credentials_dir" => "The directory in memory for the secrets of this machine's units (default: /run/fleet/credentials)",
         "fetch_dir" => "The directory for the downloads of Fetch= (default: /var/cache/fleet)",
         "fetch_limit" => "The size of all downloads together, packed and unpacked (default: 4G)",
+        "upload_limit" => "The size of all uploads of Fetch=./PATH that a member keeps (default: 8G)",
         "enable_grpc" or "verify_units" or "authorized_keys_file" => null,
         _ => throw new InvalidOperationException($"the option {name} has no description"),
     };

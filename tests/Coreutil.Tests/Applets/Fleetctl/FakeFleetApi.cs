@@ -3,6 +3,7 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Uploads;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
@@ -34,6 +35,8 @@ internal sealed class FakeFleetApi : IFleetApi
         _units[name] = Entry(name, desiredState, ((UnitFileResult.Parsed)UnitFileParser.Parse(text)).File.Options);
 
     public IOperationsApi Operations => throw new NotSupportedException("tests of operations use a real engine");
+
+    public IFilesApi? Files => null;
 
     public ISecretsApi Secrets => throw new NotSupportedException("tests of secrets use a real registry");
 
