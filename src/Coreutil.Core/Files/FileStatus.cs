@@ -13,6 +13,8 @@ public readonly record struct FileStatus(uint User, uint Group, int Mode, ulong 
     private const int ModeOffset = 28;
     private const int InodeOffset = 32;
 
+    public bool IsRegular => (Mode & 0xF000) == 0x8000;
+
     public bool IsSocket => (Mode & 0xF000) == 0xC000;
 
     /// <summary>Whether the group or all other users can write to the file.</summary>

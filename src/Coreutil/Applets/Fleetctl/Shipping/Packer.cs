@@ -1,0 +1,70 @@
+using System.Formats.Tar;
+using System.IO.Compression;
+
+namespace Coreutil.Applets.Fleetctl.Shipping;
+
+/// <summary>Writes a tree as a .tar.gz that depends only on its names, contents, links and executable bits.</summary>
+internal sealed class Packer(SourceTree tree, CancellationToken cancel)
+{
+    private const UnixFileMode Plain = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+    private const UnixFileMode Executable = Plain | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
+    private const int BufferBytes = 64 * 1024;
+
+    public long BytesRead { get; private set; }
+
+    public void WriteTo(Stream archive)
+    {
+        using var gzip = new GZipStream(archive, CompressionLevel.Optimal, leaveOpen: true);
+        using var buffered = new BufferedStream(gzip, BufferBytes);
+
+        // The runtime writes the ID of the process into the headers of the pax format.
+        using var tar = new TarWriter(buffered, TarEntryFormat.Gnu, leaveOpen: true);
+        tree.Entries.ForEach(entry => Write(tar, entry));
+    }
+
+    private void Write(TarWriter tar, SourceEntry entry)
+    {
+        var header = new GnuTarEntry(entry.Type, entry.Type == TarEntryType.Directory ? $"{entry.Name}/" : entry.Name)
+        {
+            Mode = entry.IsExecutable ? Executable : Plain,
+            ModificationTime = DateTimeOffset.UnixEpoch,
+        };
+        if (entry.Target is not null)
+        {
+            header.LinkName = entry.Target;
+        }
+
+        if (entry.Type != TarEntryType.RegularFile)
+        {
+            tar.WriteEntry(header);
+            return;
+        }
+
+        using var content = new CountedFile(Path.Join(tree.Root, entry.Name), entry.Length, Count);
+        header.DataStream = content;
+        tar.WriteEntry(header);
+        if (content.Position != entry.Length)
+        {
+            throw new IOException($"{entry.Name} has changed meanwhile: wait for the build, or name it in {IgnoreRule.FileName}");
+        }
+    }
+
+    private void Count(int bytes)
+    {
+        cancel.ThrowIfCancellationRequested();
+        BytesRead += bytes;
+    }
+
+    private sealed class CountedFile(string path, long length, Action<int> onRead)
+        : FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, bufferSize: 0)
+    {
+        public override long Length => length;
+
+        public override int Read(byte[] buffer, int offset, int count)
+        {
+            int read = base.Read(buffer, offset, count);
+            onRead(read);
+            return read;
+        }
+    }
+}

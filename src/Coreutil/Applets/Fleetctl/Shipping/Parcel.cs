@@ -1,0 +1,111 @@
+using System.Security.Cryptography;
+using Coreutil.Core.CommandLine;
+using Coreutil.Core.Files;
+using Coreutil.Core.Linux;
+using Coreutil.Core.Terminals;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Uploads;
+
+namespace Coreutil.Applets.Fleetctl.Shipping;
+
+/// <summary>The bytes to upload for one path: a file as it is, or the archive of a directory.</summary>
+/// <param name="label">The path as the unit file has it.</param>
+internal sealed class Parcel(string label, FileStream content) : IDisposable
+{
+    private const int MostNamed = 5;
+
+    public string Label => label;
+
+    public FileStream Content => content;
+
+    public string Sum { get; } = Convert.ToHexStringLower(SHA256.HashData(content));
+
+    public long Length { get; } = content.Position;
+
+    public static Parcel OfFile(string label, string path)
+    {
+        if (FileStatus.Of(path) is not { } status)
+        {
+            string specifiers = label.Contains('%', StringComparison.Ordinal) ? ", and has no specifiers" : "";
+            throw new IOException($"{path}: {Permission.WhyNotFound(path)}. The path begins at the unit file's directory{specifiers}");
+        }
+
+        var file = status.IsRegular ? File.OpenRead(path) : throw new IOException($"{path} is neither a file nor a directory");
+        if (file.Length > UploadLimits.Bytes)
+        {
+            file.Dispose();
+            throw new IOException($"it exceeds the limit of {Resources.Size(UploadLimits.Bytes)}: fetch it from a URL");
+        }
+
+        return new(label, file);
+    }
+
+    public static Parcel OfDirectory(string label, SourceTree tree, AppletContext context, CancellationToken cancel)
+    {
+        var absolute = tree.Entries.Where(entry => entry.Target is ['/', ..]).Select(entry => entry.Name);
+        Tell(context, $"Left out of {label}", tree.Private, $"In {IgnoreRule.FileName}, NAME confirms that, and !NAME ships it.");
+        Tell(context, $"Left out of {label}", tree.Special, "Sockets, pipes and devices cannot be shipped.");
+        Tell(context, $"Absolute links in {label}", [.. absolute], "Their targets must exist on each machine.");
+
+        var packer = new Packer(tree, cancel);
+        using var step = context.Progress?.Begin(() => Describe($"Packing {label}", packer.BytesRead, tree.Bytes));
+        var archive = CreateTemporary(context);
+        try
+        {
+            packer.WriteTo(archive);
+            archive.Position = 0;
+            return new(label, archive);
+        }
+        catch (IOException failure) when (failure.Message.Contains(archive.Name, StringComparison.Ordinal))
+        {
+            archive.Dispose();
+            throw CannotWrite(archive.Name, failure);
+        }
+        catch
+        {
+            archive.Dispose();
+            throw;
+        }
+    }
+
+    public static string Describe(string work, long done, long all) =>
+        PlainText.Of($"{work}: {Resources.Size(done)} of {Resources.Size(all)}");
+
+    public void Dispose() => content.Dispose();
+
+    private static void Tell(AppletContext context, string what, List<string> names, string advice)
+    {
+        if (names.Count > 0)
+        {
+            string more = names.Count > MostNamed ? $" and {names.Count - MostNamed} more" : "";
+            context.Error.WriteLine($"{what}: {string.Join(", ", names.Take(MostNamed))}{more}. {advice}");
+        }
+    }
+
+    /// <summary>The file has no name, so even a killed process leaves nothing. It avoids /tmp, which is often in memory.</summary>
+    private static FileStream CreateTemporary(AppletContext context)
+    {
+        string usual = Directory.Exists("/var/tmp") ? "/var/tmp" : "/tmp";
+        string path = Path.Join(context.Variable("TMPDIR") is { Length: > 0 } chosen ? chosen : usual, $"fleetctl-{Guid.NewGuid():N}");
+        try
+        {
+            var file = new FileStream(path, new FileStreamOptions
+            {
+                Mode = FileMode.CreateNew,
+                Access = FileAccess.ReadWrite,
+                BufferSize = 0,
+                UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
+            });
+            File.Delete(path);
+            return file;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw CannotWrite(path, failure);
+        }
+    }
+
+    private static IOException CannotWrite(string archive, Exception failure) => new(
+        $"cannot write the archive to {Path.GetDirectoryName(archive)} ({SystemError.TextOf(failure)}): name another place in TMPDIR",
+        failure);
+}

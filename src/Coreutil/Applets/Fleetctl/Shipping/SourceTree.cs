@@ -1,0 +1,150 @@
+using System.Formats.Tar;
+using System.Text;
+using Coreutil.Core.Files;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Uploads;
+
+namespace Coreutil.Applets.Fleetctl.Shipping;
+
+/// <param name="Name">The path below the shipped directory.</param>
+/// <param name="Target">Only a symbolic link has one.</param>
+internal sealed record SourceEntry(string Name, TarEntryType Type, long Length = 0, bool IsExecutable = false, string? Target = null);
+
+/// <summary>What a directory ships, in a fixed order. It reads no content, so a refusal comes quickly.</summary>
+internal sealed class SourceTree
+{
+    private const string LeaveOut = $"name what the unit does not need in {IgnoreRule.FileName}";
+
+    private readonly CancellationToken _cancel;
+
+    /// <param name="root">The full path of the directory, without a slash at its end.</param>
+    /// <param name="unitDirectory">The rules of this directory, and of those between it and the root, count too.</param>
+    /// <exception cref="IOException">The directory cannot be read, or no machine could unpack it.</exception>
+    public SourceTree(string root, string unitDirectory, CancellationToken cancel)
+    {
+        (Root, _cancel) = (root, cancel);
+        AddDirectory(prefix: "", RulesAbove(root, $"{unitDirectory.TrimEnd('/')}/"));
+        if (Entries.TrueForAll(entry => entry.Type == TarEntryType.Directory))
+        {
+            throw new IOException($"{root} has no file to ship: build the program, or check {IgnoreRule.FileName}");
+        }
+    }
+
+    public string Root { get; }
+
+    public List<SourceEntry> Entries { get; } = [];
+
+    /// <summary>The entries that stay behind although no rule of the user says so, because they often hold secrets.</summary>
+    public List<string> Private { get; } = [];
+
+    /// <summary>The sockets, pipes and devices, which stay behind.</summary>
+    public List<string> Special { get; } = [];
+
+    public long Bytes { get; private set; }
+
+    private static IgnoreRule[] RulesAbove(string directory, string top) =>
+        directory.StartsWith(top, StringComparison.Ordinal) && Path.GetDirectoryName(directory) is { } parent
+            ? [.. RulesAbove(parent, top), .. IgnoreRule.ReadIn(parent)]
+            : [];
+
+    private static bool IsPrivate(string name) => name == ".git" || name.StartsWith(".env", StringComparison.Ordinal);
+
+    private static bool LeadsOut(string link, string target)
+    {
+        int depth = link.Count(letter => letter == '/');
+        foreach (string part in target.Split('/').Where(part => part is not ("" or ".")))
+        {
+            depth += part == ".." ? -1 : 1;
+            if (depth < 0)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private void AddDirectory(string prefix, IgnoreRule[] inherited)
+    {
+        var directory = new DirectoryInfo(Path.Join(Root, prefix));
+        IgnoreRule[] rules = [.. inherited, .. IgnoreRule.ReadIn(directory.FullName)];
+        foreach (var found in directory.EnumerateFileSystemInfos().OrderBy(found => found.Name, StringComparer.Ordinal))
+        {
+            _cancel.ThrowIfCancellationRequested();
+            string name = prefix + found.Name;
+            bool isDirectory = found is DirectoryInfo { LinkTarget: null };
+            var rule = Array.FindLast(rules, rule => rule.Matches(found, isDirectory));
+            if (rule is { IsException: false } || found.Name == IgnoreRule.FileName)
+            {
+                continue;
+            }
+
+            if (rule is null && IsPrivate(found.Name))
+            {
+                Private.Add(name);
+            }
+            else if (isDirectory)
+            {
+                Add(new(name, TarEntryType.Directory, IsExecutable: true));
+                AddDirectory($"{name}/", rules);
+            }
+            else
+            {
+                AddFile(name, found);
+            }
+        }
+    }
+
+    private void AddFile(string name, FileSystemInfo found)
+    {
+        if (found.LinkTarget is { } target)
+        {
+            AddLink(name, target);
+            return;
+        }
+
+        var status = FileStatus.Of(found.FullName)
+            ?? throw new IOException($"cannot read {found.FullName}: check its rights, and that its name is valid UTF-8");
+        if (status.IsRegular && found is FileInfo file)
+        {
+            Add(new(name, TarEntryType.RegularFile, file.Length, file.UnixFileMode.HasFlag(UnixFileMode.UserExecute)));
+        }
+        else
+        {
+            Special.Add(name);
+        }
+    }
+
+    private void AddLink(string name, string target)
+    {
+        if (!target.StartsWith('/') && LeadsOut(name, target))
+        {
+            throw new IOException(
+                $"the link {name} leads to {target}, outside of the directory: "
+                + $"replace it by a copy, ship a directory that has both, or name it in {IgnoreRule.FileName}");
+        }
+
+        Add(new(name, TarEntryType.SymbolicLink, Target: target));
+    }
+
+    private void Add(SourceEntry entry)
+    {
+        Entries.Add(entry);
+        Bytes += entry.Length;
+        if (Bytes > UploadLimits.Bytes)
+        {
+            throw new IOException($"with {entry.Name} it exceeds the limit of {Resources.Size(UploadLimits.Bytes)}: {LeaveOut}");
+        }
+
+        if (Entries.Count > UploadLimits.Entries)
+        {
+            throw new IOException($"it has more than {UploadLimits.Entries} files and directories: {LeaveOut}");
+        }
+
+        // The archive adds a slash to the name of a directory.
+        if (Encoding.UTF8.GetByteCount(entry.Name) >= UploadLimits.PathBytes)
+        {
+            throw new IOException($"the path {entry.Name} has {UploadLimits.PathBytes} bytes or more: shorten it");
+        }
+    }
+}
