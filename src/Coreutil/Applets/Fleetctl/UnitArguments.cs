@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Applets.Fleetctl.Shipping;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Api;
@@ -15,8 +16,9 @@ internal sealed class UnitCreationException(string message, Exception? inner = n
 /// Creates the units of a command line in the registry (fleet.md §7). An existing unit is kept. Otherwise the unit is created from a local file, a template in
 /// the registry, or a template file in the same directory. If one unit fails, the units before it stay created.
 /// </summary>
-internal sealed class UnitArguments(IFleetApi api, AppletContext context)
+internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDisposable
 {
+    private readonly Shipment _shipment = new(api, context);
     private readonly UnitFileWarnings _warnings = new(context);
     private readonly HashSet<string> _differing = new(StringComparer.Ordinal);
 
@@ -76,7 +78,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context)
             await _warnings.TellAsync(name, source, cancel);
             if (source.Path.Length > 0)
             {
-                files.Add(new(Path.GetFileName(source.Path), source.File.Serialise()));
+                files.Add(new(Path.GetFileName(source.Path), (await ShipAsync(source, cancel)).Serialise()));
             }
         }
 
@@ -103,6 +105,21 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context)
                 $"failed getting Unit({name}) from template: unable to find template Unit({template}) in Registry or on filesystem{cause}");
     }
 
+    /// <summary>Returns the file as the registry would have it, with checksums for its local paths.</summary>
+    /// <exception cref="FleetApiException">A path cannot be packed.</exception>
+    public UnitFile Pack(Source source, CancellationToken cancel) =>
+        source.Path.Length == 0 ? source.File : _shipment.Pack(source.File, Shipment.DirectoryOf(source.Path), cancel);
+
+    /// <summary>Like <see cref="Pack"/>, and uploads what the members lack.</summary>
+    public async Task<UnitFile> ShipAsync(Source source, CancellationToken cancel)
+    {
+        var file = Pack(source, cancel);
+        await _shipment.UploadAsync(file, cancel);
+        return file;
+    }
+
+    public void Dispose() => _shipment.Dispose();
+
     private async Task CreateOneAsync(string name, Source source, CancellationToken cancel)
     {
         await _warnings.TellAsync(name, source, cancel);
@@ -111,16 +128,17 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context)
             throw new UnitCreationException(badName);
         }
 
-        var requirements = XFleetRequirements.Read(name, source.File);
-        if (requirements.FindContradiction() is { } contradiction)
-        {
-            throw new UnitCreationException(contradiction);
-        }
-
         try
         {
+            var requirements = XFleetRequirements.Read(name, Pack(source, cancel));
+            if (requirements.FindContradiction() is { } contradiction)
+            {
+                throw new UnitCreationException(contradiction);
+            }
+
             await RefuseOlderFleetdAsync(api, requirements.Application.Used, cancel);
-            await api.PutUnitAsync(name, "inactive", source.File.Options, cancel);
+            var file = await ShipAsync(source, cancel);
+            await api.PutUnitAsync(name, "inactive", file.Options, cancel);
         }
         catch (FleetApiException refused)
         {
@@ -139,7 +157,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context)
             return false;
         }
 
-        bool isSame = ComparedTextOf(local.File) == ComparedTextOf(present.File);
+        bool isSame = IsSame(local, present, cancel);
         if (isSame)
         {
             await _warnings.TellAsync(present.Name, local, cancel);
@@ -173,6 +191,19 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context)
     }
 
     private static string ComparedTextOf(UnitFile file) => InstanceCount.Remove(SecretPins.Remove(file)).Serialise();
+
+    private bool IsSame(Source local, UnitEntry present, CancellationToken cancel)
+    {
+        try
+        {
+            return ComparedTextOf(Pack(local, cancel)) == ComparedTextOf(present.File);
+        }
+        catch (FleetApiException)
+        {
+            // A stored unit starts without the local program. A replacement packs it again, and reports the failure.
+            return false;
+        }
+    }
 
     /// <param name="path">The unit's own file, or its template.</param>
     private async Task WarnOfDifferenceAsync(string name, string path, CancellationToken cancel)

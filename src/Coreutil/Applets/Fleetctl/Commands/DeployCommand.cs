@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Coreutil.Applets.Fleetctl.Apps;
+using Coreutil.Applets.Fleetctl.Shipping;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
@@ -53,8 +54,15 @@ internal static class DeployCommand
             await WarnOfIdleTemplatesAsync(api, context, units, cancel);
         }
 
-        var files = units.ConvertAll(unit => new DeployFile(unit.Name, unit.File.Serialise()));
+        using var shipment = new Shipment(api, context);
+        var packed = units.ConvertAll(unit => unit with { File = shipment.Pack(unit.File, Shipment.DirectoryOf(unit.Path), cancel) });
+        var files = packed.ConvertAll(unit => new DeployFile(unit.Name, unit.File.Serialise()));
         await CheckFilesAsync(api, context, files, cancel);
+        if (!request.IsDryRun)
+        {
+            await shipment.UploadAsync(cancel);
+        }
+
         return await new DeployRun(api, context).RunAsync(request with { Files = [.. files] }, cancel);
     }
 

@@ -67,7 +67,8 @@ internal static class RestartCommand
 
         try
         {
-            var (names, _) = await new UnitArguments(api, context).CreateAsync(request.Units, isReplacing: false, [], cancel);
+            using var arguments = new UnitArguments(api, context);
+            var (names, _) = await arguments.CreateAsync(request.Units, isReplacing: false, [], cancel);
             var availability = await api.ReadAvailabilityAsync(cancel);
             if (availability is not { HasOperations: true } || await HasIdleGlobalAsync(api, names, cancel))
             {

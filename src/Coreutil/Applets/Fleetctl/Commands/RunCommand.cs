@@ -69,9 +69,10 @@ internal static class RunCommand
                 return stored.File;
             }
 
-            var source = await new UnitArguments(api, context).FindFileAsync(name, path, cancel);
+            using var arguments = new UnitArguments(api, context);
+            var source = await arguments.FindFileAsync(name, path, cancel);
             await new UnitFileWarnings(context).TellAsync(name, source, cancel);
-            return source.File;
+            return await arguments.ShipAsync(source, cancel);
         }
         catch (UnitCreationException unreadable)
         {

@@ -63,11 +63,12 @@ internal static class ScaleCommand
     {
         string template = Path.GetFileName(path);
         var local = await api.FindUnitAsync(template, cancel) is null ? UnitArguments.ReadLocal(template, path) : null;
+        using var arguments = new UnitArguments(api, context);
         var scale = new OperationRequest(OperationKind.Scale)
         {
             Units = [template],
             Count = count,
-            Files = local is null ? [] : [new(template, local.File.Serialise())],
+            Files = local is null ? [] : [new(template, arguments.Pack(local, cancel).Serialise())],
             IsImmediate = request.Policy.IsNotWaiting,
         };
         bool hasEngine = await OperationFollower.IsOfferedAsync(api, cancel);
@@ -88,7 +89,12 @@ internal static class ScaleCommand
             return await OlderScale.RunAsync(api, context, [.. units[StepAction.Destroy]], paths, request.Policy, cancel);
         }
 
-        var files = await new UnitArguments(api, context).ReadFilesAsync(paths, cancel);
+        if (local is not null)
+        {
+            await arguments.ShipAsync(local, cancel);
+        }
+
+        var files = await arguments.ReadFilesAsync(paths, cancel);
         await new StartRun(api, context, request.Policy, cancel).RunAsync(scale with { Files = [.. scale.Files.Union(files)] });
         return ExitCode.Success;
     }

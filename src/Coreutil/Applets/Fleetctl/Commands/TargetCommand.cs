@@ -68,7 +68,7 @@ internal static class TargetCommand
         {
             var (before, sent) = await UnitTargets.KeepLaunchedAsync(api, context, await FindReplacedAsync(api, request, cancel), async () =>
             {
-                var arguments = new UnitArguments(api, context) { OffersReplace = request.OffersReplace };
+                using var arguments = new UnitArguments(api, context) { OffersReplace = request.OffersReplace };
                 var (names, created) = await arguments.CreateAsync(
                     request.Units, request.IsReplacing, ReplaceableStates(request.TargetState), cancel);
                 await new UnitWaiter(api, context).WaitForCreationAsync(created, cancel);
