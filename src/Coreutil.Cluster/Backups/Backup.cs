@@ -12,6 +12,7 @@ internal sealed record Backup(string Location, BackupManifest? Manifest, Immutab
     public const string StoreFolder = "member";
     public const string KeysFolder = "cluster";
     public const string SettingsFolder = "settings";
+    public const string UploadsFolder = "uploads";
     public const string RegistryFile = "registry.dump";
 
     /// <summary>The copy of fleetd's <c>secret_key_file</c>, if that is not the authority.</summary>
@@ -20,7 +21,7 @@ internal sealed record Backup(string Location, BackupManifest? Manifest, Immutab
     /// <summary>A purge deletes these folders, and an administrator may keep them in another place.</summary>
     private static readonly string[] _optionalFolders = [KeysFolder, SettingsFolder];
 
-    private static readonly string[] _parts = [StoreFolder, RegistryFile, BackupManifest.FileName, .. _optionalFolders];
+    private static readonly string[] _parts = [StoreFolder, UploadsFolder, RegistryFile, BackupManifest.FileName, .. _optionalFolders];
 
     public bool HasKeys => Directory.Exists(Path.Combine(Location, KeysFolder));
 

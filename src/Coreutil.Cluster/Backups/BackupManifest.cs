@@ -9,7 +9,10 @@ namespace Coreutil.Cluster.Backups;
 internal sealed record BackupManifest(int Format, DateTimeOffset Time, string Machine, string KeyPrefix)
 {
     public const string FileName = "backup.json";
-    public const int CurrentFormat = 1;
+    public const int FirstFormat = 1;
+
+    /// <summary>Only a backup with uploads has it, so that release 0.3.0 reads all others.</summary>
+    public const int FormatWithUploads = 2;
 
     /// <exception cref="BackupException">The file is damaged, or has the format of a later release.</exception>
     public static BackupManifest Read(string backup)
@@ -18,10 +21,10 @@ internal sealed record BackupManifest(int Format, DateTimeOffset Time, string Ma
         try
         {
             using var document = JsonDocument.Parse(TextFile.Read(path).Text);
-            if (document.RootElement.GetProperty("format"u8).GetInt32() is not CurrentFormat and var format)
+            if (document.RootElement.GetProperty("format"u8).GetInt32() is not (FirstFormat or FormatWithUploads) and var format)
             {
                 throw new BackupException(
-                    $"{path} names format {format}, this release reads {CurrentFormat}: use the release that wrote it");
+                    $"{path} names format {format}, this release reads {FirstFormat} and {FormatWithUploads}: use the release that wrote it");
             }
 
             return document.Deserialize(BackupJson.Default.BackupManifest)!;
@@ -32,6 +35,9 @@ internal sealed record BackupManifest(int Format, DateTimeOffset Time, string Ma
         }
     }
 
-    public void Write(string backup) =>
-        AtomicFile.Write(Path.Combine(backup, FileName), JsonSerializer.SerializeToUtf8Bytes(this, BackupJson.Default.BackupManifest));
+    public void Write(string backup)
+    {
+        var written = Directory.Exists(Path.Combine(backup, Backup.UploadsFolder)) ? this with { Format = FormatWithUploads } : this;
+        AtomicFile.Write(Path.Combine(backup, FileName), JsonSerializer.SerializeToUtf8Bytes(written, BackupJson.Default.BackupManifest));
+    }
 }

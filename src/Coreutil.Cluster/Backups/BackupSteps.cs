@@ -9,7 +9,8 @@ using Coreutil.Etcd.Server.Startup;
 namespace Coreutil.Cluster.Backups;
 
 /// <param name="Deleted">The older backups that were deleted.</param>
-public sealed record BackupResult(string Location, string[] Deleted);
+/// <param name="MissingUploads">The uploads that the backup lacks, each with the cause.</param>
+public sealed record BackupResult(string Location, string[] Deleted, string[] MissingUploads);
 
 /// <summary>Makes a backup of a running cluster.</summary>
 /// <param name="keep">The number of this machine's backups that stay in the directory. Null: all.</param>
@@ -43,15 +44,22 @@ public sealed class BackupSteps(int? keep, ProgressLine? progress, TimeProvider 
         using var turn = LockFile.Take(Path.Combine(machine.Root, "backup.lock"), "another backup runs here: wait until it has ended");
         using var step = progress?.Begin(() => PlainText.Of($"Writing a backup to {directory}"));
         var backups = new BackupDirectory(directory);
-        var manifest = new BackupManifest(BackupManifest.CurrentFormat, time.GetUtcNow(), machine.Id, machine.Fleet.EtcdKeyPrefix);
-        string added = await backups.AddAsync(manifest, folder => FillAsync(machine, folder, cancel));
+        var manifest = new BackupManifest(BackupManifest.FirstFormat, time.GetUtcNow(), machine.Id, machine.Fleet.EtcdKeyPrefix);
+        string[] missing = [];
+        string added = await backups.AddAsync(manifest, async folder => missing = await FillAsync(machine, folder, cancel));
+        if (missing.Length > 0)
+        {
+            // An older backup may have the last copy. The metric of the last backup grows old, so that somebody looks.
+            return new(added, Deleted: [], missing);
+        }
+
         try
         {
             string[] deleted = keep is { } count ? backups.Prune(machine.Id, count, added) : [];
             string seconds = manifest.Time.ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture);
             Directory.CreateDirectory(machine.Fleet.StateDirectory);
             AtomicFile.WriteAllText(Path.Combine(machine.Fleet.StateDirectory, "last-backup"), $"{seconds}\n");
-            return new(added, deleted);
+            return new(added, deleted, MissingUploads: []);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
@@ -59,11 +67,17 @@ public sealed class BackupSteps(int? keep, ProgressLine? progress, TimeProvider 
         }
     }
 
-    private async Task FillAsync(ThisMachine machine, string folder, CancellationToken cancel)
+    /// <summary>Returns the uploads that are missing.</summary>
+    private async Task<string[]> FillAsync(ThisMachine machine, string folder, CancellationToken cancel)
     {
+        var uploads = new SavedUploads(machine, time);
+        var sums = new HashSet<string>(StringComparer.Ordinal);
         try
         {
+            // A deployment may begin or end while the store is saved.
+            sums.UnionWith(await uploads.ListAsync(cancel));
             await SaveStoreAsync(machine, folder, cancel);
+            sums.UnionWith(await uploads.ListAsync(cancel));
         }
         catch (Exception failure) when (ClusterStore.IsFailure(failure))
         {
@@ -80,6 +94,8 @@ public sealed class BackupSteps(int? keep, ProgressLine? progress, TimeProvider 
         {
             PrivateFiles.CopyFile(keyFile, Path.Combine(folder, Backup.SecretKeyFile));
         }
+
+        return await uploads.SaveAsync(sums, folder, cancel);
     }
 
     private async Task SaveStoreAsync(ThisMachine machine, string folder, CancellationToken cancel)

@@ -90,6 +90,11 @@ internal sealed class RestoreSteps(
         {
             staging.Clear();
             await staging.WriteKeysAsync(request.Etcd, cancel);
+            if (source.Backup is not null)
+            {
+                using var copying = progress?.Begin(() => "Copying the uploads");
+                await new SavedUploads(machine, time).RestoreAsync(source.Backup, cancel);
+            }
 
             // The own data must not change after its copy, and no fleetd may see a part of a registry.
             if (source.Backup is null || source.IsExternal)

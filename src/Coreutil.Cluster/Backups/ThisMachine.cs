@@ -9,7 +9,7 @@ namespace Coreutil.Cluster.Backups;
 /// <summary>The places and names of this machine, which differ between <c>coreutil setup</c> and <c>coreutil node</c>.</summary>
 /// <param name="Root">The directory that holds the folder <c>cluster</c>.</param>
 /// <param name="Id">The ID of the machine in the fleet.</param>
-internal sealed record ThisMachine(string Root, string Id, ClusterMember Member, StoreFiles Store, FleetConfig Fleet)
+internal sealed record ThisMachine(string Root, string Id, ClusterMember Member, StoreFiles Store, FleetConfig Fleet, Uri FleetSocket)
 {
     public ClusterDirectory Files => new(Root);
 
@@ -25,7 +25,8 @@ internal sealed record ThisMachine(string Root, string Id, ClusterMember Member,
         var fleet = await ClusterEntry.ReadFleetAsync(cancel);
         string id = Requirements.MachineId();
         var member = InstalledServices.MemberAt(new MemberChoices(null, address, null).FindAddress(new(LocalCluster.Root)), id);
-        return new(LocalCluster.Root, id, member, new(store.DataDirectory, store.WalDirectory), fleet)
+        var socket = new Uri($"unix://{InstalledServices.FleetSocket}");
+        return new(LocalCluster.Root, id, member, new(store.DataDirectory, store.WalDirectory), fleet, socket)
         {
             SettingsFiles = [InstalledServices.StoreVariables, InstalledServices.FleetVariables, FleetConfig.DefaultFile],
             IsListening = true,
@@ -36,6 +37,7 @@ internal sealed record ThisMachine(string Root, string Id, ClusterMember Member,
     {
         var node = new NodeMember(request);
         var store = new StoreFiles(node.ReadEtcdConfig().DataDirectory, "");
-        return new(request.DataDirectory, node.ReadMachineId(), request.Member, store, new() { StateDirectory = request.DataDirectory });
+        string root = request.DataDirectory;
+        return new(root, node.ReadMachineId(), request.Member, store, new() { StateDirectory = root }, NodeRequest.FleetSocketIn(root));
     }
 }

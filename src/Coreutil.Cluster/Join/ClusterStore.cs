@@ -4,6 +4,7 @@ using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Supplies;
+using Coreutil.Fleet.Uploads;
 
 namespace Coreutil.Cluster.Join;
 
@@ -55,6 +56,9 @@ public sealed class ClusterStore : IDisposable
         failure is EtcdException or EtcdUnavailableException or EtcdApiException or EtcdProtocolException or RegistryConflictException;
 
     public RegistryApi OpenRegistry() => new(_options, _api, Paths.Root);
+
+    /// <summary>Returns the checksums of the uploads that the units need now.</summary>
+    public async Task<string[]> ListUploadsAsync(CancellationToken cancel) => [.. (await FileUses.ReadAsync(Keys, Paths, cancel)).Current];
 
     /// <summary>
     /// Writes the key of this member into the roster. Its daemons must follow the roster by then, because it may close now.

@@ -32,6 +32,12 @@ internal static class BackupCommand
             var steps = new BackupSteps(parsed.GetValue(keep), context.Progress, context.Time);
             var result = await run(steps, parsed, FullPathOf(parsed.GetValue(directory)), cancel);
             Array.ForEach(result.Deleted, old => context.Error.WriteLine($"{applet}: deleted {old}"));
+            foreach (string upload in result.MissingUploads)
+            {
+                await context.Error.WriteLineAsync(
+                    $"{applet}: warning: the backup lacks the upload {upload}, so older backups stay: deploy its directory again");
+            }
+
             await context.Out.WriteLineAsync(result.Location);
         }
     }

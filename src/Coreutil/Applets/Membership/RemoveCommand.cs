@@ -7,6 +7,7 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Uploads;
 
 namespace Coreutil.Applets.Membership;
 
@@ -60,6 +61,7 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
         var removal = new MachineRemoval(place, store, fleet, Report, context.Progress, context.Time);
         if (drains && await removal.IsAliveAsync(machine, cancel))
         {
+            await KeepUploadsAsync(store, fleet, machine);
             await DrainAsync(fleet, machine);
 
             // A drain takes time, and can be undone. Another member may have failed meanwhile.
@@ -93,6 +95,30 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
         // A terminal's reader ignores the token.
         string? answer = await Task.Run(context.In.ReadLine, cancel).WaitAsync(cancel);
         return answer?.Trim().ToUpperInvariant() is "Y" or "YES";
+    }
+
+    /// <summary>Members that have just joined may not have caught up, so the one that leaves could have the last copy.</summary>
+    private async Task KeepUploadsAsync(ClusterStore store, FleetApiClient fleet, ListedMachine machine)
+    {
+        using var step = context.Progress?.Begin(() => "Checking this member's copies of the uploads");
+        foreach (string sum in machine.Host is { IsWorker: false } ? await store.ListUploadsAsync(cancel) : [])
+        {
+            try
+            {
+                await fleet.KeepFileAsync(sum, cancel);
+            }
+            catch (UploadException failure) when (isForced)
+            {
+                Report($"warning: this member lacks the upload sha256:{sum}: {failure.Message}");
+            }
+            catch (UploadException failure)
+            {
+                throw new JoinException(
+                    $"{machine.Label} stays in the cluster, because this member lacks the upload sha256:{sum}: {failure.Message}; "
+                    + "remove the cause and run this command again, or add --force",
+                    failure);
+            }
+        }
     }
 
     private async Task DrainAsync(FleetApiClient fleet, ListedMachine machine)

@@ -101,7 +101,7 @@ public sealed class BackupDirectoryTests : IDisposable
     [InlineData("SHA256SUMS", "", "SHA256SUMS does not list")]
     [InlineData("backup.json", null, "backup.json is missing")]
     [InlineData("backup.json", "[", "backup.json is damaged")]
-    [InlineData("backup.json", """{"format":2}""", "names format 2, this release reads 1")]
+    [InlineData("backup.json", """{"format":3}""", "names format 3, this release reads 1 and 2")]
     public async Task A_changed_backup_is_refused_with_the_name_of_the_file(string file, string? text, string reason)
     {
         string backup = await AddAsync(day: 0);
@@ -126,7 +126,7 @@ public sealed class BackupDirectoryTests : IDisposable
     }
 
     private static BackupManifest ManifestOf(int day, string machine) =>
-        new(BackupManifest.CurrentFormat, _first.AddDays(day), machine, "/f");
+        new(BackupManifest.FirstFormat, _first.AddDays(day), machine, "/f");
 
     private static Task FillAsync(string folder)
     {
