@@ -8,6 +8,8 @@ namespace Coreutil.Cluster.Backups;
 /// <summary>Copies the uploads of the stored units into a backup, and back.</summary>
 internal sealed class SavedUploads(ThisMachine machine, TimeProvider time)
 {
+    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(10);
+
     private readonly FileStore _store = new(machine.Fleet.StateDirectory, time);
 
     /// <summary>Returns the checksums of the uploads that the units need now.</summary>
@@ -18,7 +20,7 @@ internal sealed class SavedUploads(ThisMachine machine, TimeProvider time)
             return [];
         }
 
-        using var store = new ClusterStore(machine.Files, machine.Member.RootSocket, time);
+        using var store = new ClusterStore(machine.Files, machine.Member.RootSocket, time, _patience);
         return await store.ListUploadsAsync(cancel);
     }
 

@@ -22,12 +22,12 @@ public sealed record FileUses(ImmutableArray<string> Current, ImmutableArray<str
         var current = SumsOf(
         [
             .. snapshot.Jobs.Values.SelectMany(job => job.Version.Hashes),
-            .. deployments.Where(deployment => !deployment.Progress.IsOver).SelectMany(HashesOf),
+            .. deployments.Where(deployment => !deployment.Progress.IsOver).SelectMany(deployment => deployment.Plan.Hashes),
             .. snapshot.Operations.Values.SelectMany(operation => operation.Request.Files).Select(file => file.Hash),
         ]);
 
         // RegistryCare decides how long a unit file stays, and thereby its uploads.
-        var all = SumsOf([.. deployments.Reverse().SelectMany(HashesOf), .. snapshot.UnitFiles.Keys]);
+        var all = SumsOf([.. deployments.Reverse().SelectMany(deployment => deployment.Plan.Hashes), .. snapshot.UnitFiles.Keys]);
         return new(current, [.. all.Except(current)]);
 
         ImmutableArray<string> SumsOf(string?[] hashes) =>
@@ -54,7 +54,4 @@ public sealed record FileUses(ImmutableArray<string> Current, ImmutableArray<str
         .ThenByDescending(file => Earlier.IndexOf(file.Sum));
 
     private static bool MayNameUpload(string text) => text.Contains(FetchItem.UploadPrefix, StringComparison.OrdinalIgnoreCase);
-
-    private static IEnumerable<string?> HashesOf(Deployment deployment) =>
-        [.. deployment.Plan.Steps.Select(step => step.To), .. deployment.Plan.Steps.Select(step => step.From)];
 }

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Coreutil.Core.Tls;
-using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Overview;

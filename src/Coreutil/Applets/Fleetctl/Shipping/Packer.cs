@@ -10,6 +10,8 @@ internal sealed class Packer(SourceTree tree, CancellationToken cancel)
     private const UnixFileMode Executable = Plain | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
     private const int BufferBytes = 64 * 1024;
 
+    private readonly byte[] _buffer = new byte[BufferBytes];
+
     public long BytesRead { get; private set; }
 
     public void WriteTo(Stream archive)
@@ -40,7 +42,7 @@ internal sealed class Packer(SourceTree tree, CancellationToken cancel)
             return;
         }
 
-        using var content = new CountedFile(Path.Join(tree.Root, entry.Name), entry.Length, Count);
+        using var content = new CountedFile(Path.Join(tree.Root, entry.Name), entry.Length, _buffer, Count);
         header.DataStream = content;
         tar.WriteEntry(header);
         if (content.Position != entry.Length)
@@ -55,16 +57,19 @@ internal sealed class Packer(SourceTree tree, CancellationToken cancel)
         BytesRead += bytes;
     }
 
-    private sealed class CountedFile(string path, long length, Action<int> onRead)
+    /// <summary>Lets the progress and Ctrl-C reach into the copy of a large file.</summary>
+    private sealed class CountedFile(string path, long length, byte[] buffer, Action<int> onRead)
         : FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, bufferSize: 0)
     {
         public override long Length => length;
 
-        public override int Read(byte[] buffer, int offset, int count)
+        public override void CopyTo(Stream destination, int bufferSize)
         {
-            int read = base.Read(buffer, offset, count);
-            onRead(read);
-            return read;
+            while (Read(buffer) is > 0 and int count)
+            {
+                onRead(count);
+                destination.Write(buffer, 0, count);
+            }
         }
     }
 }
