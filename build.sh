@@ -273,6 +273,7 @@ simulate() {
       prefix=COREUTIL_FLEETS seeds=${seeds:-500}
       tests=(-method '*.FleetSimulationTests.No_seed_*' -method '*.OperationsSimulationTests.No_seed_*'
         -method '*.WantedSimulationTests.No_seed_*' -method '*.PruningSimulationTests.No_seed_*'
+        -method '*.UploadsSimulationTests.No_seed_*'
         -method '*.ApplicationsSimulationTests.No_seed_*' -method '*.RetriesSimulationTests.No_seed_*') ;;
     mistakes)
       prefix=COREUTIL_FLEETS seeds=1 from=1

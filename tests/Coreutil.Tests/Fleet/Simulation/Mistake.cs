@@ -72,4 +72,10 @@ internal enum Mistake
 
     /// <summary>The registry forgets the machines that a failing unit has left.</summary>
     ForgetRepairs,
+
+    /// <summary>A member confirms its copy of an upload when it begins to make it.</summary>
+    ConfirmBeforeCopy,
+
+    /// <summary>A member gets only the uploads that happen while it answers.</summary>
+    NeverCatchUp,
 }

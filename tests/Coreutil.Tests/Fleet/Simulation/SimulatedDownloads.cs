@@ -10,6 +10,9 @@ internal sealed class SimulatedDownloads(SteppedTime time)
 
     public bool IsServerAway { get; set; }
 
+    /// <summary>Gets an upload from the members. Only <see cref="Uploads.UploadsWorld"/> has them.</summary>
+    public Func<FetchItem, CancellationToken, Task>? GetUpload { get; set; }
+
     /// <summary>Returns the setting for a file on the server.</summary>
     public static string Line(string name) => $"Fetch=http://server.invalid/{name} sha256:{new string('a', 64)}";
 
@@ -22,6 +25,11 @@ internal sealed class SimulatedDownloads(SteppedTime time)
         foreach (var item in items.Where(item => !_cached.Contains(item)))
         {
             await Task.Delay(TimeSpan.FromSeconds(Has(item, "large") ? 40 : 0.5), time, cancel);
+            if (item.IsUpload)
+            {
+                await GetUpload!(item, cancel);
+            }
+
             if (IsServerAway)
             {
                 throw new FetchException($"cannot fetch {item}: connection refused", isFinal: false);

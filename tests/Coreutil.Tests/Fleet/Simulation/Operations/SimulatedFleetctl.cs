@@ -3,6 +3,7 @@ using Coreutil.Applets.Fleetctl;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Uploads;
 
 namespace Coreutil.Tests.Fleet.Simulation.Operations;
 
@@ -16,12 +17,12 @@ internal sealed class SimulatedFleetctl
     private (RegistrySnapshot? Source, RegistrySnapshot Shown) _seen = (null, RegistrySnapshot.Empty);
     private int _noted;
 
-    public SimulatedFleetctl(SimulatedCluster cluster, string line)
+    public SimulatedFleetctl(SimulatedCluster cluster, string line, IFilesApi? files = null)
     {
         (_cluster, Line) = (cluster, line.Replace($"{cluster.Directory}/", "", StringComparison.Ordinal));
         _link = new(cluster.Store, cluster.Paths, "fleetctl", cluster.Time, cluster.Random, Mistake.None);
         cluster.Note($"$ fleetctl {Line}");
-        Ended = RunAsync(line.Split(' ', StringSplitOptions.RemoveEmptyEntries));
+        Ended = RunAsync(line.Split(' ', StringSplitOptions.RemoveEmptyEntries), files);
     }
 
     public string Line { get; }
@@ -42,7 +43,7 @@ internal sealed class SimulatedFleetctl
         }
     }
 
-    private async Task<int> RunAsync(string[] arguments)
+    private async Task<int> RunAsync(string[] arguments, IFilesApi? files)
     {
         var context = new AppletContext
         {
@@ -54,7 +55,7 @@ internal sealed class SimulatedFleetctl
             Environment = [],
             Time = _cluster.Time,
         };
-        var api = new RegistryApi(_link, _cluster.Paths, _cluster.Time, ReadAsync) { Key = SimulatedMachine.ClusterKey };
+        var api = new RegistryApi(_link, _cluster.Paths, _cluster.Time, ReadAsync) { Key = SimulatedMachine.ClusterKey, Files = files };
         var parsed = FleetctlApplet.CreateCommand(new(context) { Api = api }).Parse(arguments);
         try
         {
