@@ -119,6 +119,23 @@ public sealed class SshTests : IDisposable
         Assert.Equal(1, outcome.Error.Count(c => c == '\n'));
     }
 
+    [Fact]
+    public async Task A_directory_is_shipped_through_a_tunnel()
+    {
+        Assert.SkipUnless(File.Exists(Sshd) && File.Exists("/usr/bin/ssh"), "openssh-server and openssh-client are not installed here");
+        Assert.SkipUnless(Environment.UserName == "root", "sshd of a test needs root");
+        await using var sshd = await StartSshdAsync();
+        await using var site = new Shipping.ShippingSite();
+        await site.StartAsync("a");
+        await site.WriteProjectAsync("v1");
+        await site.ShellAsync("head -c 20M /dev/urandom >project/app/data");
+
+        string[] arguments = [$"--tunnel=127.0.0.1:{_port}", "--strict-host-key-checking=false", "deploy", "--wait=0s", site["project"]];
+        (await RunWithAgentAsync($"unix://{site["a/fleet.sock"]}", "", "root", arguments)).Of("deploy");
+
+        await site.UntilAsync("grep v1 version");
+    }
+
     private string Port => string.Create(CultureInfo.InvariantCulture, $"--ssh-port={_port}");
 
     /// <summary>

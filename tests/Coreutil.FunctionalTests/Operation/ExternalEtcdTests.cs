@@ -81,6 +81,10 @@ public sealed class ExternalEtcdTests
         await worker.UntilAsync("grep -x 1 /run/a && grep -x hush /run/credentials/all.service/token");
         await first.UntilAsync("fleetctl logs --machine n3 all | grep begins");
 
+        // The worker passes an upload on to the other machines.
+        await worker.ShellAsync($"{Shipping.HostShippingTests.Deploy("v1", "Global=true")}; [ ! -e /var/lib/fleet/uploads ]");
+        await Task.WhenAll(hosts.Select(host => host.UntilAsync("grep v1 /run/web/version")));
+
         string removal = await first.ShellAsync("coreutil setup remove n3");
         Assert.Contains("change them with 'fleetctl secret set': token\n", removal, StringComparison.Ordinal);
         Assert.Contains("the password of the user edge and the client certificate", removal, StringComparison.Ordinal);

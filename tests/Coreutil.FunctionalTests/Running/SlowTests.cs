@@ -4,6 +4,7 @@ using Coreutil.FunctionalTests.Fleet;
 using Coreutil.FunctionalTests.Operation;
 using Coreutil.FunctionalTests.Patroni;
 using Coreutil.FunctionalTests.Releases;
+using Coreutil.FunctionalTests.Shipping;
 using Coreutil.FunctionalTests.Upgrades;
 
 namespace Coreutil.FunctionalTests.Running;
@@ -27,6 +28,7 @@ internal static class SlowTests
         new(Pace.Long, typeof(PatroniTests)),
         new(Pace.Long, typeof(SetupTests)),
         new(Pace.Long, typeof(BackupTests)),
+        new(Pace.Long, typeof(HostShippingTests)),
         new(Pace.Long, typeof(ClusterUpgradeTests)),
         new(Pace.Usual, typeof(ReleasedClusterTests), Turn: nameof(NodePorts)),
         new(Pace.Usual, typeof(NodeTests), Turn: nameof(NodePorts)),

@@ -36,7 +36,7 @@ internal sealed class FakeFleetApi : IFleetApi
 
     public IOperationsApi Operations => throw new NotSupportedException("tests of operations use a real engine");
 
-    public IFilesApi? Files => null;
+    public IFilesApi? Files { get; init; }
 
     public ISecretsApi Secrets => throw new NotSupportedException("tests of secrets use a real registry");
 

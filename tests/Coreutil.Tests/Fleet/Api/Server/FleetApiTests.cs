@@ -12,6 +12,7 @@ using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
 using Coreutil.Fleet.Supplies;
+using Coreutil.Fleet.Uploads;
 using Coreutil.Tests.Etcd.Client;
 using Coreutil.Tests.Shared.Fleet;
 using Coreutil.Units.Files;
@@ -581,13 +582,15 @@ public sealed class FleetApiTests : IAsyncLifetime
 
     private async Task StartServerAsync() => _server = await FleetApiServer.StartAsync(_config, NewApi("m1", _machine.Manager).AnswerAsync, _machine.Log, Cancel);
 
+    private ClusterFiles NoFiles() => new(own: null, _ => Task.FromResult<IFileHolder[]>([]), _machine.Time, CancellationToken.None);
+
     private FleetApi NewApi(
         string machineId, MemoryUnitManager manager, int tokenLimit = 2, Func<string, string?>? findFailure = null,
         Func<string, CancellationToken, Task<bool>>? restart = null) => new(
         new(
             _machine.Registry,
             new(_machine.Registry, tokenLimit),
-            new(_machine.Registry, tokenLimit: 2, _machine.Log),
+            new(_machine.Registry, NoFiles(), tokenLimit: 2, _machine.Log),
             new(_machine.Registry, manager, _machine.Units, _machine.Containers, _forwarder, machineId, restart ?? _agent.RestartAsync),
             new(_machine.Registry, findFailure ?? (_ => _failure), machineId),
             new(
@@ -596,7 +599,9 @@ public sealed class FleetApiTests : IAsyncLifetime
             new(),
             new(_machine.Registry, _machine.Keys, _machine.Layout, _machine.Time, _machine.Log),
             Key: null,
-            new(_machine.Registry, new StoredSecrets(keys: null, _machine.Registry), _machine.Keys, _machine.Layout)),
+            new(_machine.Registry, new StoredSecrets(keys: null, _machine.Registry), _machine.Keys, _machine.Layout),
+            NoFiles(),
+            new(NoFiles(), own: null, () => Task.FromResult<RegistrySnapshot?>(null))),
         _ => Task.FromResult(_isAvailable),
         _machine.Log);
 

@@ -1,0 +1,214 @@
+using System.Net.Sockets;
+using Coreutil.Applets.Fleetctl.Shipping;
+using Coreutil.Core.CommandLine;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Fetching;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Uploads;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Tests.Applets.Fleetctl.Shipping;
+
+// docs/shipping.md has the rules.
+public sealed class ShipmentTests : IDisposable
+{
+    private readonly string _root = Directory.CreateTempSubdirectory("ship-").FullName;
+    private readonly StringWriter _output = new();
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public void Dispose()
+    {
+        _output.Dispose();
+        Disk.Remove(new(_root));
+    }
+
+    // Another checksum here would restart each shipped unit at its next deployment, so the changelog must say it.
+    [Fact]
+    public void The_checksum_depends_on_the_executable_bit_but_not_on_times_modes_order_or_process()
+    {
+        string longName = new('n', 200);
+        Write("one/app/a", $"one/app/lib/{longName}", $"two/app/lib/{longName}", "two/app/a");
+        File.SetLastWriteTimeUtc($"{_root}/two/app/a", DateTime.UnixEpoch.AddDays(1));
+        File.SetUnixFileMode($"{_root}/two/app/a", UnixFileMode.UserRead);
+
+        string first = Pack("./one/app");
+        Assert.StartsWith("cluster:app.tar.gz sha256:ea38ada051407ac8787b08519", first, StringComparison.Ordinal);
+        Assert.Equal(first, Pack("./two/app/"));
+
+        File.SetUnixFileMode($"{_root}/two/app/a", Disk.Private);
+        Assert.NotEqual(first, Pack("./two/app"));
+    }
+
+    [Fact]
+    public async Task A_machine_gets_odd_names_links_empty_directories_and_executable_bits()
+    {
+        string[] names = ["a b", "line\nbreak", "back\\slash", "-x", "blank ", new('ä', 60), new('x', 100), $"{new string('d', 255)}/😀"];
+        Write([.. names.Select(name => $"my app/{name}")]);
+        File.SetUnixFileMode($"{_root}/my app/-x", Disk.Private);
+        File.CreateSymbolicLink($"{_root}/my app/link", names[^1]);
+        File.CreateSymbolicLink($"{_root}/my app/loop", ".");
+        File.CreateSymbolicLink($"{_root}/my app/python", "/no/python");
+        Directory.CreateDirectory($"{_root}/my app/empty");
+
+        string tree = $"{await ShipAsync("\"./my app\" dir=web")}/web";
+
+        Assert.All(names, name => Assert.Equal(Path.GetFileName(name), File.ReadAllText($"{tree}/{name}")));
+        Assert.Equal(["-x"], names.Where(name => File.GetUnixFileMode($"{tree}/{name}").HasFlag(UnixFileMode.OtherExecute)));
+        Assert.Equal(names[^1], new FileInfo($"{tree}/link").LinkTarget);
+        Assert.Equal(".", new FileInfo($"{tree}/loop").LinkTarget);
+        Assert.Empty(Directory.GetFileSystemEntries($"{tree}/empty"));
+        Assert.NotEqual(DateTime.UnixEpoch, File.GetLastWriteTimeUtc($"{tree}/a b"));
+        Assert.StartsWith("Absolute links in ./my app: python.", _output.ToString(), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("server")]
+    [InlineData(".env")]
+    [InlineData("ä #1?100%i.jar")]
+    public async Task A_single_file_keeps_its_name(string name)
+    {
+        Write($"out/{name}");
+
+        Assert.Equal(name, File.ReadAllText($"{await ShipAsync($"\"./out/{name}\"")}/{name}"));
+    }
+
+    [Theory]
+    [InlineData("app", "*.log", "a.log lib/b.log lib/deep/c.log")]
+    [InlineData("app", "\uFEFF/*.log \r\n# web\r\n", "a.log")]
+    [InlineData("app", "./web", "web")]
+    [InlineData("app", "web/\ndeep/", "lib/deep/c.log")]
+    [InlineData("app", "lib/**/*.log", "lib/b.log lib/deep/c.log")]
+    [InlineData("app", "**/deep", "lib/deep/c.log")]
+    [InlineData("app", "lib/**\n!lib/b.log", "lib/deep/c.log")]
+    [InlineData("app", "[!a].log\n!c.*", "lib/b.log")]
+    [InlineData("app/lib", "/*.log", "lib/b.log")]
+    [InlineData(".", "app/web\n/a.log\nc.log", "lib/deep/c.log web")]
+    public void A_fleetignore_has_the_patterns_of_git(string place, string rules, string left)
+    {
+        string[] names = ["a.log", "lib/b.log", "lib/deep/c.log", "web"];
+        Write([.. names.Select(name => $"app/{name}")]);
+        File.WriteAllText($"{_root}/{place}/.fleetignore", rules);
+
+        var shipped = new SourceTree($"{_root}/app", _root, Cancel).Entries.Select(entry => entry.Name);
+
+        Assert.Equal(left.Split(' '), names.Except(shipped));
+    }
+
+    [Fact]
+    public async Task What_stays_behind_without_a_rule_is_named()
+    {
+        Write("app/.env", "app/.env.local", "app/.env.public", "app/.git/HEAD", "app/.hidden");
+        File.WriteAllText($"{_root}/app/.fleetignore", ".env.local\n!.env.public\n");
+        using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        socket.Bind(new UnixDomainSocketEndPoint($"{_root}/app/socket"));
+
+        string tree = await ShipAsync("./app");
+
+        Assert.Equal([".env.public", ".hidden"], Directory.GetFileSystemEntries(tree).Select(Path.GetFileName).Order());
+        Assert.Matches(@"^Left out of ./app: .env, .git\. .*\nLeft out of ./app: socket\.", _output.ToString());
+    }
+
+    [Theory]
+    [InlineData("./none", "The path begins at the unit file's directory")]
+    [InlineData("./app-%i", "has no specifiers")]
+    [InlineData("./my app", "double quotes")]
+    [InlineData("./app login=token", "only a URL needs")]
+    [InlineData("./app format=zip", "format= is only for a file")]
+    [InlineData("./app", "the link link leads to ../huge, outside")]
+    [InlineData("./private", "has no file to ship")]
+    [InlineData("./huge", "with file it exceeds the limit of 4G")]
+    [InlineData("./huge/file", "exceeds the limit of 4G")]
+    public void A_path_that_cannot_be_shipped_is_refused_with_the_cause(string line, string cause)
+    {
+        Write("app/web", "private/.env", "huge/file");
+        File.CreateSymbolicLink($"{_root}/app/link", "../huge");
+        using (var huge = File.OpenWrite($"{_root}/huge/file"))
+        {
+            huge.SetLength(UploadLimits.Bytes + 1);
+        }
+
+        Assert.Contains(cause, Assert.Throws<FleetApiException>(() => Pack(line)).Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("w")]
+    [InlineData("web and more")]
+    public void A_file_that_changes_its_length_meanwhile_fails_the_packing(string content)
+    {
+        Write("app/web");
+        var packer = new Packer(new($"{_root}/app", _root, Cancel), Cancel);
+        File.WriteAllText($"{_root}/app/web", content);
+
+        var failure = Assert.Throws<IOException>(() => packer.WriteTo(Stream.Null));
+
+        Assert.StartsWith("web has changed", failure.Message, StringComparison.Ordinal);
+        Assert.Equal(content.Length, packer.BytesRead);
+    }
+
+    [Fact]
+    public void All_units_of_a_command_get_the_same_version()
+    {
+        Write("app/web");
+        using var shipment = Create(files: null);
+        var first = shipment.Pack(UnitWith("./app"), _root, Cancel);
+        Write("app/later");
+
+        Assert.Equal(first.Serialise(), shipment.Pack(UnitWith("./app/"), _root, Cancel).Serialise());
+    }
+
+    [Fact]
+    public void Only_fleetctl_takes_a_local_path_and_no_older_machine_takes_an_upload()
+    {
+        Write("app/web");
+
+        Assert.Empty(XFleetWarnings.Find("a.service", UnitWith("./app dir=%p").Serialise()));
+        Assert.Contains("only fleetctl", UnitText.FromOptions("a.service", UnitWith("./app").Options).Refusal, StringComparison.Ordinal);
+        Assert.Equal(5, ApplicationSettings.Read("a.service", UnitWith(Pack("./app"))).Settings.NeededRevision);
+    }
+
+    private static UnitFile UnitWith(string line) => new([new("X-Fleet", "Fetch", line)]);
+
+    /// <summary>Each file has its name as its content.</summary>
+    private void Write(params string[] names)
+    {
+        foreach (string path in names.Select(name => $"{_root}/{name}"))
+        {
+            Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+            File.WriteAllText(path, Path.GetFileName(path));
+        }
+    }
+
+    private Shipment Create(IFilesApi? files) => new(new FakeFleetApi { Files = files }, new AppletContext
+    {
+        Out = _output,
+        Error = _output,
+        In = TextReader.Null,
+        InvokedAs = "fleetctl",
+        ExecutablePath = "/nowhere/coreutil",
+        Environment = [],
+        Time = TimeProvider.System,
+    });
+
+    private string Pack(string line)
+    {
+        using var shipment = Create(files: null);
+        return shipment.Pack(UnitWith(line), _root, Cancel).Options[0].Value;
+    }
+
+    /// <summary>Returns the $FETCH_DIRECTORY on the only member.</summary>
+    private async Task<string> ShipAsync(string line)
+    {
+        var time = new SteppedTime();
+        var own = new OwnFiles("n1", new($"{_root}/state", time), ulong.MaxValue, NoOthers, _ => Task.FromResult(new FileUses([], [])));
+        var files = new ClusterFiles(own, NoOthers, time, Cancel);
+        using var shipment = Create(files);
+        var items = ApplicationSettings.Read("a.service", shipment.Pack(UnitWith(line), _root, Cancel)).Settings.Fetches;
+        await shipment.UploadAsync(Cancel);
+        var cache = new FetchCache($"{_root}/cache", 1 << 20, time) { CopyUpload = files.DownloadAsync };
+        await cache.ProvideAsync(items, Cancel);
+        return cache.DirectoryOf(items);
+
+        static Task<IFileHolder[]> NoOthers(CancellationToken cancel) => Task.FromResult<IFileHolder[]>([]);
+    }
+}

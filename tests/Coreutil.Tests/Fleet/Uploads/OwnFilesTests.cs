@@ -1,0 +1,145 @@
+using System.IO.Pipelines;
+using System.Security.Cryptography;
+using System.Text;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Uploads;
+using Coreutil.Tests.Fleet.Registry;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Coreutil.Tests.Fleet.Uploads;
+
+// docs/shipping.md has the rules.
+public sealed class OwnFilesTests : IDisposable
+{
+    private readonly string _root = Directory.CreateTempSubdirectory("uploads-").FullName;
+    private readonly SteppedTime _time = new();
+    private readonly OwnFiles _first;
+    private readonly OwnFiles _second;
+    private FileUses? _uses = new([], []);
+
+    public OwnFilesTests() => (_first, _second) = (Create("first", () => _second!), Create("second", () => _first!));
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    private string[] Contents => [.. Directory.GetFiles($"{_root}/first/uploads").Select(File.ReadAllText).Order()];
+
+    private ClusterFiles Cluster => new(_first, _ => Task.FromResult<IFileHolder[]>([_second]), _time, Cancel);
+
+    public void Dispose() => Directory.Delete(_root, recursive: true);
+
+    [Theory]
+    [InlineData("v", "broke off after 1 of 2 bytes")]
+    [InlineData("v5", "does not have its checksum")]
+    public async Task The_oldest_version_gives_way_at_the_limit_but_not_to_a_failed_upload(string sent, string cause)
+    {
+        await StoreAsync("v1", "v2", "v3");
+        _uses = new([SumOf("v1")], [SumOf("v3"), SumOf("v2")]);
+        _time.Advance(OwnFiles.Hold);
+
+        await AssertRefusedAsync(_first.StoreAsync(SumOf("v4"), StreamOf(sent), 2, Cancel), cause);
+        Assert.Equal(["v1", "v2", "v3"], Contents);
+
+        await StoreAsync("v4");
+        Assert.Equal(["v1", "v3", "v4"], Contents);
+    }
+
+    [Fact]
+    public async Task A_file_that_a_deployment_has_just_asked_for_does_not_give_way()
+    {
+        await StoreAsync("v1", "v2", "v3");
+        _uses = new([SumOf("v2"), SumOf("v3")], [SumOf("v1")]);
+        _time.Advance(OwnFiles.Hold);
+        await _first.KeepAsync(SumOf("v1"), Cancel);
+
+        await AssertRefusedAsync(StoreAsync("v4"), "do not fit into the upload_limit of 6");
+        Assert.Equal(["v1", "v2", "v3"], Contents);
+    }
+
+    [Fact]
+    public async Task An_upload_that_stands_still_ends_and_leaves_nothing()
+    {
+        var storing = _first.StoreAsync(SumOf("v1"), new Pipe().Reader.AsStream(), 2, Cancel);
+
+        _time.Advance(TimeSpan.FromSeconds(60));
+
+        await AssertRefusedAsync(storing, "stood still for 60 s");
+        Assert.Empty(Contents);
+    }
+
+    [Fact]
+    public async Task An_upload_leaves_room_for_etcd()
+    {
+        var store = new FileStore(_root, _time) { ReadFreeBytes = _ => FileStore.Reserve + 1 };
+
+        await AssertRefusedAsync(store.AddAsync(SumOf("v1"), StreamOf("v1"), 2, Cancel), "128M must stay");
+    }
+
+    [Fact]
+    public async Task A_damaged_copy_is_passed_over_by_a_download_and_replaced_by_a_deployment()
+    {
+        await StoreAsync("v1");
+        Assert.True(await Cluster.ReplicateAsync(SumOf("v1"), Cancel));
+        Damage("v1");
+
+        using var download = new MemoryStream();
+        await Cluster.DownloadAsync(FetchItem.Parse($"cluster:app sha256:{SumOf("v1")}")!, download, Cancel);
+        Assert.Equal("v1"u8.ToArray(), download.ToArray());
+
+        Assert.True(await Cluster.ReplicateAsync(SumOf("v1"), Cancel));
+        Assert.Equal(["v1"], Contents);
+    }
+
+    [Fact]
+    public async Task A_file_whose_only_copy_is_damaged_must_be_uploaded_again()
+    {
+        await StoreAsync("v1");
+        Damage("v1");
+
+        Assert.False(await Cluster.ReplicateAsync(SumOf("v1"), Cancel));
+    }
+
+    [Fact]
+    public async Task A_file_that_no_unit_file_names_goes_after_an_hour_but_not_while_etcd_is_away()
+    {
+        await StoreAsync("v1", "v2", "v3");
+        File.WriteAllText($"{_root}/first/uploads/killed.part", "v");
+        var uses = _uses = new([SumOf("v3")], [SumOf("v2")]);
+        _ = new FileCare(_first, new FakeKeys(_time), new("/fleet"), _time, NullLogger.Instance).RunAsync(Cancel);
+        await _time.UntilAwaitedAsync(FileCare.Patience);
+
+        _uses = null;
+        await _time.PassAsync(FileCare.Patience);
+        await _time.UntilAwaitedAsync(TimeSpan.FromMinutes(1));
+        Assert.Equal(["v1", "v2", "v3"], Contents);
+
+        _uses = uses;
+        await _time.PassAsync(TimeSpan.FromMinutes(1));
+        await _time.UntilAwaitedAsync(FileCare.Patience);
+        Assert.Equal(["v2", "v3"], Contents);
+    }
+
+    private static string SumOf(string content) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(content)));
+
+    private static MemoryStream StreamOf(string content) => new(Encoding.UTF8.GetBytes(content));
+
+    private static async Task AssertRefusedAsync(Task work, string cause) =>
+        Assert.Contains(cause, (await Assert.ThrowsAsync<UploadException>(() => work)).Message, StringComparison.Ordinal);
+
+    private OwnFiles Create(string name, Func<OwnFiles> other) => new(
+        name, new($"{_root}/{name}", _time), limit: 6, _ => Task.FromResult<IFileHolder[]>([other()]),
+        _ => Task.FromResult(_uses ?? throw new TimeoutException("etcd is away")));
+
+    private void Damage(string content)
+    {
+        File.WriteAllText(_first.Store.PathOf(SumOf(content)), "rot");
+        _time.Advance(TimeSpan.FromMinutes(1));
+    }
+
+    private async Task StoreAsync(params string[] contents)
+    {
+        foreach (string content in contents)
+        {
+            await _first.StoreAsync(SumOf(content), StreamOf(content), content.Length, Cancel);
+        }
+    }
+}
