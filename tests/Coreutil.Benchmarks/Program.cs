@@ -22,6 +22,7 @@ OrderedDictionary<string, Action<Bench>> groups = new()
     ["gateway"] = Gateway.Measure,
     ["fleetctl"] = Fleetctl.Measure,
     ["deploy"] = Deploy.Measure,
+    ["shipping"] = Shipping.Measure,
     ["units"] = Units.Measure,
 };
 string[]? targets = args.Where(argument => argument != "--quick").ToArray() switch

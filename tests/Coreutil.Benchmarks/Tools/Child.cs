@@ -74,6 +74,10 @@ internal sealed class Usage(string directory)
 
     public double ResidentBytes => double.Parse(File.ReadAllText($"{directory}/statm").Split(' ')[1]) * Environment.SystemPageSize;
 
+    /// <summary>The highest <see cref="ResidentBytes"/> so far, or 0 if the process has ended.</summary>
+    public double PeakBytes =>
+        ReadOr($"{directory}/status", "").Split("VmHWM:") is [_, var rest] ? double.Parse(rest.Split("kB")[0]) * 1024 : 0;
+
     /// <summary>The proportional set size, in which a page that several processes share counts once in all.</summary>
     public double ProportionalBytes => double.Parse(File.ReadAllText($"{directory}/smaps_rollup").Split("\nPss:")[1].Split("kB")[0]) * 1024;
 

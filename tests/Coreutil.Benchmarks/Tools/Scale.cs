@@ -24,6 +24,8 @@ internal sealed record Scale
         Machines = [2, 4],
         Units = [2, 10],
         DeployedUnits = [2, 20],
+        ShippedFiles = 300,
+        ShippedMegabytes = [2, 20],
         NodeServices = 3,
         NodeIdleSeconds = 1,
     };
@@ -63,6 +65,10 @@ internal sealed record Scale
     public int[] Units { get; init; } = [10, 100, 1_000];
 
     public int[] DeployedUnits { get; init; } = [200, 2_000];
+
+    public int ShippedFiles { get; init; } = 30_000;
+
+    public int[] ShippedMegabytes { get; init; } = [200, 2_000];
 
     public int NodeServices { get; init; } = 100;
 
