@@ -24,7 +24,8 @@ internal sealed record BackupManifest(int Format, DateTimeOffset Time, string Ma
             if (document.RootElement.GetProperty("format"u8).GetInt32() is not (FirstFormat or FormatWithUploads) and var format)
             {
                 throw new BackupException(
-                    $"{path} names format {format}, this release reads {FirstFormat} and {FormatWithUploads}: use the release that wrote it");
+                    $"{path} names format {format}, this release reads {FirstFormat} and {FormatWithUploads}: "
+                    + "use the release that wrote it");
             }
 
             return document.Deserialize(BackupJson.Default.BackupManifest)!;
