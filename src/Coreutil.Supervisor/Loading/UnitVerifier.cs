@@ -16,6 +16,9 @@ public sealed record UnitProblem(int Line, int Column, string What)
 /// <summary>Reads a unit file as systemd would, and reports the problems of each line.</summary>
 public sealed class UnitVerifier(SpecifierContext specifiers)
 {
+    /// <summary>Stands for a directory that fleet fills before the start, so the programs in it cannot be checked.</summary>
+    public const string FetchDirectory = "/fetched";
+
     private const string Refusal = " (load state bad-setting)";
 
     private readonly SettingRules _rules = new(specifiers);
@@ -129,7 +132,8 @@ public sealed class UnitVerifier(SpecifierContext specifiers)
                     }
 
                     // systemd does not report commands whose failure is ignored.
-                    if (!IsForOtherMachines && !command.IsFailureIgnored && WhyNotExecutable(command.Path) is { } why)
+                    bool isElsewhere = IsForOtherMachines || command.Path.StartsWith($"{FetchDirectory}/", StringComparison.Ordinal);
+                    if (!isElsewhere && !command.IsFailureIgnored && WhyNotExecutable(command.Path) is { } why)
                     {
                         yield return $"Command {command.Path} is not executable: {why}: the command ends with 203/EXEC";
                     }

@@ -42,5 +42,5 @@ internal static class UnitFileProblems
 
     /// <summary>The unit manager never sees $FETCH_DIRECTORY in a unit with <c>Fetch=</c>.</summary>
     private static string AsLoaded(string text) =>
-        text.Contains("Fetch", StringComparison.Ordinal) ? LoadedText.WithFetchDirectory(text, "/fetched") : text;
+        text.Contains("Fetch", StringComparison.Ordinal) ? LoadedText.WithFetchDirectory(text, UnitVerifier.FetchDirectory) : text;
 }
