@@ -185,7 +185,7 @@ public abstract partial class ProcessUnit : SupervisedUnit
     {
         if (_machine.Settings != Definition.Service)
         {
-            _machine = new ServiceMachine(Definition.Service);
+            Renew();
         }
 
         if (Definition.Ignored.Length > 0 && _toldOf != Definition.Fingerprint)

@@ -22,6 +22,24 @@ public sealed class ReloadTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
+    public async Task A_service_keeps_its_count_of_restarts_over_a_reload()
+    {
+        Write("t.service", "[Service]\nType=exec\nExecStart=/bin/sleep 1000\nRestart=always\n");
+        await using var unitd = await StartAsync();
+        (await UnitctlAsync("start", "t.service")).Of("start");
+        (await UnitctlAsync("daemon-reload")).Of("daemon-reload");
+
+        (await UnitctlAsync("kill", "t.service")).Of("kill");
+
+        await unitd.UntilAsync(
+            async () => (await UnitctlAsync("show", "t.service")).Output.Split('\n').Count(IsRestarted) == 2,
+            _patience,
+            "the count is lost");
+
+        static bool IsRestarted(string line) => line is "NRestarts=1" or "SubState=running";
+    }
+
+    [Fact]
     public async Task A_waiting_unit_that_is_masked_keeps_working()
     {
         await using var unitd = await StartAsync();
