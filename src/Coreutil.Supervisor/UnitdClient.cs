@@ -123,6 +123,13 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
     public async Task<UnitEnd> ReadEndAsync(string name, CancellationToken cancel) =>
         (await CallAsync(new UnitdRequest { Verb = "end", Names = [name] }, cancel)).End ?? UnitEnd.Unknown;
 
+    public async Task<ImmutableArray<int>> ReadProcessesAsync(string name, CancellationToken cancel) =>
+        (await CallAsync(new UnitdRequest { Verb = "processes", Names = [name] }, cancel)).Processes
+        ?? throw new UnitdException("unitd is of an earlier release: run 'unitctl daemon-reexec' on its machine");
+
+    public async Task<ImmutableDictionary<string, string>> ReadEnvironmentAsync(string service, CancellationToken cancel) =>
+        (await CallAsync(new UnitdRequest { Verb = "environment", Names = [service] }, cancel)).Texts;
+
     public async Task<ImmutableDictionary<string, string>> ReadLoadedUnitsAsync(CancellationToken cancel) =>
         (await CallAsync(new UnitdRequest { Verb = "loaded" }, cancel)).Texts;
 

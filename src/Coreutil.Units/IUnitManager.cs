@@ -54,6 +54,12 @@ public interface IUnitManager
     /// <summary>Tells why a unit is down. It may be any unit of the host.</summary>
     Task<UnitEnd> ReadEndAsync(string name, CancellationToken cancel);
 
+    /// <summary>Returns the IDs of a service's processes, with the main process first. Other units have none.</summary>
+    Task<ImmutableArray<int>> ReadProcessesAsync(string name, CancellationToken cancel);
+
+    /// <summary>Returns the variables that the settings of a running service give to its commands. They may be secret.</summary>
+    Task<ImmutableDictionary<string, string>> ReadEnvironmentAsync(string service, CancellationToken cancel);
+
     /// <summary>Returns the names and normalised texts of the fleet units on this machine, read from the units directory.</summary>
     Task<ImmutableDictionary<string, string>> ReadLoadedUnitsAsync(CancellationToken cancel);
 

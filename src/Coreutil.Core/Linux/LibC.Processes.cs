@@ -5,6 +5,7 @@ namespace Coreutil.Core.Linux;
 // Signals, child processes, and the identity and limits of this process.
 public static unsafe partial class LibC
 {
+    public const int SignalHangUp = 1;
     public const int SignalKill = 9;
     public const int SignalBrokenPipe = 13;
     public const int SignalTerminate = 15;
@@ -55,6 +56,12 @@ public static unsafe partial class LibC
 
     [LibraryImport("libc", EntryPoint = "chdir", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int ChangeDirectory(string path);
+
+    [LibraryImport("libc", EntryPoint = "fchdir", SetLastError = true)]
+    public static partial int ChangeDirectory(int descriptor);
+
+    [LibraryImport("libc", EntryPoint = "setsid", SetLastError = true)]
+    public static partial int CreateSession();
 
     [LibraryImport("libc", EntryPoint = "chroot", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int ChangeRoot(string path);

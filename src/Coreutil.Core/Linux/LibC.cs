@@ -8,6 +8,8 @@ public static partial class LibC
     public const int NoSuchProcess = 3;
     public const int Interrupted = 4;
     public const int NoChild = 10;
+    public const int TryAgain = 11;
+    public const int BrokenPipe = 32;
     public const long PidOpenCall = 434;
     public const long CloseRangeCall = 436;
 

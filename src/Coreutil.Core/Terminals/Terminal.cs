@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Coreutil.Core.Linux;
 
 namespace Coreutil.Core.Terminals;
 
@@ -8,7 +7,6 @@ namespace Coreutil.Core.Terminals;
 public sealed partial record Terminal(int Columns, bool HasColour)
 {
     private const int Unlimited = int.MaxValue;
-    private const nuint WindowSizeRequest = 0x5413;
 
     /// <summary>False if the terminal understands no control sequences.</summary>
     public bool CanRedraw { get; init; } = true;
@@ -22,11 +20,8 @@ public sealed partial record Terminal(int Columns, bool HasColour)
     }
 
     /// <summary>Asks the kernel for the terminal of a descriptor. Null if the descriptor is no terminal.</summary>
-    public static unsafe Terminal? Find(int descriptor, Func<string, string?> variable)
-    {
-        ushort* size = stackalloc ushort[4];
-        return LibC.DeviceControl(descriptor, WindowSizeRequest, size) == 0 ? Create(size[1], variable) : null;
-    }
+    public static Terminal? Find(int descriptor, Func<string, string?> variable) =>
+        WindowSize.Of(descriptor) is { } size ? Create(size.Columns, variable) : null;
 
     /// <summary>Removes the limit of the width if the user has asked for whole lines.</summary>
     public Terminal Widen(bool isFull) => isFull ? this with { Columns = Unlimited } : this;

@@ -5,7 +5,6 @@ using System.Security.Cryptography;
 using System.Text;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
-using Coreutil.Supervisor.Processes;
 
 namespace Coreutil.Supervisor.Exec;
 

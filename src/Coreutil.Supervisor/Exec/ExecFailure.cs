@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Coreutil.Supervisor.Processes;
+using Coreutil.Core.Linux;
 
 namespace Coreutil.Supervisor.Exec;
 

@@ -20,7 +20,7 @@ public static unsafe class Executor
     public const int SpecDescriptor = 3;
 
     private const int FileMode = 0x1A4;
-    private const int SetNoNewPrivileges = 38;
+    internal const int SetNoNewPrivileges = 38;
     private const string SearchPath = "PATH=";
 
     /// <summary>The beginning of the line in which an executor reports why the command was not run.</summary>
@@ -64,7 +64,7 @@ public static unsafe class Executor
         return code;
     }
 
-    private static void Tell(int journal, string what)
+    internal static void Tell(int journal, string what)
     {
         ReadOnlySpan<byte> line = Encoding.UTF8.GetBytes($"{what}\n");
         fixed (byte* first = line)
@@ -307,7 +307,7 @@ public static unsafe class Executor
     /// Sets ignored signals back to their default, because they would stay ignored after execve. glibc's spawn leaves signal 32 ignored. The runtime ignores
     /// SIGPIPE, which is systemd's default for services too (IgnoreSIGPIPE=yes).
     /// </summary>
-    private static void ResetSignals(bool ignoresSigpipe)
+    internal static void ResetSignals(bool ignoresSigpipe)
     {
         ulong* action = stackalloc ulong[4];
         for (int signal = 1; signal <= 64; signal++)
@@ -323,7 +323,7 @@ public static unsafe class Executor
         }
     }
 
-    private static bool TryWrite(string file, string text)
+    internal static bool TryWrite(string file, string text)
     {
         try
         {

@@ -1,3 +1,5 @@
+using Coreutil.Core.Linux;
+
 namespace Coreutil.Supervisor.Processes;
 
 /// <summary>Finds the hierarchy in which unitd may make a cgroup for each unit.</summary>

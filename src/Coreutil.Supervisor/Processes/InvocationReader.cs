@@ -1,3 +1,5 @@
+using Coreutil.Core.Linux;
+
 namespace Coreutil.Supervisor.Processes;
 
 /// <summary>

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Coreutil.Core.Linux;
 
 namespace Coreutil.Supervisor.Processes;
 

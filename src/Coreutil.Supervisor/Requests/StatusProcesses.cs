@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Coreutil.Core.Linux;
 using Coreutil.Core.Terminals;
 using Coreutil.Supervisor.Machine;
 using Coreutil.Supervisor.Processes;

@@ -51,6 +51,10 @@ internal sealed class UnitRequests(UnitSupervisor supervisor, TimeProvider time,
                 });
             case "end":
                 return await supervisor.AskAsync(_ => new UnitdReply { End = UnitEnds.Of(supervisor.Units, request.Names[0]) });
+            case "processes":
+                return await supervisor.AskAsync(_ => new UnitdReply { Processes = ProcessesOf(request.Names[0]) });
+            case "environment":
+                return await supervisor.AskAsync(_ => new UnitdReply { Texts = EnvironmentOf(request.Names[0]) });
             case "list-units":
                 return await supervisor.AskAsync(_ => new UnitdReply { Units = UnitLists.Units(supervisor, request) });
             case "list-timers":
@@ -100,6 +104,22 @@ internal sealed class UnitRequests(UnitSupervisor supervisor, TimeProvider time,
 
     /// <summary>Returns a unit only if it is in memory. systemd does not load a unit for requests that make sense only for a loaded one.</summary>
     private SupervisedUnit? FindInMemory(string name) => supervisor.Units.Find(name) is { } unit && supervisor.Units.IsInMemory(unit) ? unit : null;
+
+    private ImmutableArray<int> ProcessesOf(string name) =>
+        FindInMemory(name) is ServiceUnit service ? [.. service.Processes.OrderBy(pid => pid != service.MainPid)] : [];
+
+    private ImmutableDictionary<string, string> EnvironmentOf(string name)
+    {
+        try
+        {
+            return FindInMemory(name) is ServiceUnit { IsIdle: false } service ? service.ReadEnvironment().ToImmutableDictionary() : [];
+        }
+        catch (IOException)
+        {
+            // An environment file has vanished since the start. Only the processes still have its values.
+            return [];
+        }
+    }
 
     private string? Kill(string name, int signal, string who) => FindInMemory(name) switch
     {

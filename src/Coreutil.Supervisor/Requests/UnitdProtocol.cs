@@ -74,6 +74,9 @@ public sealed record UnitdReply
 
     public UnitEnd? End { get; init; }
 
+    /// <summary>For <c>processes</c>. A unitd before 0.4.0 does not know that request.</summary>
+    public ImmutableArray<int>? Processes { get; init; }
+
     public long Generation { get; init; }
 }
 

@@ -6,7 +6,6 @@ using Coreutil.Core.Linux;
 using Coreutil.Supervisor.Exec;
 using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Machine;
-using Coreutil.Supervisor.Processes;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Supervisor.Units;
@@ -63,26 +62,7 @@ public sealed class CommandSpecs(string stateDirectory, ImmutableArray<KeyValueP
     /// <exception cref="IOException">A mandatory environment file is missing.</exception>
     public ExecSpec SpecOf(ServiceCommand command, ServiceContext context, CommandCircumstances circumstances)
     {
-        var environment = ReadEnvironment(context, circumstances);
-        var user = context.DynamicUser is { } dynamic ? _dynamicUsers.FindOrMake(dynamic, [.. context.Directories.SelectMany(kind => kind.Paths)]) : context.User is { } name ? _users.TryFindUser(name) : null;
-        foreach (var (variable, value) in user is null ? [] : (ReadOnlySpan<(string, string)>)[("USER", user.Name), ("LOGNAME", user.Name), ("HOME", user.Home), ("SHELL", user.Shell)])
-        {
-            // Do not set SHELL for a user who cannot log in, and do not set HOME if it is the root directory.
-            if (!(variable == "SHELL" && Path.GetFileName(value) is "nologin" or "false" or "true") && !(variable == "HOME" && value is "/" or ""))
-            {
-                environment.TryAdd(variable, value);
-            }
-        }
-
-        foreach (string unset in context.UnsetEnvironment)
-        {
-            string[] pair = unset.Split('=', 2);
-            if (pair.Length == 1 || environment.GetValueOrDefault(pair[0]) == pair[1])
-            {
-                environment.Remove(pair[0]);
-            }
-        }
-
+        var (user, environment) = ReadUserAndEnvironment(context, circumstances);
         var words = command.IsLiteral ? command.Words : [command.Words[0], .. ExecLine.Substitute(command.Words.Skip(1), environment)];
         uint? group = context.Group is { } groupName ? _users.TryFindGroup(groupName) : null;
         bool keepsUser = command.IsPrivileged || command.KeepsUser;
@@ -129,6 +109,10 @@ public sealed class CommandSpecs(string stateDirectory, ImmutableArray<KeyValueP
         };
     }
 
+    /// <exception cref="IOException">A mandatory environment file is missing.</exception>
+    public Dictionary<string, string> EnvironmentOf(ServiceContext context, string invocationId) =>
+        ReadUserAndEnvironment(context, new() { InvocationId = invocationId }).Environment;
+
     /// <summary>Frees the dynamic user of a service that is down.</summary>
     public void Release(ServiceContext context)
     {
@@ -136,6 +120,37 @@ public sealed class CommandSpecs(string stateDirectory, ImmutableArray<KeyValueP
         {
             _dynamicUsers.Release(name);
         }
+    }
+
+    private (UserEntry? User, Dictionary<string, string> Environment) ReadUserAndEnvironment(
+        ServiceContext context, CommandCircumstances circumstances)
+    {
+        var environment = ReadEnvironment(context, circumstances);
+        var user = context.DynamicUser is { } dynamic
+            ? _dynamicUsers.FindOrMake(dynamic, [.. context.Directories.SelectMany(kind => kind.Paths)])
+            : context.User is { } name ? _users.TryFindUser(name) : null;
+        (string, string)[] ofUser =
+            user is null ? [] : [("USER", user.Name), ("LOGNAME", user.Name), ("HOME", user.Home), ("SHELL", user.Shell)];
+        foreach (var (variable, value) in ofUser)
+        {
+            // Do not set SHELL for a user who cannot log in, and do not set HOME if it is the root directory.
+            if (!(variable == "SHELL" && Path.GetFileName(value) is "nologin" or "false" or "true")
+                && !(variable == "HOME" && value is "/" or ""))
+            {
+                environment.TryAdd(variable, value);
+            }
+        }
+
+        foreach (string unset in context.UnsetEnvironment)
+        {
+            string[] pair = unset.Split('=', 2);
+            if (pair.Length == 1 || environment.GetValueOrDefault(pair[0]) == pair[1])
+            {
+                environment.Remove(pair[0]);
+            }
+        }
+
+        return (user, environment);
     }
 
     private Dictionary<string, string> ReadEnvironment(ServiceContext context, CommandCircumstances circumstances)

@@ -89,6 +89,9 @@ public abstract partial class ProcessUnit : SupervisedUnit
 
     public ServiceSettings Settings => _machine.Settings;
 
+    /// <inheritdoc cref="CommandSpecs.EnvironmentOf"/>
+    public Dictionary<string, string> ReadEnvironment() => _host.Commands.EnvironmentOf(Definition.Context, _invocation);
+
     public override void Redefine(UnitDefinition definition)
     {
         base.Redefine(definition);

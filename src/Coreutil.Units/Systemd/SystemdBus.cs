@@ -52,6 +52,18 @@ public sealed class SystemdBus(ImmutableArray<SystemdSocket> sockets, Action<Mes
         static (reply, _) => reply.GetBodyReader().ReadDictionaryOfStringToVariantValue(),
         cancel);
 
+    /// <summary>Reads one property of a service object.</summary>
+    public Task<VariantValue> ReadServicePropertyAsync(string unitPath, string name, CancellationToken cancel) => CallAsync(
+        new(unitPath, PropertiesInterface, "Get", [$"{Service}.Service", name]),
+        static (reply, _) => reply.GetBodyReader().ReadVariantValue(),
+        cancel);
+
+    /// <summary>Reads the assignments that the manager gives to all units.</summary>
+    public Task<string[]> ReadManagerEnvironmentAsync(CancellationToken cancel) => CallAsync(
+        new(ManagerPath, PropertiesInterface, "Get", [ManagerInterface, "Environment"]),
+        static (reply, _) => reply.GetBodyReader().ReadVariantValue().GetArray<string>(),
+        cancel);
+
     /// <summary>Reads a property of the manager object that is an unsigned number.</summary>
     public Task<uint> ReadManagerNumberAsync(string name, CancellationToken cancel) => CallAsync(
         new(ManagerPath, PropertiesInterface, "Get", [ManagerInterface, name]),

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
+using Coreutil.Units.Files;
 using Tmds.DBus.Protocol;
 
 namespace Coreutil.Units.Systemd;
@@ -11,6 +12,7 @@ public sealed record SystemdUnitRow(string Name, string Description, UnitState S
 /// <summary>The methods of org.freedesktop.systemd1.Manager that fleet uses, with typed arguments.</summary>
 public sealed class SystemdManagerCalls(SystemdBus bus)
 {
+    internal const string NoSuchUnit = "org.freedesktop.systemd1.NoSuchUnit";
     private const string UnknownMethod = "org.freedesktop.DBus.Error.UnknownMethod";
     private const string UnknownProperty = "org.freedesktop.DBus.Error.UnknownProperty";
 
@@ -81,6 +83,42 @@ public sealed class SystemdManagerCalls(SystemdBus bus)
 
             return rows.ToImmutable();
         }
+    }
+
+    /// <inheritdoc cref="IUnitManager.ReadProcessesAsync"/>
+    public async Task<ImmutableArray<int>> ListProcessesAsync(string name, CancellationToken cancel)
+    {
+        if (UnitName.Suffix(name) != "service")
+        {
+            return [];
+        }
+
+        try
+        {
+            var all = await bus.CallManagerAsync("GetUnitProcesses", [name], ReadProcesses, cancel);
+            uint main = (await bus.ReadServicePropertyAsync(ObjectPath(name), "MainPID", cancel)).GetUInt32();
+            return [.. all.OrderBy(pid => pid != main)];
+        }
+        catch (DBusErrorReplyException unloaded) when (unloaded.ErrorName == NoSuchUnit)
+        {
+            return [];
+        }
+    }
+
+    private static List<int> ReadProcesses(Message reply, object? state)
+    {
+        var reader = reply.GetBodyReader();
+        var pids = new List<int>();
+        var end = reader.ReadArrayStart(DBusType.Struct);
+        while (reader.HasNext(end))
+        {
+            reader.AlignStruct();
+            reader.ReadString();
+            pids.Add((int)reader.ReadUInt32());
+            reader.ReadString();
+        }
+
+        return pids;
     }
 
     private async Task<SystemdUnitRow> ReadSinglyAsync(string name, CancellationToken cancel)

@@ -21,8 +21,6 @@ public sealed record SystemdOptions
 /// <summary>Runs units with systemd, by the same calls as upstream fleet. It links unit files at runtime, and does not wait for jobs.</summary>
 public sealed class SystemdUnitManager : IUnitManager, IDisposable
 {
-    private const string NoSuchUnit = "org.freedesktop.systemd1.NoSuchUnit";
-
     /// <summary>An unload waits this long for the stop. The next pass of the agent then tries again.</summary>
     private static readonly TimeSpan _stopPatience = TimeSpan.FromSeconds(2);
 
@@ -162,6 +160,12 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
 
     public Task<UnitEnd> ReadEndAsync(string name, CancellationToken cancel) =>
         CallAsync("read the end of", name, () => _ends.ReadAsync(name, cancel));
+
+    public Task<ImmutableArray<int>> ReadProcessesAsync(string name, CancellationToken cancel) =>
+        CallAsync("list the processes of", name, () => _calls.ListProcessesAsync(name, cancel));
+
+    public Task<ImmutableDictionary<string, string>> ReadEnvironmentAsync(string service, CancellationToken cancel) =>
+        CallAsync("read the environment of", service, () => SystemdEnvironment.ReadAsync(_bus, service, _options.IsUser, cancel));
 
     public async Task<ImmutableDictionary<string, string>> ReadLoadedUnitsAsync(CancellationToken cancel)
     {
@@ -323,7 +327,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
         {
             await call();
         }
-        catch (DBusErrorReplyException unknown) when (unknown.ErrorName == NoSuchUnit)
+        catch (DBusErrorReplyException unknown) when (unknown.ErrorName == SystemdManagerCalls.NoSuchUnit)
         {
             // The unit is not loaded, so there is nothing to do.
         }

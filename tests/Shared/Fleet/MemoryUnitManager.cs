@@ -89,6 +89,11 @@ internal sealed class MemoryUnitManager(TimeProvider time) : IUnitManager
 
     public Task<UnitEnd> ReadEndAsync(string name, CancellationToken cancel) => Task.FromResult(UnitEnd.Unknown);
 
+    public Task<ImmutableArray<int>> ReadProcessesAsync(string name, CancellationToken cancel) => Task.FromResult<ImmutableArray<int>>([]);
+
+    public Task<ImmutableDictionary<string, string>> ReadEnvironmentAsync(string service, CancellationToken cancel) =>
+        Task.FromResult(ImmutableDictionary<string, string>.Empty);
+
     public Task<LastRun> ReadLastRunAsync(string service, CancellationToken cancel) => Task.FromResult(default(LastRun));
 
     public Task<bool> WasSkippedAsync(string name, DateTimeOffset requested, CancellationToken cancel) => Task.FromResult(false);

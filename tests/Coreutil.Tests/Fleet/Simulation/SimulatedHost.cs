@@ -257,6 +257,12 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
     public Task<UnitEnd> ReadEndAsync(string name, CancellationToken cancel) =>
         Task.FromResult(Find(name) is { } unit ? new(CauseOf(unit), unit.StopsWith, unit.RestartsAlways) : UnitEnd.Unknown);
 
+    public Task<ImmutableArray<int>> ReadProcessesAsync(string name, CancellationToken cancel) =>
+        throw new NotSupportedException("the simulation has no processes");
+
+    public Task<ImmutableDictionary<string, string>> ReadEnvironmentAsync(string service, CancellationToken cancel) =>
+        throw new NotSupportedException("the simulation has no processes");
+
     public Task<UnitStatusText> ReadStatusAsync(string name, CancellationToken cancel) => throw new NotSupportedException("the simulation reads no status");
 
     public IAsyncEnumerable<string> ReadJournalAsync(string name, JournalQuery query, CancellationToken cancel) => throw new NotSupportedException("this reads no journal");

@@ -1,15 +1,14 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
 using System.Text;
-using Coreutil.Core.Linux;
 
-namespace Coreutil.Supervisor.Processes;
+namespace Coreutil.Core.Linux;
 
 /// <summary>
 /// Reads files of /proc and of cgroups. They are read often and may be missing, so a read needs no exception, no stream and no copy. It also reads files of
 /// services: it does not wait at a pipe, and reads only the beginning of an endless file.
 /// </summary>
-internal static unsafe class SmallFile
+public static unsafe class SmallFile
 {
     /// <summary>
     /// Returns the file's text, or its first <paramref name="most"/> bytes. Returns null if the file cannot be read, and then the last error has the reason.

@@ -1,0 +1,23 @@
+using Coreutil.Core.Linux;
+
+namespace Coreutil.Core.Terminals;
+
+/// <summary>The size of a terminal, in characters.</summary>
+public sealed unsafe record WindowSize(ushort Rows, ushort Columns)
+{
+    private const nuint ReadRequest = 0x5413;
+    private const nuint WriteRequest = 0x5414;
+
+    /// <summary>Returns null if the descriptor is no terminal.</summary>
+    public static WindowSize? Of(int descriptor)
+    {
+        ushort* size = stackalloc ushort[4];
+        return LibC.DeviceControl(descriptor, ReadRequest, size) == 0 ? new(size[0], size[1]) : null;
+    }
+
+    internal void ApplyTo(int descriptor)
+    {
+        ushort* size = stackalloc ushort[] { Rows, Columns, 0, 0 };
+        _ = LibC.DeviceControl(descriptor, WriteRequest, size);
+    }
+}
