@@ -20,6 +20,7 @@ public sealed class UnitStatePublisher(
     private static readonly TimeSpan _longestPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _patrol = TimeSpan.FromSeconds(10);
     private readonly Turns _turns = new();
+    private readonly CrashLoops _crashLoops = new(time);
     private readonly ConcurrentDictionary<string, Published> _published = new(StringComparer.Ordinal);
 
     // The time of the last launch key by unit. Frequent state changes must not delay the next refresh.
@@ -80,6 +81,7 @@ public sealed class UnitStatePublisher(
                 await health.ForgetAsync(name, cancel);
                 repairs.Forget(name);
                 retries.Forget(name);
+                _crashLoops.Forget(name);
             }
 
             await Waiting.EachAsync(gone, Writers, name => RemoveAsync(name, layout, cancel));
@@ -209,7 +211,7 @@ public sealed class UnitStatePublisher(
         state = repairs.Observe(unit, state with { Trouble = trouble?.Text, TroubleCode = trouble?.Code });
         await runs.ObserveAsync(name, unit, cancel);
         NoteRun(unit, state);
-        return state;
+        return state with { IsInCrashLoop = _crashLoops.Observe(name, state.State.Restarts) };
     }
 
     private bool HasLaunchKey(string name, LocalUnit unit)
@@ -230,6 +232,7 @@ public sealed class UnitStatePublisher(
             _runs.TryRemove(name, out _);
         }
 
+        await registry.NoteFormerMachineAsync(new(name, machineId, time.GetUtcNow()), cancel);
         await registry.RemoveStateAsync(name, machineId, layout, cancel);
         _published.TryRemove(name, out _);
         _beats.TryRemove(name, out _);

@@ -29,10 +29,15 @@ public sealed record Container(string Name, string Status, string? Health, long 
     public override int GetHashCode() => HashCode.Combine(Name, Status, Health, Restarts, Ports.Length);
 
     /// <summary>Formats the container for people: <c>paas-8080 running (healthy), restarts 0, ports 0.0.0.0:49153->8080/tcp</c>.</summary>
-    public override string ToString()
+    public override string ToString() => Describe($", restarts {Restarts}");
+
+    /// <summary>Formats the container for a place that also shows the restarts of its unit, which are another number.</summary>
+    public string DescribeBesideUnit() => Describe(Restarts > 0 ? $", restarts by its engine {Restarts}" : "");
+
+    private string Describe(string restarts)
     {
         string health = Health is null ? "" : $" ({Health})";
         string ports = Ports.IsEmpty ? "" : $", ports {string.Join(' ', Ports)}";
-        return string.Create(CultureInfo.InvariantCulture, $"{Name} {Status}{health}, restarts {Restarts}{ports}");
+        return $"{Name} {Status}{health}{restarts}{ports}";
     }
 }

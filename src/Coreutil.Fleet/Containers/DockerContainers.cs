@@ -75,6 +75,20 @@ internal sealed class DockerContainers : IDisposable
         }
     }
 
+    /// <summary>Returns null if the container does not run.</summary>
+    /// <exception cref="IOException">The engine does not answer.</exception>
+    public async Task<RunningContainer?> FindRunningAsync(string name, CancellationToken cancel)
+    {
+        try
+        {
+            return await AskAsync(name, cancel) is { State.Pid: > 0 } found ? new(_socket.Engine, found.ID, (int)found.State.Pid) : null;
+        }
+        catch (Exception failure) when (!cancel.IsCancellationRequested)
+        {
+            throw new IOException($"{_socket.Engine} does not answer on {_socket.Description}: {Describe(failure)}", failure);
+        }
+    }
+
     public async Task RunAsync(CancellationToken cancel)
     {
         for (; ; )
@@ -226,13 +240,16 @@ internal sealed class DockerContainers : IDisposable
         }
     }
 
-    private async Task<Container?> InspectAsync(string name, CancellationToken cancel)
+    private async Task<Container?> InspectAsync(string name, CancellationToken cancel) =>
+        await AskAsync(name, cancel) is { } answer ? InspectedContainer.Read(name, answer) : null;
+
+    private async Task<ContainerInspectResponse?> AskAsync(string name, CancellationToken cancel)
     {
         try
         {
-            Container? container = null;
-            await WithinPatienceAsync(async limit => container = InspectedContainer.Read(name, await _docker.Containers.InspectContainerAsync(name, limit)), cancel);
-            return container;
+            ContainerInspectResponse? answer = null;
+            await WithinPatienceAsync(async limit => answer = await _docker.Containers.InspectContainerAsync(name, limit), cancel);
+            return answer;
         }
         catch (DockerApiException refused) when (refused.StatusCode == HttpStatusCode.NotFound)
         {

@@ -27,8 +27,14 @@ internal sealed partial class DockerJson : IJsonTypeInfoResolver
 
     private static ContainerInspectResponse ReadInspection(JsonNode answer) => new()
     {
+        ID = Text(answer["Id"]),
         RestartCount = (long?)answer["RestartCount"] ?? 0,
-        State = new() { Status = Text(answer["State"]?["Status"]), Health = new() { Status = Text(answer["State"]?["Health"]?["Status"]) } },
+        State = new()
+        {
+            Status = Text(answer["State"]?["Status"]),
+            Pid = (int?)answer["State"]?["Pid"] ?? 0,
+            Health = new() { Status = Text(answer["State"]?["Health"]?["Status"]) },
+        },
         NetworkSettings = new() { Ports = Map<IList<PortBinding>>(answer["NetworkSettings"]?["Ports"], port => [.. port?.AsArray().Select(ReadBinding) ?? []]) },
     };
 

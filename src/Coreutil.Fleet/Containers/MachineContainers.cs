@@ -9,9 +9,11 @@ public sealed class MachineContainers : IDisposable
     private readonly PodmanService _service;
     private readonly DockerContainers _docker;
     private readonly DockerContainers _podman;
+    private readonly Uri _dockerEndpoint;
 
     public MachineContainers(Uri dockerEndpoint, TimeProvider time, ILogger log)
     {
+        _dockerEndpoint = dockerEndpoint;
         _service = new("podman", time);
         _docker = new(EngineSocket.OfDocker(dockerEndpoint), time, log);
         _podman = new(new(ContainerEngine.Podman, PodmanService.Description, _service.ConnectAsync), time, log);
@@ -45,6 +47,14 @@ public sealed class MachineContainers : IDisposable
         _podman.Dispose();
         _service.Dispose();
     }
+
+    /// <inheritdoc cref="DockerContainers.FindRunningAsync"/>
+    internal Task<RunningContainer?> FindRunningAsync(ContainerReference container, CancellationToken cancel) =>
+        Of(container.Engine).FindRunningAsync(container.Name, cancel);
+
+    /// <summary>Returns the beginning of a command line for the engine's client.</summary>
+    internal string[] ClientOf(ContainerEngine engine) =>
+        engine == ContainerEngine.Podman ? ["podman"] : ["docker", "-H", $"unix://{_dockerEndpoint.LocalPath}"];
 
     private DockerContainers Of(ContainerEngine engine) => engine == ContainerEngine.Podman ? _podman : _docker;
 }

@@ -20,7 +20,7 @@ public sealed class WorkerRights(Host worker, RegistryKeys paths, Func<string, s
         ["job", var unit, "job-state"] => value is null ? prevValue == worker.Id : value == worker.Id && Has(unit),
         ["job", var unit, "x-runs"] => value is not null && Has(unit),
         ["state", var unit] => Has(unit) || (value is null && read(key) is null),
-        ["x-departed", _] => value is not null && RegistryJson.ReadDeparture(value)?.MachineId == worker.Id,
+        ["x-departed", var name] => value is not null && IsOwnDeparture(name, value),
         _ => false,
     };
 
@@ -33,6 +33,10 @@ public sealed class WorkerRights(Host worker, RegistryKeys paths, Func<string, s
         "x-lost" => value is null,
         _ => false,
     };
+
+    /// <summary>The record of a former machine opens that machine's journal of the unit.</summary>
+    private bool IsOwnDeparture(string name, string value) =>
+        RegistryJson.ReadDeparture(value)?.MachineId == worker.Id && name.Split(',', 2).Skip(1).All(id => id == worker.Id);
 
     /// <summary>A machine that seems to be fleet 1.0 switches deployments off, and one with another key blocks new secrets.</summary>
     private bool IsHarmless(string machine) =>

@@ -28,7 +28,12 @@ internal static class Survey
     public static ClusterOverview RowsOf(RegistrySnapshot snapshot)
     {
         var lost = snapshot.LostMachines.ToHashSet(StringComparer.Ordinal);
-        ImmutableArray<UnitRow> units = [.. UnitsOf(snapshot, lost).OrderBy(unit => unit.Name, StringComparer.Ordinal).ThenBy(unit => unit.Machine, StringComparer.Ordinal)];
+        ImmutableArray<UnitRow> units =
+        [
+            .. UnitsOf(snapshot, lost)
+                .Select(unit => snapshot.Jobs.GetValueOrDefault(unit.Name)?.App is { } app ? unit with { App = app } : unit)
+                .OrderBy(unit => unit.Name, StringComparer.Ordinal).ThenBy(unit => unit.Machine, StringComparer.Ordinal),
+        ];
         var byMachine = units.ToLookup(unit => unit.Machine, StringComparer.Ordinal);
         return new([.. snapshot.Machines.Keys.Concat(lost).Order(StringComparer.Ordinal).Select(id => MachineOf(snapshot, id, [.. byMachine[id]]))], units, [])
         {

@@ -18,7 +18,7 @@ internal static class UnitRows
         string detail = DetailOf(published, state);
         return new(
             published.UnitName, published.MachineId, isWanted, state, published.State.Restarts,
-            published.Container is { } container ? $"{detail}, container {container}" : detail);
+            published.Container is { } container ? $"{detail}, container {container.DescribeBesideUnit()}" : detail);
     }
 
     /// <summary>Adds what the state of a unit does not show: the result of a job, and what the machine waits for.</summary>
@@ -42,6 +42,11 @@ internal static class UnitRows
     private static string StateOf(PublishedState published, bool isWanted, bool isLaunched, StartedUnits started)
     {
         var unit = published.State;
+        if (published.IsInCrashLoop && isWanted && !unit.Activity.IsDown())
+        {
+            return UnitRow.Restarting;
+        }
+
         switch (unit.Activity)
         {
             case Activity.Active or Activity.Reloading:
@@ -82,6 +87,7 @@ internal static class UnitRows
             return published.Trouble ?? "its start has failed, or that of a unit that it needs";
         }
 
-        return published.Trouble ?? $"{unit.ActiveState} ({unit.SubState})";
+        string present = published.Trouble ?? $"{unit.ActiveState} ({unit.SubState})";
+        return state == UnitRow.Restarting && unit.Activity.IsUp() ? $"keeps ending; at present {present}" : present;
     }
 }

@@ -164,6 +164,19 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
     public async Task<Departure?> FindDepartureAsync(string name, CancellationToken cancel) =>
         await TryReadAsync(paths.Departure(name), new(IsQuorum: true), cancel) is { } json ? RegistryJson.ReadDeparture(json) : null;
 
+    public Task NoteFormerMachineAsync(FormerMachine former, CancellationToken cancel) => former.WriteAsync(keys, paths, cancel);
+
+    /// <summary>The value decides, because a member of 0.3.0 checks only the value that a worker writes.</summary>
+    public async Task<bool> IsFormerMachineAsync(string name, string machineId, CancellationToken cancel) =>
+        await TryReadAsync(paths.FormerMachine(name, machineId), new(IsQuorum: true), cancel) is { } json
+        && RegistryJson.ReadDeparture(json)?.MachineId == machineId;
+
+    public async Task<FormerMachine[]> ListFormerMachinesAsync(CancellationToken cancel) =>
+    [
+        .. (await keys.ListFilesAsync(paths.Departures, cancel)).OrderBy(node => node.ModifiedIndex)
+            .Select(node => RegistryJson.ReadFormerMachine(node.Key, node.Value ?? "")).OfType<FormerMachine>(),
+    ];
+
     public Task<ulong?> RegisterMachineAsync(MachineState machine, TimeSpan ttl, CancellationToken cancel) =>
         TrySetMachineAsync(machine, new(Ttl: ttl, PrevExist: false), cancel);
 

@@ -135,6 +135,13 @@ public interface IRegistry : IApplicationRegistry
     /// <summary>Returns null if the unit has left no machine in the last day.</summary>
     Task<Departure?> FindDepartureAsync(string name, CancellationToken cancel);
 
+    Task NoteFormerMachineAsync(FormerMachine former, CancellationToken cancel);
+
+    Task<bool> IsFormerMachineAsync(string name, string machineId, CancellationToken cancel);
+
+    /// <summary>Returns the former machines of all units, in the order in which they were left.</summary>
+    Task<FormerMachine[]> ListFormerMachinesAsync(CancellationToken cancel);
+
     /// <summary>Registers a machine and returns the index of the write. Returns null if a live machine already has this ID.</summary>
     Task<ulong?> RegisterMachineAsync(MachineState machine, TimeSpan ttl, CancellationToken cancel);
 

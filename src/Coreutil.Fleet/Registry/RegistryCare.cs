@@ -129,6 +129,7 @@ public sealed class RegistryCare(IKeysApi keys, RegistryKeys layout, TimeProvide
             return;
         }
 
+        await new FormerMachine(state.UnitName, state.MachineId, time.GetUtcNow()).WriteAsync(keys, layout, cancel);
         if (await TryRemoveAsync(key, new(PrevIndex: node.ModifiedIndex), cancel))
         {
             log.StateSwept(state.UnitName, state.MachineId);

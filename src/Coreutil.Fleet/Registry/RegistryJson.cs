@@ -26,6 +26,7 @@ internal static class RegistryJson
     private const string VersionMember = "x-version";
     private const string LeavingMember = "x-leaving";
     private const string StartMember = "x-start";
+    private const string CrashLoopMember = "x-crash-loop";
     private const string FailuresMember = "x-failures";
     private const string HostNameMember = "x-hostname";
     private const string KeyMember = "x-secret-key";
@@ -171,6 +172,11 @@ internal static class RegistryJson
             json.WriteNumber(FailuresMember, state.Failures);
         }
 
+        if (state.IsInCrashLoop)
+        {
+            json.WriteBoolean(CrashLoopMember, true);
+        }
+
         if (state.Start is { } start)
         {
             json.WriteString(StartMember, start.ToString());
@@ -188,6 +194,7 @@ internal static class RegistryJson
         Instance = Text(root, InstanceMember),
         Container = ContainerJson.Read(root),
         Start = Enum.TryParse(Text(root, StartMember), out StartResult start) ? start : null,
+        IsInCrashLoop = root.TryGetProperty(CrashLoopMember, out var loop) && loop.GetBoolean(),
         Failures = root.TryGetProperty(FailuresMember, out var failures) ? failures.GetInt32() : 0,
     });
 
@@ -200,6 +207,16 @@ internal static class RegistryJson
     public static Departure? ReadDeparture(string text) => Read(text, root => new Departure(
         Text(root, "machineID") ?? throw new FormatException("a departure without a machine"),
         root.TryGetProperty("hadTrouble", out var trouble) && trouble.GetBoolean()));
+
+    public static string WriteFormerMachine(FormerMachine former) => Write(json =>
+    {
+        json.WriteString("machineID", former.Machine);
+        json.WriteString("left", former.Left);
+    });
+
+    public static FormerMachine? ReadFormerMachine(string key, string text) => Path.GetFileName(key).Split(',', 2) is [var unit, var id]
+        ? Read(text, root => new FormerMachine(unit, id, root.GetProperty("left").GetDateTimeOffset()))
+        : null;
 
     public static string WriteLastSight(LastSight sight) => Write(json =>
     {

@@ -113,8 +113,13 @@ public sealed class RegistryKeys(string prefix)
     /// <summary>Exists while a machine is drained, also while it is switched off.</summary>
     public string Drained(string machineId) => $"{Root}/x-drained/{machineId}";
 
+    public string Departures => $"{Root}/x-departed";
+
     /// <summary>The machine that the unit has left last.</summary>
-    public string Departure(string name) => $"{Root}/x-departed/{name}";
+    public string Departure(string name) => $"{Departures}/{name}";
+
+    /// <summary>It lies beside the departures, because members of 0.3.0 let a worker write there. No unit's name has a comma.</summary>
+    public string FormerMachine(string name, string machineId) => $"{Departures}/{name},{machineId}";
 
     public string Move => $"{Root}/x-moves/current";
 

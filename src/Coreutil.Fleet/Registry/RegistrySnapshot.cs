@@ -164,6 +164,9 @@ public sealed record PublishedState(string UnitName, string MachineId, UnitState
 
     /// <summary>For a unit with repair settings: its restarts since it was last healthy for a long time.</summary>
     public int Failures { get; init; }
+
+    /// <summary>The unit keeps ending soon after its restarts, even if it is active at this moment. Only the overview uses it.</summary>
+    public bool IsInCrashLoop { get; init; }
 }
 
 /// <param name="UnitHash">The unit file of the job, or null if it is unknown.</param>

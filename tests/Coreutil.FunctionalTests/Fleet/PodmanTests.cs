@@ -1,3 +1,4 @@
+using Coreutil.FunctionalTests.Inspection;
 using Coreutil.FunctionalTests.Units;
 
 namespace Coreutil.FunctionalTests.Fleet;
@@ -14,6 +15,7 @@ public sealed class PodmanTests
         cp -a /podman/etc /podman/usr /; cp -a /podman/lib /usr/
         printf '[containers]\npids_limit=0\ndefault_ulimits=[]\n' >/etc/containers/containers.conf
         printf '[storage]\ndriver="vfs"\ngraphroot="/var/lib/podman"\nrunroot="/run/containers"\n' >/etc/containers/storage.conf
+        mkdir /image/bin; for name in $(/image/busybox --list); do ln -s /busybox /image/bin/$name; done
         echo hello >/image/index.html; tar -C /image -c . | podman import --quiet - box
         coreutil --install /usr/bin; systemctl start fleet
         """;
@@ -56,7 +58,12 @@ public sealed class PodmanTests
         Assert.Equal("hello\n", await host.ShellAsync($"curl -fsS --max-time 10 http://10.0.0.1:{port}/"));
         Assert.DoesNotContain("answer on", await host.ShellAsync("journalctl -u fleet"), StringComparison.Ordinal);
 
-        await host.ShellAsync("podman exec web /busybox rm /index.html");
+        var checks = new InspectionChecks(script => host.RunAsync(script, TimeSpan.FromMinutes(2)));
+        await checks.CheckStreamsAsync("kept");
+        await host.ShellAsync($"podman exec --detach shim sh -c '{InspectionChecks.Load}'");
+        await checks.CheckLoadAsync("shim");
+
+        await host.ShellAsync("fleetctl exec web rm /index.html");
         await UntilContainerAsync(host, "web", healthy.Replace("healthy", "unhealthy", StringComparison.Ordinal));
         await host.UntilAsync("! etcdctl get /web");
 

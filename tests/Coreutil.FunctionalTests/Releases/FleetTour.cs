@@ -96,12 +96,15 @@ internal static class FleetTour
             GET /fleet/v1/x-units/a.service/why
             GET /fleet/v1/x-units/b.service/why
             GET /fleet/v1/x-absences
+            GET /fleet/v1/x-usage
+            GET /fleet/v1/x-former-machines
             GET /metrics
             GET /x-page.css
             GET /x-page.js
             """);
         await tour.AskAsync("fleet", "GET /fleet/v1/units/none.service", 404);
         await tour.AskAsync("fleet", "GET /fleet/v1/x-units/none.service/departure", 404);
+        await tour.AskAsync("fleet", "POST /fleet/v1/x-units/a.service/exec", 400);
         await tour.AskAsync("fleet", "DELETE /fleet/v1/x-machines/m1", 409);
         using var page = new HttpRequestMessage(HttpMethod.Get, tour["fleet"])
         {
@@ -112,6 +115,7 @@ internal static class FleetTour
             fleetctl list-machines -o json
             fleetctl list-units -o json
             fleetctl list-unit-files -o json
+            fleetctl top -o json
             """);
         await tour.RunAsync("unitctl journal -o json a.service", Unitctl);
     }

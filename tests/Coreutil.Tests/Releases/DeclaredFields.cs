@@ -5,6 +5,7 @@ using Coreutil.Cluster.Join;
 using Coreutil.Etcd.Server.Import;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Inspection;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Tests.Shared;
@@ -37,6 +38,9 @@ internal static class DeclaredFields
         .. List("secret-value", "", OperationsApiJson.Default.SecretValue),
         .. List("secret-receipt", "", OperationsApiJson.Default.SecretReceipt),
         .. List("machine-use", "", OperationsApiJson.Default.MachineUse),
+        .. List("former-machine", "", OperationsApiJson.Default.FormerMachine),
+        .. List("machine-usage", "", InspectionJson.Default.MachineUsage),
+        .. List("exec-request", "", InspectionJson.Default.ExecRequest),
         .. List("overview", "", OverviewJson.Default.ClusterOverview),
         .. List("overview-change", "", OverviewJson.Default.OverviewChange),
         .. List("join-request", "", JoinJson.Default.JoinRequest),

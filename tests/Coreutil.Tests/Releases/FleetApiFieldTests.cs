@@ -29,6 +29,9 @@ public sealed class FleetApiFieldTests
         ("secret-value", "SecretValue"),
         ("secret-receipt", "SecretReceipt"),
         ("machine-use", "MachineUse"),
+        ("former-machine", "FormerMachine"),
+        ("machine-usage", "MachineUsage"),
+        ("exec-request", "ExecRequest"),
         ("overview", "Overview"),
         ("overview-change", "OverviewChange"),
     ];

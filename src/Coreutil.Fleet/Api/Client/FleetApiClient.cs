@@ -278,10 +278,17 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
         return all.ToImmutable();
     }
 
-    private async Task<HttpResponseMessage> SendAsync(HttpMethod method, string path, HttpContent? content, CancellationToken cancel)
+    private async Task<HttpResponseMessage> SendAsync(
+        HttpMethod method, string path, HttpContent? content, CancellationToken cancel, string? upgrade = null)
     {
         var address = new Uri(_base, $"/fleet/v1/{path}");
         using var request = new HttpRequestMessage(method, address) { Content = content };
+        if (upgrade is not null)
+        {
+            request.Headers.Connection.Add("Upgrade");
+            request.Headers.Upgrade.Add(new(upgrade));
+        }
+
         try
         {
             return await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel);

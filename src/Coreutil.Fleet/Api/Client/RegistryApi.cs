@@ -131,6 +131,9 @@ public sealed class RegistryApi : IFleetApi, IDisposable
     public Task<Departure?> FindDepartureAsync(string name, CancellationToken cancel) =>
         RegistryCall.RunAsync(_registry.FindDepartureAsync(name, cancel));
 
+    public Task<FormerMachine[]> ListFormerMachinesAsync(CancellationToken cancel) =>
+        RegistryCall.RunAsync(_registry.ListFormerMachinesAsync(cancel));
+
     public async Task<bool> RestartOnAsync(string name, string machineId, CancellationToken cancel)
     {
         using var machine = await FindMachineAsync(machineId, cancel);

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 
 namespace Coreutil.Fleet.Api.Server;
 
@@ -20,6 +21,13 @@ internal static class ApiReply
     {
         http.Response.StatusCode = status;
         return Task.CompletedTask;
+    }
+
+    /// <summary>Answers with 101, and returns the connection.</summary>
+    public static Task<Stream> UpgradeAsync(HttpContext http, string protocol)
+    {
+        http.Response.Headers.Upgrade = protocol;
+        return http.Features.GetRequiredFeature<IHttpUpgradeFeature>().UpgradeAsync();
     }
 
     /// <summary>Reads the requested page. If the token is invalid, it writes the refusal and returns null.</summary>

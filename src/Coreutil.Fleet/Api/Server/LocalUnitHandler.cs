@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json;
 using Coreutil.Fleet.Agent;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
@@ -42,6 +43,18 @@ internal sealed class LocalUnitHandler(
 
         http.Response.ContentType = "application/json";
         await http.Response.WriteAsync(RegistryJson.WriteDeparture(departure), http.RequestAborted);
+    }
+
+    /// <summary>Serves <c>/x-former-machines</c>, which tells a client where the earlier parts of the journals are.</summary>
+    public Task AnswerFormerMachinesAsync(HttpContext http) => http.Request.Method == "GET"
+        ? _requests.AdmitAsync(http, () => WriteFormerMachinesAsync(http))
+        : ApiReply.RefuseAsync(http, StatusCodes.Status405MethodNotAllowed, "only GET supported against this resource");
+
+    private async Task WriteFormerMachinesAsync(HttpContext http)
+    {
+        var former = await registry.ListFormerMachinesAsync(http.RequestAborted);
+        byte[] json = JsonSerializer.SerializeToUtf8Bytes(former, OperationsApiJson.Default.FormerMachineArray);
+        await ApiReply.WriteJsonAsync(http, StatusCodes.Status200OK, json);
     }
 
     private async Task RouteAsync(HttpContext http, string name, string what)
@@ -97,6 +110,11 @@ internal sealed class LocalUnitHandler(
         }
 
         if (asked is not null && registry.Snapshot.StatesOf(name).Any(state => state.MachineId == asked))
+        {
+            return asked;
+        }
+
+        if (asked is not null && await registry.IsFormerMachineAsync(name, asked, http.RequestAborted))
         {
             return asked;
         }

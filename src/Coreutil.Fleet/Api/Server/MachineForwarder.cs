@@ -1,3 +1,5 @@
+using System.Net;
+using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Machines;
 using Microsoft.AspNetCore.Http;
@@ -11,6 +13,8 @@ internal sealed class MachineForwarder : IDisposable
     private const string ForwardedHeader = "X-Fleet-Forwarded";
 
     private const string PlainText = "text/plain; charset=utf-8";
+
+    private const int LargestBody = 4 << 20;
 
     private readonly HttpClient _http;
 
@@ -26,34 +30,58 @@ internal sealed class MachineForwarder : IDisposable
 
     public static bool IsForwarded(HttpContext http) => http.Request.Headers.ContainsKey(ForwardedHeader);
 
-    /// <param name="machine">Null if the machine is not registered.</param>
-    public async Task ForwardAsync(HttpContext http, MachineState? machine, string machineId)
+    /// <summary>Returns the body of another machine's answer, or null if its fleetd does not know the path.</summary>
+    /// <exception cref="HttpRequestException">The machine has given no such answer.</exception>
+    public async Task<byte[]?> ReadAsync(MachineState? machine, string pathAndQuery, CancellationToken cancel)
     {
-        if (machine?.ApiAddress is not { } address || IsForwarded(http))
+        using var request = new HttpRequestMessage();
+        using var reply = await SendAsync(machine, pathAndQuery, request, cancel);
+        if (reply.StatusCode == HttpStatusCode.NotFound)
         {
-            string why = machine is null ? "is not registered" : "publishes no address of its API (listen, advertise_api)";
-            await ApiReply.RefuseAsync(http, StatusCodes.Status502BadGateway, $"Machine({machineId}) {why}");
-            return;
+            return null;
         }
 
-        using var request = new HttpRequestMessage(new HttpMethod(http.Request.Method), $"{address}{http.Request.Path.ToUriComponent()}{http.Request.QueryString.ToUriComponent()}");
-        request.Headers.Add(ForwardedHeader, "1");
+        if (!reply.IsSuccessStatusCode)
+        {
+            throw new HttpRequestException($"answers with the HTTP status {(int)reply.StatusCode}");
+        }
+
+        await reply.Content.LoadIntoBufferAsync(LargestBody, cancel);
+        return await reply.Content.ReadAsByteArrayAsync(cancel);
+    }
+
+    /// <param name="machine">Null if the machine is not registered.</param>
+    /// <param name="upgrade">The protocol to which the other machine may switch, or null.</param>
+    public async Task ForwardAsync(HttpContext http, MachineState? machine, string machineId, string? upgrade = null)
+    {
+        using var request = new HttpRequestMessage { Method = new(http.Request.Method) };
+        if (upgrade is not null)
+        {
+            request.Headers.Connection.Add("Upgrade");
+            request.Headers.Upgrade.Add(new(upgrade));
+        }
+
         HttpResponseMessage reply;
         try
         {
-            reply = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, http.RequestAborted);
+            string pathAndQuery = http.Request.Path.ToUriComponent() + http.Request.QueryString.ToUriComponent();
+            var reachable = machine is not null && IsForwarded(http) ? machine with { ApiAddress = null } : machine;
+            reply = await SendAsync(reachable, pathAndQuery, request, http.RequestAborted);
         }
-        catch (Exception unreachable) when (unreachable is HttpRequestException or OperationCanceledException
-            && !http.RequestAborted.IsCancellationRequested)
+        catch (HttpRequestException unreachable)
         {
-            string cause = unreachable is HttpRequestException ? unreachable.Message : "no connection in time";
-            string reason = $"Machine({machineId}) does not answer on {address}: {cause}";
-            await ApiReply.RefuseAsync(http, StatusCodes.Status502BadGateway, reason);
+            await ApiReply.RefuseAsync(http, StatusCodes.Status502BadGateway, $"Machine({machineId}) {unreachable.Message}");
             return;
         }
 
         using (reply)
         {
+            if (upgrade is not null && reply.StatusCode == HttpStatusCode.SwitchingProtocols)
+            {
+                await RelayAsync(reply, http, upgrade);
+                return;
+            }
+
             http.Response.StatusCode = (int)reply.StatusCode;
 
             // A browser would run a page from the other machine with the rights of this address.
@@ -70,6 +98,39 @@ internal sealed class MachineForwarder : IDisposable
     }
 
     public void Dispose() => _http.Dispose();
+
+    /// <exception cref="HttpRequestException">The message continues a sentence that begins with the machine.</exception>
+    private async Task<HttpResponseMessage> SendAsync(
+        MachineState? machine, string pathAndQuery, HttpRequestMessage request, CancellationToken cancel)
+    {
+        if (machine?.ApiAddress is not { } address)
+        {
+            string why = machine is null ? "is not registered" : "publishes no address of its API (listen, advertise_api)";
+            throw new HttpRequestException(why);
+        }
+
+        request.RequestUri = new(address + pathAndQuery);
+        request.Headers.Add(ForwardedHeader, "1");
+        try
+        {
+            return await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel);
+        }
+        catch (Exception unreachable) when (unreachable is HttpRequestException or OperationCanceledException
+            && !cancel.IsCancellationRequested)
+        {
+            string cause = unreachable is HttpRequestException ? unreachable.Message : "no connection in time";
+            throw new HttpRequestException($"does not answer on {address}: {cause}", unreachable);
+        }
+    }
+
+    /// <summary>Copies in both directions until one side ends. The other side then sees the end of its connection.</summary>
+    private static async Task RelayAsync(HttpResponseMessage reply, HttpContext http, string protocol)
+    {
+        await using var machine = await reply.Content.ReadAsStreamAsync(http.RequestAborted);
+        await using var client = await ApiReply.UpgradeAsync(http, protocol);
+        await Waiting.UntilFirstEndAsync(
+            [stop => machine.CopyToAsync(client, stop), stop => client.CopyToAsync(machine, stop)], http.RequestAborted).EndAsync();
+    }
 
     // Flush each piece at once, because the client may follow a journal.
     private static async Task CopyAsync(HttpResponseMessage reply, HttpContext http)

@@ -1,6 +1,8 @@
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
 using Coreutil.Output;
 using Coreutil.Units;
 using Coreutil.Units.Files;
@@ -19,19 +21,27 @@ internal sealed class UnitLogs(IFleetApi api, AppletContext context, IReadOnlyLi
     /// <summary>Each followed journal costs a connection, and a process of journalctl on its machine.</summary>
     internal const int MostFollowed = 100;
 
+    /// <summary>The time at which a unit left a machine may come from another clock than its lines.</summary>
+    private static readonly TimeSpan _clockSkew = TimeSpan.FromMinutes(1);
+
     private readonly string[] _patterns = [.. arguments.Where(UnitPatterns.IsPattern)];
     private readonly HashSet<string> _names = [.. arguments.Where(argument => !UnitPatterns.IsPattern(argument)).Select(UnitName.Mangle)];
 
     // The journals on machines that the named units have left.
     private readonly List<Source> _departed = [];
     private MachineFilter _machines = MachineFilter.All;
+    private MachineDirectory? _directory;
     private int _labelWidth;
+
+    /// <summary>Further units, like the matches of a pattern. A template stands for all instances, also former ones.</summary>
+    public HashSet<string> OfApplication { get; init; } = [];
 
     /// <exception cref="FleetApiException">The arguments name no journal, or too many to follow.</exception>
     public async Task<int> PrintAsync(JournalQuery query, CancellationToken cancel)
     {
-        var names = await UnitPatterns.ExpandAsync(api, arguments, cancel);
+        string[] names = [.. await UnitPatterns.ExpandAsync(api, arguments, cancel), .. OfApplication];
         _machines = await MachineFilter.ReadAsync(api, machine, cancel);
+        await FindFormerAsync(query.Since, cancel);
         await FindDepartedAsync(cancel);
         var sources = await FindSourcesAsync(query, cancel);
         if (sources.Length == 0 && !query.IsFollowing && _machines.Unknown is { } unknown)
@@ -50,9 +60,19 @@ internal sealed class UnitLogs(IFleetApi api, AppletContext context, IReadOnlyLi
 
         if (query.IsFollowing)
         {
-            return await FollowAllAsync(sources, query, cancel);
+            // A former machine gets no new lines. If the unit returns to it, its state makes it a source again.
+            await ReadAllAsync(sources.Where(source => source.Left is not null), query with { IsFollowing = false }, cancel);
+            _departed.RemoveAll(source => source.Left is not null);
+            return await FollowAllAsync([.. sources.Where(source => source.Left is null)], query, cancel);
         }
 
+        isComplete &= await ReadAllAsync(sources, query, cancel);
+        return isComplete ? ExitCode.Success : ExitCode.Failure;
+    }
+
+    private async Task<bool> ReadAllAsync(IEnumerable<Source> sources, JournalQuery query, CancellationToken cancel)
+    {
+        bool isComplete = true;
         foreach (var group in sources.Chunk(MostRead))
         {
             // The requests of a group run at the same time. The journals are printed in order, so none of them is kept in memory.
@@ -60,7 +80,33 @@ internal sealed class UnitLogs(IFleetApi api, AppletContext context, IReadOnlyLi
             cancel.ThrowIfCancellationRequested();
         }
 
-        return isComplete ? ExitCode.Success : ExitCode.Failure;
+        return isComplete;
+    }
+
+    private bool IsSelected(string unit) =>
+        _names.Contains(unit) || _patterns.Any(pattern => UnitPatterns.IsMatch(pattern, unit))
+        || OfApplication.Contains(unit) || OfApplication.Contains(Instance.ServiceOf(unit));
+
+    /// <summary>Adds the machines that the units have left since that time, or the one that the user names.</summary>
+    private async Task FindFormerAsync(DateTimeOffset? since, CancellationToken cancel)
+    {
+        bool isNamed = machine.Length > 0;
+        if (since is null && !isNamed)
+        {
+            return;
+        }
+
+        var placed = (await api.ListStatesAsync(cancel)).Select(state => state.Name).ToHashSet(StringComparer.Ordinal);
+        _departed.AddRange(
+            from former in await api.ListFormerMachinesAsync(cancel)
+            where _machines.Selects(former.Machine) && (since is null ? _names.Contains(former.Unit) : IsSelected(former.Unit))
+            where isNamed || former.Left >= since - _clockSkew
+            let isAsked = _names.Contains(former.Unit) && (isNamed || !placed.Contains(former.Unit))
+            select new Source(former.Unit, former.Machine, IsOptional: !isAsked, former.Left));
+        if (since < context.Time.GetUtcNow().AddDays(-FormerMachine.KeptDays))
+        {
+            await TellAsync($"Machines that a unit left more than {FormerMachine.KeptDays} days ago are not known, and are not asked.");
+        }
     }
 
     /// <summary>
@@ -72,7 +118,8 @@ internal sealed class UnitLogs(IFleetApi api, AppletContext context, IReadOnlyLi
         foreach (string name in _names)
         {
             var departure = await api.FindDepartureAsync(name, cancel);
-            if (departure is null || !_machines.Selects(departure.MachineId))
+            bool isKnown = _departed.Any(source => source.Unit == name && source.MachineId == departure?.MachineId);
+            if (departure is null || isKnown || !_machines.Selects(departure.MachineId))
             {
                 continue;
             }
@@ -90,15 +137,20 @@ internal sealed class UnitLogs(IFleetApi api, AppletContext context, IReadOnlyLi
         Source[] sources =
         [
             .. (await Observation.AskAsync(api.ListStatesAsync, context.Time, cancel))
-                .Where(state => _machines.Selects(state.MachineId))
-                .Where(state => _names.Contains(state.Name) || _patterns.Any(pattern => UnitPatterns.IsMatch(pattern, state.Name)))
+                .Where(state => _machines.Selects(state.MachineId) && IsSelected(state.Name))
                 .Select(state => new Source(state.Name, state.MachineId))
                 .Concat(_departed).DistinctBy(source => (source.Unit, source.MachineId))
-                .OrderBy(source => source.Label, StringComparer.Ordinal),
+                .OrderBy(source => source.Unit, StringComparer.Ordinal)
+                .ThenBy(source => source.Left ?? DateTimeOffset.MaxValue)
+                .ThenBy(source => source.MachineId, StringComparer.Ordinal),
         ];
         _labelWidth = sources.Select(source => source.Label.Length).Append(_labelWidth).Max();
-        return query.IsFollowing && sources.Length > MostFollowed
-            ? throw new FleetApiException($"--follow takes at most {MostFollowed} journals, not {sources.Length}") { Advice = "Name fewer units, or use --machine." }
+        int followed = query.IsFollowing ? sources.Count(source => source.Left is null) : 0;
+        return followed > MostFollowed
+            ? throw new FleetApiException($"--follow takes at most {MostFollowed} journals, not {followed}")
+            {
+                Advice = "Name fewer units, or use --machine.",
+            }
             : sources;
     }
 
@@ -195,7 +247,9 @@ internal sealed class UnitLogs(IFleetApi api, AppletContext context, IReadOnlyLi
         {
             if (await api.OpenJournalAsync(source.Unit, source.MachineId, query, cancel) is not { } lines)
             {
-                return $"no fleetd of coreutil can be asked there. 'fleetctl journal {source.Unit}' can use ssh.";
+                return source.Left is { } left
+                    ? $"{await NameOfAsync(source.MachineId, cancel)} does not answer, so the lines until {left:u} from there are missing."
+                    : $"no fleetd of coreutil can be asked there. 'fleetctl journal {source.Unit}' can use ssh.";
             }
 
             await foreach (string line in lines.WithCancellation(cancel))
@@ -210,6 +264,12 @@ internal sealed class UnitLogs(IFleetApi api, AppletContext context, IReadOnlyLi
         {
             return cause;
         }
+    }
+
+    private async Task<string> NameOfAsync(string id, CancellationToken cancel)
+    {
+        _directory ??= MachineDirectory.Of(await api.ListMachinesAsync(cancel), await api.FindAbsencesAsync(cancel));
+        return _directory.Find(id).Machine is { Name: { Length: > 0 } name } ? name : "the machine";
     }
 
     private async Task WriteAsync(Source source, string line)
@@ -235,7 +295,8 @@ internal sealed class UnitLogs(IFleetApi api, AppletContext context, IReadOnlyLi
     }
 
     /// <param name="IsOptional">The unit has moved away from this machine, so the command succeeds without this journal.</param>
-    private sealed record Source(string Unit, string MachineId, bool IsOptional = false)
+    /// <param name="Left">When the unit has left this machine, if that is known.</param>
+    private sealed record Source(string Unit, string MachineId, bool IsOptional = false, DateTimeOffset? Left = null)
     {
         public string Label => $"{Unit} {MachineLegend.ShortId(MachineId, isFull: false)}";
     }

@@ -105,6 +105,10 @@ internal sealed class FakeFleetApi : IFleetApi
 
     public Dictionary<string, Departure> Departures { get; } = [];
 
+    public List<FormerMachine> FormerMachines { get; } = [];
+
+    public Task<FormerMachine[]> ListFormerMachinesAsync(CancellationToken cancel) => Task.FromResult(FormerMachines.ToArray());
+
     public Task<Departure?> FindDepartureAsync(string name, CancellationToken cancel) =>
         Task.FromResult(Departures.GetValueOrDefault(name));
 

@@ -4,6 +4,7 @@ using Coreutil.Applets.Fleetctl;
 using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Registry;
 using Coreutil.Units;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
@@ -110,6 +111,44 @@ public sealed class LogsTests
 
         Assert.Equal(code, await JournalCommand.RunAsync(_api, _screen.Context, request, (_, _, _) => Task.FromResult(7), Cancel));
         Assert.Equal(code == 0 ? "a.service m2\n" : "", _screen.Output);
+    }
+
+    [Fact]
+    public async Task Since_reads_the_former_machines_of_that_time_in_order_and_names_a_silent_one()
+    {
+        var now = _screen.Time.GetUtcNow();
+        Place("a@1.service", "m1");
+        _api.FormerMachines.AddRange(Enumerable.Range(1, 6).Select(age => new FormerMachine("a@1.service", $"m{age}", now.AddHours(-age))));
+        _api.FormerMachines.AddRange(new("a@2.service", "m1", now), new("b.service", "m1", now));
+        _api.OpenJournal = (source, _) => source == "a@1.service m3" ? null : AsyncEnumerable.Repeat("x", 1);
+
+        Assert.Equal(0, await Logs("a@*").PrintAsync(new(1, Since: now.AddHours(-4.5)), Cancel));
+
+        Assert.Equal("a@1.service m4 | x\na@1.service m2 | x\na@1.service m1 | x\na@2.service m1 | x\n", _screen.Output);
+        Assert.StartsWith("Unable to read a@1.service m3: the machine does not answer", _screen.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_former_machine_is_read_once_and_not_followed()
+    {
+        using var stop = new CancellationTokenSource();
+        var now = _screen.Time.GetUtcNow();
+        Place("a.service", "m1");
+        _api.FormerMachines.Add(new("a.service", "m2", now));
+        var opened = new ConcurrentQueue<(string, bool)>();
+        _api.OpenJournal = (source, query) =>
+        {
+            opened.Enqueue((source, query.IsFollowing));
+            return query.IsFollowing ? Channel.CreateUnbounded<string>().Reader.ReadAllAsync(Cancel) : AsyncEnumerable.Empty<string>();
+        };
+
+        var following = Logs("a").PrintAsync(new(1, IsFollowing: true, now), stop.Token);
+        await _screen.Time.PassAsync(Observation.Pause);
+        await _screen.Time.PassAsync(Observation.Pause);
+        await stop.CancelAsync();
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => following);
+        Assert.Equal([("a.service m2", false), ("a.service m1", true)], opened);
     }
 
     [Fact]

@@ -56,6 +56,8 @@ public sealed class WorkerRightsTests
     [InlineData("x-supplies/own.service/m", "{}", false)]
     [InlineData("x-departed/own.service", """{"machineID":"w"}""", true)]
     [InlineData("x-departed/own.service", """{"machineID":"m"}""", false)]
+    [InlineData("x-departed/own.service,w", """{"machineID":"w"}""", true)]
+    [InlineData("x-departed/own.service,m", """{"machineID":"w"}""", false)]
     [InlineData("x-assigned/w", "{}", false)]
     [InlineData("x-drained/w", null, false)]
     [InlineData("x-given/w/password", null, false)]

@@ -57,8 +57,7 @@ internal static class JournalCommand
         var asked = await MachineFilter.ReadAsync(api, request.Machine, cancel);
         var machines = unit is null ? [] : await MachineCommands.FindAsync(api, unit, asked, cancel);
         if (machines.IsEmpty && (unit is null || request.Machine is not null)
-            && await api.FindDepartureAsync(name, cancel) is { MachineId: var left }
-            && asked.Selects(left))
+            && await FindLeftMachineAsync(api, name, asked, cancel) is { } left)
         {
             // The unit was destroyed, or has moved away from the named machine. Its output is still there.
             return await ShowAsync(api, context, name, left, request, runOn, cancel);
@@ -94,6 +93,17 @@ internal static class JournalCommand
         }
 
         return ExitCode.Success;
+    }
+
+    private static async Task<string?> FindLeftMachineAsync(IFleetApi api, string name, MachineFilter asked, CancellationToken cancel)
+    {
+        if (await api.FindDepartureAsync(name, cancel) is { } departure && asked.Selects(departure.MachineId))
+        {
+            return departure.MachineId;
+        }
+
+        var all = asked.Text.Length > 0 ? await api.ListFormerMachinesAsync(cancel) : [];
+        return all.LastOrDefault(former => former.Unit == name && asked.Selects(former.Machine))?.Machine;
     }
 
     private static async Task<int> ShowAsync(

@@ -1,5 +1,7 @@
 using System.CommandLine;
+using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
+using Coreutil.Fleet.Api;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
@@ -12,16 +14,21 @@ internal static class LogsCommand
         var units = new Argument<string[]>("UNIT...") { Arity = ArgumentArity.ZeroOrMore };
         var lines = new Option<int>("--lines", "-n") { Description = "Number of recent lines of each unit", DefaultValueFactory = _ => 10 };
         var isFollowing = new Option<bool>("--follow", "-f") { Description = "Continue with new lines, also of units that move or appear" };
-        var since = new Option<string?>("--since") { Description = "Print all lines from this time on: 10m, today, 12:00 or a date" };
+        var since = new Option<string?>("--since")
+        {
+            Description = "Print all lines from this time on, also from former machines: 10m, today, 12:00 or a date",
+        };
         var machine = new Option<string?>("--machine") { Description = "Only the units on this machine" };
         var command = new Command("logs", "Print the journals of several units") { units, lines, isFollowing, since, machine };
+        var app = new AppOption();
+        app.AddTo(command);
         command.SetAction(async (parsed, cancel) =>
         {
             string? text = parsed.GetValue(since);
             var from = text is null ? null : ParseSince(text, session.Context.Time.GetUtcNow());
             string? refusal = text switch
             {
-                _ when parsed.GetRequiredValue(units) is [] => "No units given",
+                _ when parsed.GetRequiredValue(units) is [] && app.Read(parsed) is null => "No units given",
                 _ when parsed.GetValue(lines) < 0 => "--lines takes a number from 0 on",
                 not null when from is null => $"--since takes a time in the past such as 10m, today, 12:00 or \"2026-01-31 12:00\", not '{text}'",
                 not null when parsed.GetResult(lines) is { Implicit: false } => "Give either --since or --lines",
@@ -33,12 +40,18 @@ internal static class LogsCommand
                 return ExitCode.Usage;
             }
 
-            return await session.RunAsync(
-                parsed,
-                api => new UnitLogs(api, session.Context, parsed.GetRequiredValue(units), parsed.GetValue(machine) ?? "")
-                    .PrintAsync(new(parsed.GetValue(lines), parsed.GetValue(isFollowing), from), cancel),
-                message => $"Error retrieving logs: {message}",
-                cancel);
+            return await session.RunAsync(parsed, PrintAsync, message => $"Error retrieving logs: {message}", cancel);
+
+            async Task<int> PrintAsync(IFleetApi api)
+            {
+                string[] words = parsed.GetRequiredValue(units);
+                var own = await app.FindAsync(api, parsed, cancel);
+                var logs = new UnitLogs(api, session.Context, own is null ? words : NamedIn(own, words), parsed.GetValue(machine) ?? "")
+                {
+                    OfApplication = [.. own?.Select(words) ?? []],
+                };
+                return await logs.PrintAsync(new(parsed.GetValue(lines), parsed.GetValue(isFollowing), from), cancel);
+            }
         });
         return command;
     }
@@ -48,4 +61,8 @@ internal static class LogsCommand
         !text.All(char.IsAsciiDigit) && (TimestampText.Parse(text, now) ?? TimestampText.Parse($"{text} ago", now)) is { } time && time >= DateTimeOffset.UnixEpoch && time <= now
             ? time
             : null;
+
+    /// <summary>Returns the units that have a word of their own. They are treated as if their whole names were given.</summary>
+    private static string[] NamedIn(AppUnits app, string[] words) =>
+        [.. words.Select(word => app.SelectInstances([word])).Where(found => found.Length == 1).Select(found => found[0])];
 }

@@ -21,7 +21,7 @@ using Microsoft.AspNetCore.Http;
 namespace Coreutil.Tests.Fleet.Api.Server;
 
 // The API over a socket, with coreutil's own client. After every outage the next call must work.
-public sealed class FleetApiTests : IAsyncLifetime
+public sealed partial class FleetApiTests : IAsyncLifetime
 {
     private const string Unit = "a.service";
     private readonly FakeMachine _machine = new();
@@ -224,7 +224,7 @@ public sealed class FleetApiTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_destroyed_unit_has_its_journal_for_a_day_and_only_on_the_machine_that_it_has_left()
+    public async Task A_destroyed_unit_has_its_journal_for_a_month_and_only_on_the_machine_that_it_has_left()
     {
         await RunUnitAsync();
         await _machine.Publisher.PublishAsync(Cancel);
@@ -240,6 +240,10 @@ public sealed class FleetApiTests : IAsyncLifetime
 
         _machine.Time.Advance(TimeSpan.FromHours(25));
         Assert.Null(await _client.FindDepartureAsync(Unit, Cancel));
+        Assert.Equal("m1", Assert.Single(await _client.ListFormerMachinesAsync(Cancel)).Machine);
+        Assert.NotEmpty(await ReadJournalAsync(_client, "m1", lines: 1, isFollowing: false));
+
+        _machine.Time.Advance(TimeSpan.FromDays(FormerMachine.KeptDays));
         await Assert.ThrowsAsync<FleetApiException>(() => _client.OpenJournalAsync(Unit, "m1", new(1), Cancel));
     }
 
@@ -593,6 +597,8 @@ public sealed class FleetApiTests : IAsyncLifetime
             new(_machine.Registry, NoFiles(), tokenLimit: 2, _machine.Log),
             new(_machine.Registry, manager, _machine.Units, _machine.Containers, _forwarder, machineId, restart ?? _agent.RestartAsync),
             new(_machine.Registry, findFailure ?? (_ => _failure), machineId),
+            new(_machine.Registry, new(Workloads, manager, _machine.Containers, _machine.Time), _forwarder, machineId, _machine.Time),
+            new(_machine.Registry, new(Workloads, machineId, TimeProvider.System), _forwarder, machineId, _machine.Time),
             new(
                 _machine.Registry, new(_ => Task.FromResult(EtcdHealth.Of([])), _machine.Time),
                 _ => Task.FromResult(_isAvailable), _machine.Time),

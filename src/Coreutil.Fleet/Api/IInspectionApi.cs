@@ -1,0 +1,13 @@
+using Coreutil.Fleet.Inspection;
+
+namespace Coreutil.Fleet.Api;
+
+/// <summary>The requests that look into running units. Only a fleetd can answer them, and the registry cannot.</summary>
+public interface IInspectionApi
+{
+    /// <summary>Measures these machines, or all if none is named.</summary>
+    Task<MachineUsage[]> MeasureAsync(IReadOnlyCollection<string> machineIds, CancellationToken cancel);
+
+    /// <summary>Connects to the unit on that machine. The first message starts the command.</summary>
+    Task<ExecChannel> OpenExecAsync(string name, string machineId, CancellationToken cancel);
+}

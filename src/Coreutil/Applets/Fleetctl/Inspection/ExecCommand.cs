@@ -1,0 +1,105 @@
+using System.CommandLine;
+using System.Text.Json;
+using Coreutil.Applets.Fleetctl.Apps;
+using Coreutil.Core.CommandLine;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Inspection;
+using Coreutil.Units;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Applets.Fleetctl.Inspection;
+
+/// <summary>Runs a command in a unit. This command is an addition of coreutil.</summary>
+internal static class ExecCommand
+{
+    public static Command Create(FleetctlSession session)
+    {
+        var words = new Argument<string[]>("UNIT COMMAND [ARGUMENT...]") { Arity = ArgumentArity.ZeroOrMore };
+        var machine = new Option<string?>("--machine") { Description = "The machine, for a global unit or a template" };
+        var tty = new Option<bool>("--tty", "-t") { Description = "Give the command a terminal (default: if stdin and stdout are one)" };
+        var command = new Command("exec", "Run a command in a unit or its container") { words, machine, tty };
+        var app = new AppOption("The application of the unit, which may then have its short name");
+        app.AddTo(command);
+        command.SetAction(async (parsed, cancel) =>
+        {
+            var context = session.Context;
+            string[] all = parsed.GetRequiredValue(words);
+            string[] program = all is [_, "--", .. var rest] ? rest : [.. all.Skip(1)];
+            if (program is [] or [['-', ..], ..])
+            {
+                const string Form = "Give the options, then a unit, then a command, as in: fleetctl exec --machine n1 web sh";
+                await context.Error.WriteLineAsync(Form.AsMemory(), cancel);
+                return ExitCode.Usage;
+            }
+
+            bool isAtTerminal = context.IsInputTerminal && context.OutTerminal is not null;
+            bool hasTerminal = parsed.GetResult(tty) is { Implicit: false } ? parsed.GetValue(tty) : isAtTerminal;
+            return await session.RunConnectedAsync(parsed, RunAsync, why => $"Error running the command in {all[0]}: {why}", cancel);
+
+            async Task<int> RunAsync(FleetctlConnection connection)
+            {
+                var inspection = connection.DemandInspection();
+                byte[] start = WriteStart(program, hasTerminal, context);
+                var machines = await MachineFilter.ReadAsync(connection.Api, parsed.GetValue(machine), cancel);
+                string unit = await app.FindAsync(connection.Api, parsed, cancel) is { } own ? FindService(own, all[0]) : all[0];
+                var target = await FindTargetAsync(connection.Api, unit, machines, cancel);
+                await using var channel = await Observation.AskAsync(
+                    limit => inspection.OpenExecAsync(target.Name, target.MachineId, limit), context.Time, cancel);
+                return await new RemoteCommand(channel, context).RunAsync(start, hasTerminal, cancel);
+            }
+        });
+        return command;
+    }
+
+    /// <summary>A template stands for one of its instances, preferably a healthy one.</summary>
+    /// <exception cref="FleetApiException">The argument means no unit on exactly one machine.</exception>
+    internal static async Task<UnitStateEntry> FindTargetAsync(
+        IFleetApi api, string argument, MachineFilter machines, CancellationToken cancel)
+    {
+        if (machines.Unknown is { } unknown)
+        {
+            throw new FleetApiException(unknown);
+        }
+
+        string name = await UnitPatterns.ExpandOneAsync(api, argument, cancel);
+        bool isTemplate = UnitName.IsTemplate(name);
+        var unit = await api.FindUnitAsync(name, cancel);
+        if (unit is null && !isTemplate)
+        {
+            throw new FleetApiException($"unit {name} does not exist") { Advice = "See 'fleetctl list-units'." };
+        }
+
+        var states = isTemplate
+            ? (await api.ListStatesAsync(cancel)).Where(state => UnitName.Template(state.Name) == name)
+            : (await api.FindStatesAsync(name, cancel)).Where(state => unit?.MachineId is null || unit.MachineId == state.MachineId);
+        UnitStateEntry[] found = [.. states.Where(state => machines.Selects(state.MachineId))];
+        if (found.Length > 1 && !isTemplate)
+        {
+            throw new FleetApiException($"it is on {found.Length} machines: name one with --machine");
+        }
+
+        string nowhere = machines.Text.Length == 0 ? "on no machine" : $"not on machine {machines.Text}";
+        return found.MinBy(state => (!state.Activity.IsUp(), state.Trouble is not null))
+            ?? throw new FleetApiException($"it is {nowhere}") { Advice = "See 'fleetctl list-units'." };
+    }
+
+    /// <summary>Returns the one service or template that a word means. Timers and sockets of the same name have no processes.</summary>
+    internal static string FindService(AppUnits app, string word)
+    {
+        var meant = app.Select([word]).RemoveAll(unit => UnitName.Suffix(unit) != "service");
+        var services = meant.RemoveAll(unit => UnitName.Template(unit) is { } template && meant.Contains(template));
+        return services is [var only] ? only : throw new FleetApiException($"'{word}' means {services.Length} services of {app.Name}")
+        {
+            Advice = $"Name one from 'fleetctl list-units --app {app.Name}'.",
+        };
+    }
+
+    private static byte[] WriteStart(string[] program, bool hasTerminal, AppletContext context)
+    {
+        ExecRequest request = hasTerminal ? new([.. program], RemoteCommand.ReadSize(), context.Variable("TERM")) : new([.. program]);
+        byte[] json = JsonSerializer.SerializeToUtf8Bytes(request, InspectionJson.Default.ExecRequest);
+        return json.Length <= ExecChannel.LargestMessage
+            ? json
+            : throw new FleetApiException("the command has more than 1 MiB: pass the data on its standard input");
+    }
+}
