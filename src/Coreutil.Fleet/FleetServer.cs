@@ -8,6 +8,7 @@ using Coreutil.Fleet.Api.Server;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Inspection;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Metrics;
 using Coreutil.Fleet.Overview;
@@ -96,12 +97,15 @@ public sealed class FleetServer : IAsyncDisposable
         }
 
         var etcd = new EtcdSurvey(new(_http), hosts, time);
+        var workloads = new Workloads(manager, _member.Units, _containers);
         var parts = new FleetApiParts(
             registry,
             new(registry, config.TokenLimit),
             new(registry, _files.Cluster, config.TokenLimit, log),
             new(registry, manager, _member.Units, _containers, _forwarder, _id, _member.Agent.RestartAsync),
             new(registry, _member.Agent.LastFailureOf, _id),
+            new(registry, new(workloads, manager, _containers, time), _forwarder, _id, time),
+            new(registry, new(workloads, _id, time), _forwarder, _id, time),
             new(registry, etcd, async cancel => !_isStopped && await IsAvailableAsync(config.EtcdRequestTimeout, cancel), time),
             Metrics,
             _changes,

@@ -144,6 +144,9 @@ public interface IFleetApi
     /// <summary>Returns the machine that the unit has left last, or null if it has left none in the last day.</summary>
     Task<Departure?> FindDepartureAsync(string name, CancellationToken cancel);
 
+    /// <inheritdoc cref="IRegistry.ListFormerMachinesAsync"/>
+    Task<FormerMachine[]> ListFormerMachinesAsync(CancellationToken cancel);
+
     /// <summary>Asks for the stop of a unit that is only loaded, and that another unit has started.</summary>
     Task<bool> StopLoadedAsync(string name, CancellationToken cancel);
 

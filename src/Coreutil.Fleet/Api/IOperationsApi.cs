@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using Coreutil.Fleet.Inspection;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Moves;
 using Coreutil.Fleet.Operations;
@@ -133,5 +134,7 @@ public sealed record MoveReport(
 [JsonSerializable(typeof(SecretValue))]
 [JsonSerializable(typeof(SecretReceipt))]
 [JsonSerializable(typeof(Availability))]
+[JsonSerializable(typeof(FormerMachine[]))]
+[JsonSerializable(typeof(MachineUsage[]))]
 [JsonSerializable(typeof(MachineUse))]
 internal sealed partial class OperationsApiJson : JsonSerializerContext;

@@ -13,6 +13,7 @@ namespace Coreutil.Fleet.Api.Server;
 
 internal sealed record FleetApiParts(
     IRegistry Registry, ReadHandlers Reads, UnitsHandler Units, LocalUnitHandler Local, PlacementHandler Placement,
+    ExecHandler Exec, UsageHandler Usage,
     OverviewHandler Overview, EngineMetrics Metrics, ChangeRecorder Changes, SecretKeys? Key, GivenSecretsHandler Given,
     IFilesApi Uploads, FilesHandler Files);
 
@@ -116,6 +117,9 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
             ["x-units", { Length: > 0 } name, ("start" or "stop") and var what] => parts.Units.SwitchAsync(http, name, isStart: what == "start"),
             ["x-units", { Length: > 0 } name, ("status" or "journal" or "restart") and var what] => parts.Local.AnswerAsync(http, name, what),
             ["x-units", { Length: > 0 } name, "departure"] => parts.Local.AnswerDepartureAsync(http, name),
+            ["x-units", { Length: > 0 } name, "exec"] => parts.Exec.AnswerAsync(http, name),
+            ["x-former-machines"] => parts.Local.AnswerFormerMachinesAsync(http),
+            ["x-usage"] => parts.Usage.AnswerAsync(http),
             ["x-units", { Length: > 0 } name, "why"] => PlanAsync(http, () => parts.Placement.ExplainAsync(http, name)),
             ["x-absences"] => PlanAsync(http, () => parts.Placement.ListAbsencesAsync(http)),
             ["x-machines", { Length: > 0 } id] => parts.Placement.ForgetAsync(http, id),

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Coreutil.Applets.Fleetctl.Commands;
+using Coreutil.Applets.Fleetctl.Inspection;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Settings;
 
@@ -36,6 +37,8 @@ internal static class FleetctlApplet
             StatusCommand.Create(session),
             JournalCommand.Create(session),
             LogsCommand.Create(session),
+            ExecCommand.Create(session),
+            TopCommand.Create(session),
             ScaleCommand.Create(session),
             DeployCommand.Create(session),
             HistoryCommand.Create(session),

@@ -11,7 +11,12 @@ using Coreutil.Output;
 namespace Coreutil.Applets.Fleetctl;
 
 /// <summary>The connection of a command: the API, and ssh for functions that upstream fleetd does not have.</summary>
-internal sealed record FleetctlConnection(IFleetApi Api, SshClient Ssh);
+internal sealed record FleetctlConnection(IFleetApi Api, SshClient Ssh)
+{
+    /// <exception cref="FleetApiException">The connection leads to etcd.</exception>
+    public IInspectionApi DemandInspection() =>
+        Api as IInspectionApi ?? throw new FleetApiException("only fleetd can look into units: leave out --driver=etcd");
+}
 
 /// <summary>The global options and the connection to the API. A flag has priority over its FLEETCTL_ variable.</summary>
 internal sealed class FleetctlSession

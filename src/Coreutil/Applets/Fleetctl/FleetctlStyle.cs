@@ -39,7 +39,8 @@ internal sealed class FleetctlStyle(string program, string version) : CommandLin
         // Flags may stand before the command. Find the command first, because several commands can have a flag with the same name.
         var command = FindCommand(root, arguments);
         bool wantsHelp = false;
-        var parsed = GoFlags.Parse(BeforeForeignCommand(root, arguments), name => FindOption(root, command, name), isInterspersed: true);
+        var divided = BeforeForeignCommand(root, command, arguments);
+        var parsed = GoFlags.Parse(divided, name => FindOption(root, command, name), isInterspersed: true);
         if (parsed is GoFlagResult.Refused refused)
         {
             return Refuse(context, refused.Message.Replace("flag provided but not defined: -", "unknown flag: --", StringComparison.Ordinal));
@@ -142,9 +143,10 @@ internal sealed class FleetctlStyle(string program, string version) : CommandLin
     }
 
     /// <summary>
-    /// In <c>ssh MACHINE uptime -p</c>, everything after the machine belongs to the remote command. Inserts <c>--</c> there, unless the user has written it.
+    /// In <c>ssh MACHINE uptime -p</c> and <c>exec UNIT ls -l</c>, everything after the target belongs to the remote command. Inserts
+    /// <c>--</c> there, unless the user has written it.
     /// </summary>
-    private static List<string> BeforeForeignCommand(Command root, IReadOnlyList<string> arguments)
+    private static List<string> BeforeForeignCommand(Command root, Command? command, IReadOnlyList<string> arguments)
     {
         List<string> all = [.. arguments];
         int at = 0;
@@ -153,13 +155,12 @@ internal sealed class FleetctlStyle(string program, string version) : CommandLin
             if (all[at].StartsWith('-'))
             {
                 string name = all[at].TrimStart('-');
-                var command = Find(root, "ssh");
                 var option = GoFlags.Find(root, name) ?? (command is null ? null : GoFlags.Find(command, name));
                 at += option is not null && !GoFlags.IsBoolean(option) ? 1 : 0;
             }
             else if (!hasCommand)
             {
-                if (Find(root, all[at])?.Name != "ssh")
+                if (Find(root, all[at])?.Name is not ("ssh" or "exec"))
                 {
                     return all;
                 }
@@ -169,7 +170,7 @@ internal sealed class FleetctlStyle(string program, string version) : CommandLin
             else
             {
                 bool isNamedByFlag = all.Take(at).Any(word => word.TrimStart('-').Split('=')[0] is "machine" or "unit" or "m" or "u" && word.StartsWith('-'));
-                all.Insert(isNamedByFlag ? at : at + 1, "--");
+                all.Insert(isNamedByFlag && command?.Name == "ssh" ? at : at + 1, "--");
                 return all;
             }
         }
