@@ -90,6 +90,7 @@ public sealed partial class OverviewTests : IAsyncLifetime
             Assert.InRange(double.Parse(await browser.EvaluateAsync(Contrast), CultureInfo.InvariantCulture), 4.5, 21);
         }
 
+        await browser.UntilAsync("#units", "MiB");
         await browser.PhotographAsync("overview-3.png");
         await OpenUnitAsync(browser, "db.");
         string all = $"{NameOf(cluster[0])}, {NameOf(cluster[1])}, {NameOf(cluster[2])}";
@@ -193,10 +194,11 @@ public sealed partial class OverviewTests : IAsyncLifetime
         await browser.UntilAsync("#units tbody tr", "failed node777");
         await browser.UntilAsync("#machines tbody tr", "node777 10.0.3.28 up 0 of 1");
         await browser.UntilAsync("#events", "failed");
+        await browser.UntilAsync("#units", "MiB");
         await browser.PhotographAsync("overview-1000.png");
-        Assert.Equal("true", await browser.EvaluateAsync("document.querySelectorAll('*').length < 600"));
+        Assert.Equal("true", await browser.EvaluateAsync("document.querySelectorAll('*').length < 900"));
         await browser.PressAsync("/", "Tab", "Tab", "Enter");
-        await browser.UntilAsync("#found", "units: 11 to 20 of 1,000");
+        await browser.UntilAsync("#found", "units: 31 to 60 of 1,000");
         await browser.TypeAsync("/rack=r24");
         await browser.UntilAsync("#found", "machines: 1 to 10 of 40");
         string text = await UntilStatusAsync(cluster[0], "and 990 more");

@@ -1,16 +1,17 @@
 // Connects the parts of the page. Each change of the cluster redraws all of them.
-import { applyChange } from './x-page/cluster.js';
+import { applyChange, findMachine } from './x-page/cluster.js';
 import { followCluster } from './x-page/connection.js';
 import { updateDeployments } from './x-page/deployments.js';
 import { $ } from './x-page/dom.js';
 import { drawEvents } from './x-page/events.js';
 import { drawOpenMachine } from './x-page/machine-dialog.js';
-import { updateMachines } from './x-page/machines.js';
+import { drawMachines, shownMachines, updateMachines } from './x-page/machines.js';
 import { drawSummary } from './x-page/summary.js';
 import { setFilter } from './x-page/table.js';
 import { updateTimers } from './x-page/timers.js';
-import { drawOpenUnit } from './x-page/unit-dialog.js';
-import { drawUnits } from './x-page/units.js';
+import { drawOpenUnit, drawOpenUsage, machineOfOpenUnit } from './x-page/unit-dialog.js';
+import { drawUnits, shownUnits } from './x-page/units.js';
+import { followUsage } from './x-page/usage.js';
 
 $('filter').oninput = () => setFilter($('filter').value);
 
@@ -31,4 +32,15 @@ followCluster((change, isComplete) => {
   drawEvents(change.events);
   drawOpenUnit();
   drawOpenMachine();
+});
+
+function listMeasuredMachines() {
+  const ids = [...shownUnits().map(unit => unit.machine), ...shownMachines().map(machine => machine.id), machineOfOpenUnit()];
+  return ids.filter(id => ['up', 'drained'].includes(findMachine(id)?.state));
+}
+
+followUsage(listMeasuredMachines, () => {
+  drawUnits();
+  drawMachines();
+  drawOpenUsage();
 });

@@ -5,11 +5,15 @@ import { $, write } from './dom.js';
 const longestSilence = 20_000;
 const retryPause = 2_000;
 let connection = null;
+let shownTone = '';
+
+export const isLive = () => shownTone === 'good';
 
 // Ends when the page is paused or hidden.
 export const connectionSignal = () => connection.signal;
 
 function showConnection(text, tone) {
+  shownTone = tone;
   write($('connection'), text, `state ${tone}`);
   document.querySelector('main').classList.toggle('stale', tone !== 'good');
   for (const notice of document.querySelectorAll('dialog .outage')) write(notice, tone === 'good' ? '' : text);

@@ -38,8 +38,9 @@ function progressCell({ plan, progress }) {
 
 const table = new Table('deployments', {
   isOptional: true,
+  pageSize: 3,
   key: deployment => deployment.number,
-  words: deployment => [phaseOf(deployment), deployment.plan.by, ...deployment.plan.steps.map(step => step.unit)],
+  words: deployment => [phaseOf(deployment), deployment.plan.by, deployment.plan.app, ...deployment.plan.steps.map(step => step.unit)],
   cells: deployment => [
     { text: `${deployment.number}` },
     { text: firstNames(deployment.services), style: 'names' },

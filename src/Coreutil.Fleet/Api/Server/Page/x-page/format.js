@@ -15,6 +15,8 @@ export const stateCell = (state, text = state) => ({ text, style: `state ${toneO
 export const number = value => value.toLocaleString('en');
 export const count = (value, noun) => `${number(value)} ${noun}${value === 1 ? '' : 's'}`;
 export const time = text => text ? clock.format(new Date(text)) : '';
+export const percent = share => `${(share * 100).toFixed(1)}%`;
+export const size = bytes => bytes >= 2 ** 30 ? `${(bytes / 2 ** 30).toFixed(1)} GiB` : `${(bytes / 2 ** 20).toFixed(1)} MiB`;
 
 export function firstLines(lines, most = 10) {
   return lines.length > most ? [...lines.slice(0, most), `and ${number(lines.length - most)} more`] : lines;

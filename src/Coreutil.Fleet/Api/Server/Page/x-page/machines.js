@@ -5,6 +5,7 @@ import { describeMove, findHalt } from './drain.js';
 import { stateCell, time } from './format.js';
 import { openMachine } from './machine-dialog.js';
 import { Table } from './table.js';
+import { machineUsage, usageCells } from './usage.js';
 
 // The present move and the halted drains, while a machine is drained.
 let moves = null;
@@ -14,7 +15,8 @@ function detailCell(machine) {
   const halt = moves && findHalt(moves, machine.id);
   if (halt) return { text: `the drain is halted: ${withNames(halt.reason)}`, style: 'detail bad' };
   if (moves?.current?.from === machine.id) return { text: `moving ${describeMove(moves.current)}`, style: 'detail busy' };
-  return { text: machine.lastSeen ? `last seen ${time(machine.lastSeen)}` : machine.metadata.replaceAll(',', ', '), style: 'detail' };
+  if (machine.lastSeen) return { text: `last seen ${time(machine.lastSeen)}`, style: 'detail' };
+  return { text: [machine.metadata.replaceAll(',', ', '), machineUsage(machine.id).gap].filter(Boolean).join('; '), style: 'detail' };
 }
 
 const table = new Table('machines', {
@@ -25,9 +27,13 @@ const table = new Table('machines', {
     { text: machine.ip },
     stateCell(machine.state),
     { text: `${machine.running} of ${machine.wanted}`, style: machine.running < machine.wanted ? 'busy' : '' },
+    ...usageCells(machineUsage(machine.id)),
     detailCell(machine),
   ],
 });
+
+export const drawMachines = () => table.show(cluster.machines, movesFailure);
+export const shownMachines = () => table.shown;
 
 const refreshMoves = paced(async () => {
   try {
@@ -38,10 +44,10 @@ const refreshMoves = paced(async () => {
     movesFailure = `The drains cannot be read: ${failure.message}`;
   }
 
-  table.show(cluster.machines, movesFailure);
+  drawMachines();
 });
 
 export function updateMachines() {
-  table.show(cluster.machines, movesFailure);
+  drawMachines();
   refreshMoves();
 }

@@ -2,7 +2,6 @@
 import { $, make, write } from './dom.js';
 import { number } from './format.js';
 
-const pageSize = 10;
 const tables = [];
 
 export function setFilter(text) {
@@ -27,6 +26,7 @@ function drawCell(cell, { text, style = '', onclick, progress }) {
 
 export class Table {
   #rows = [];
+  #shown = [];
   #page = 0;
   #lines = new Map();
   #range = make('span');
@@ -34,8 +34,9 @@ export class Table {
 
   // key identifies a row, words returns what the filter searches, and cells returns the arguments of drawCell.
   // An optional table is hidden while it has nothing to say.
-  constructor(name, { key, words, cells, isOptional = false }) {
-    Object.assign(this, { name, key, words, cells, isOptional, section: $(name), body: $(name).querySelector('tbody') });
+  // group returns the heading of a row, if it has one, as { title, style, summary }. The rows of a group must be neighbours.
+  constructor(name, { key, words, cells, group = () => null, pageSize = 10, isOptional = false }) {
+    Object.assign(this, { name, key, words, cells, group, pageSize, isOptional, section: $(name), body: $(name).querySelector('tbody') });
     this.headings = [...this.section.querySelectorAll('thead th')];
     this.previous = this.#makePager('Previous', -1);
     this.next = this.#makePager('Next', 1);
@@ -55,6 +56,11 @@ export class Table {
     this.draw(this.#page);
   }
 
+  // The rows of the present page.
+  get shown() {
+    return this.#shown;
+  }
+
   // Keeps the last rows, and says why they are old.
   showFailure(failure) {
     this.show(this.#rows, `The ${this.name} cannot be read: ${failure.message}`);
@@ -66,6 +72,7 @@ export class Table {
   }
 
   draw(page) {
+    const { pageSize } = this;
     const found = this.#findRows();
     const last = Math.max(0, Math.ceil(found.length / pageSize) - 1);
     this.#page = Math.max(0, Math.min(page, last));
@@ -76,6 +83,7 @@ export class Table {
     this.previous.hidden = this.next.hidden = last === 0;
     this.previous.ariaDisabled = this.#page === 0;
     this.next.ariaDisabled = this.#page === last;
+    this.#shown = shown;
     this.#drawLines(shown);
   }
 
@@ -99,7 +107,13 @@ export class Table {
   // A row keeps its elements, so that the focus stays on it.
   #drawLines(rows) {
     const focused = this.body.contains(document.activeElement) ? document.activeElement : null;
-    const lines = new Map(rows.map(row => [this.key(row), this.#drawLine(row)]));
+    const lines = new Map();
+    for (const row of rows) {
+      const group = this.group(row);
+      if (group && !lines.has(group.title)) lines.set(group.title, this.#drawHeading(group));
+      lines.set(this.key(row), this.#drawLine(row));
+    }
+
     for (const [key, line] of this.#lines) {
       if (!lines.has(key)) line.remove();
     }
@@ -109,6 +123,14 @@ export class Table {
     });
     this.#lines = lines;
     if (focused) (focused.isConnected ? focused : this.section).focus({ preventScroll: true });
+  }
+
+  #drawHeading({ title, style, summary }) {
+    const line = this.#lines.get(title) ?? make('tr', { className: 'group' });
+    if (!line.firstChild) line.appendChild(make('th', { colSpan: this.headings.length })).append(make('b'), ' ', make('span'));
+    write(line.querySelector('b'), title, style);
+    write(line.querySelector('span'), summary);
+    return line;
   }
 
   #drawLine(row) {

@@ -2,9 +2,10 @@
 import { paced, path, read } from './api.js';
 import { copiesOf, machineName, withNames } from './cluster.js';
 import { $, write, writeList } from './dom.js';
-import { firstLines, firstNames, stateCell } from './format.js';
+import { count, firstLines, firstNames, stateCell } from './format.js';
 import { drawActions, endActions } from './unit-actions.js';
 import { endLog, followLog } from './unit-log.js';
+import { unitUsage } from './usage.js';
 
 const dialog = $('unit');
 
@@ -39,16 +40,26 @@ async function updateReasons(view) {
 const update = view => Promise.all([updateFile(view), updateReasons(view)]);
 const refresh = paced(() => opened && update(opened));
 
+function listFacts(unit) {
+  const { cpu, memory, gap } = unitUsage(unit);
+  const usage = gap || (cpu && `CPU ${cpu}, memory ${memory}`);
+  return [unit.app && `application ${unit.app}`, count(unit.restarts, 'restart'), usage].filter(Boolean);
+}
+
 // The dialog follows a unit that moves to another machine.
 function drawState(view) {
   const copies = copiesOf(view.name);
   const unit = copies.find(copy => copy.machine === view.machine) ?? copies[0];
+  write($('facts'), unit ? listFacts(unit).join(', ') : '');
   if (!unit) return write($('state'), 'not in the cluster', 'state');
   const text = unit.machine ? `${unit.state} on ${machineName(unit.machine)}: ${withNames(unit.detail)}` : unit.state;
   write($('state'), text, stateCell(unit.state).style);
   view.machine = unit.machine;
   followLog(view.name, view.machine);
 }
+
+export const machineOfOpenUnit = () => opened?.machine;
+export const drawOpenUsage = () => opened && drawState(opened);
 
 export function drawOpenUnit() {
   if (!opened) return;

@@ -3,17 +3,23 @@ import { cluster, machineName, machineWords, unitKey, withNames } from './cluste
 import { number, stateCell } from './format.js';
 import { Table } from './table.js';
 import { openUnit } from './unit-dialog.js';
+import { groupUnits } from './unit-groups.js';
+import { unitUsage, usageCells } from './usage.js';
 
 const table = new Table('units', {
+  pageSize: 30,
   key: unitKey,
-  words: unit => [unit.name, unit.state, ...machineWords(unit.machine)],
+  group: unit => unit.group,
+  words: unit => [unit.name, unit.app, unit.state, ...machineWords(unit.machine)],
   cells: unit => [
     { text: unit.name, onclick: () => openUnit(unit.name, unit.machine) },
     stateCell(unit.state),
     { text: machineName(unit.machine) },
     { text: number(unit.restarts), style: unit.restarts ? 'busy' : 'minor' },
+    ...usageCells(unitUsage(unit)),
     { text: withNames(unit.detail), style: 'detail' },
   ],
 });
 
-export const drawUnits = () => table.show(cluster.units);
+export const drawUnits = () => table.show(groupUnits(cluster.units));
+export const shownUnits = () => table.shown;

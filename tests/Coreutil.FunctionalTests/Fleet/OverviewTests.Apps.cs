@@ -1,0 +1,64 @@
+namespace Coreutil.FunctionalTests.Fleet;
+
+// The groups and figures of the page, and the same applications in logs, exec and top: docs/overview.md.
+public sealed partial class OverviewTests
+{
+    private const string RowNames = "[...document.querySelectorAll('#units tbody :is(b, button)')].map(name => name.textContent).join()";
+
+    [Fact]
+    public async Task The_page_groups_applications_below_their_trouble_and_shows_their_cpu_and_memory()
+    {
+        await using var browser = await Browser.StartAsync(_directory["profile"]);
+        await using var cluster = await FleetCluster.StartNamedAsync(_directory, 2, _slow);
+        await DeployTwoApplicationsAsync(cluster);
+        await browser.OpenAsync($"http://127.0.0.1:{cluster[0].Port}/");
+        await browser.UntilAsync("#units tbody", "staging 5 of 5 running");
+
+        // The mailer ends three times, and then runs, as a unit in a loop does most of the time.
+        (await cluster[0].FleetctlAsync("exec", "--app", "staging", "mailer", "sh", "-c", "touch $APP.1 $APP.2 $APP.3")).Of("exec");
+        await browser.ClickAsync("#units", "staging-mailer.service");
+        await browser.UntilAsync("#facts", "application staging, 3 restarts, CPU ");
+        await browser.UntilAsync("#state", "keeps ending; at present active (running)");
+        await browser.PhotographAsync("overview-crash-loop.png");
+        await browser.PressAsync("Escape");
+
+        await browser.UntilAsync("#counts", "Units restarting 1");
+        await browser.UntilAsync("#units tbody", "staging 4 of 5 running, 1 listed above");
+        Assert.Matches(
+            "^Needs attention,staging-mailer.service,staging,(staging-[^,]+,){4}shop,(shop-[^,]+,){5}Without an application,cron.service$",
+            await browser.EvaluateAsync(RowNames));
+        await browser.UntilAsync("#machines tbody tr:last-child", "iB of ");
+        await browser.EvaluateAsync("scrollTo(0, 0)");
+        await PhotographLayoutsAsync(browser, "apps");
+
+        foreach (string[] command in (string[][])[["top"], ["logs"], ["logs", "--since=1h"]])
+        {
+            string text = (await cluster[0].FleetctlAsync([.. command, "--app=shop"])).Of(command[0]);
+            Assert.Contains("shop-web@3.service", text, StringComparison.Ordinal);
+            Assert.DoesNotContain("staging", text, StringComparison.Ordinal);
+        }
+
+        await cluster[1].EndAsync("KILL");
+        await browser.UntilAsync("#machines", "? ? number=2; not measured: does not answer");
+    }
+
+    private async Task DeployTwoApplicationsAsync(FleetCluster cluster)
+    {
+        Directory.CreateDirectory(_directory["app"]);
+        await cluster.WriteUnitAsync("app/web@.service", $"{Service}[X-Fleet]\nInstances=3\n");
+        await cluster.WriteUnitAsync("app/db.service", Service);
+        await cluster.WriteUnitAsync("app/mailer.service", $"""
+            [Service]
+            Environment=APP=@APP@
+            WorkingDirectory={_directory.Path}
+            ExecStart=/bin/sh -c 'until rm @APP@.3 || rm @APP@.2 || rm @APP@.1; do sleep 0.5; done 2>/dev/null; sleep 1; exit 1'
+            Restart=always
+            """);
+        foreach (string app in (string[])["shop", "staging"])
+        {
+            (await cluster[0].FleetctlAsync("deploy", "--app", app, "--wait=0s", _directory["app"])).Of("deploy");
+        }
+
+        (await cluster[0].FleetctlAsync("start", await cluster.WriteUnitAsync("cron.service", Service))).Of("start");
+    }
+}
