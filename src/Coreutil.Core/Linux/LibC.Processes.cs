@@ -84,6 +84,9 @@ public static unsafe partial class LibC
     [LibraryImport("libc", EntryPoint = "setresuid", SetLastError = true)]
     public static partial int SetUser(uint real, uint effective, uint saved);
 
+    /// <summary>Gives all threads this ID as their only user and group, for good.</summary>
+    public static bool TryBecome(uint id) => SetGroups(0, null) == 0 && SetGroup(id, id, id) == 0 && SetUser(id, id, id) == 0;
+
     [LibraryImport("libc", EntryPoint = "getpgrp")]
     public static partial int GetProcessGroup();
 

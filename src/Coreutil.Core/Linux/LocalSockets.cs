@@ -1,11 +1,7 @@
-using Coreutil.Core.Linux;
+namespace Coreutil.Core.Linux;
 
-namespace Coreutil.Supervisor.Processes;
-
-/// <summary>
-/// Socket pairs between unitd, its guard and its executors. This class has the parts of sendmsg(2), unix(7) and socket(7) that all of them need.
-/// </summary>
-internal static unsafe class LocalSockets
+/// <summary>The parts of sendmsg(2), unix(7) and socket(7) by which our processes pass descriptors to each other.</summary>
+public static unsafe class LocalSockets
 {
     public const int Stream = 1;
     public const int SequentialPacket = 5;

@@ -1,0 +1,90 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+using Coreutil.Core.Net;
+
+namespace Coreutil.Proxy.Backends;
+
+/// <summary>No connection was made, so nothing was sent and another instance may get the request.</summary>
+internal sealed class UnreachableException(Exception? inner = null) : IOException("no instance accepts a connection", inner);
+
+/// <summary>One instance of a service, with the connections to it.</summary>
+internal sealed class Backend(string endpoint, TimeProvider time)
+{
+    private const int Probes = 3;
+    private static readonly TimeSpan _connectTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _avoidance = TimeSpan.FromSeconds(5);
+    private readonly Uri _address = new($"http://{endpoint}");
+    private readonly ConcurrentDictionary<Connection, bool> _connections = new();
+    private long _failedAt;
+    private int _waiting;
+
+    public string Origin { get; } = $"http://{endpoint}";
+
+    /// <summary>Lower is better. An instance that has stopped answering collects waiting requests, and so gets no more.</summary>
+    public int Cost => _failedAt != 0 && time.GetElapsedTime(_failedAt) < _avoidance ? int.MaxValue : _waiting;
+
+    public bool IsAt(DnsEndPoint address) => address.Port == _address.Port && address.Host.Trim('[', ']') == _address.DnsSafeHost;
+
+    public void CountWaiting(int change) => Interlocked.Add(ref _waiting, change);
+
+    /// <exception cref="UnreachableException">The instance refuses, or is silent.</exception>
+    public async Task<NetworkStream> ConnectAsync()
+    {
+        using var limit = new CancellationTokenSource(_connectTimeout, time);
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            await socket.ConnectAsync(_address.DnsSafeHost, _address.Port, limit.Token);
+            KeepAlive.EnableForClient(socket);
+            var connection = new Connection(socket, this);
+            _connections[connection] = true;
+            return connection;
+        }
+        catch (Exception failure) when (failure is SocketException or OperationCanceledException)
+        {
+            socket.Dispose();
+            _failedAt = time.GetTimestamp();
+            throw new UnreachableException(failure);
+        }
+    }
+
+    /// <summary>A withdrawn instance may finish its work. But if its machine is dead, its clients would wait for many minutes.</summary>
+    public async Task CloseIfDeadAsync()
+    {
+        for (int probe = 0; probe < Probes; probe++)
+        {
+            if (_connections.IsEmpty || await HostAnswersAsync())
+            {
+                return;
+            }
+        }
+
+        foreach (var connection in _connections.Keys)
+        {
+            connection.Socket.Close(timeout: 0);
+        }
+    }
+
+    private async Task<bool> HostAnswersAsync()
+    {
+        try
+        {
+            await (await ConnectAsync()).DisposeAsync();
+            return true;
+        }
+        catch (UnreachableException failure)
+        {
+            return failure.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionRefused };
+        }
+    }
+
+    private sealed class Connection(Socket socket, Backend backend) : NetworkStream(socket, ownsSocket: true)
+    {
+        protected override void Dispose(bool disposing)
+        {
+            backend._connections.TryRemove(this, out _);
+            base.Dispose(disposing);
+        }
+    }
+}

@@ -1,0 +1,39 @@
+using System.Text.Json.Serialization;
+
+namespace Coreutil.Proxy.Control;
+
+/// <summary>All that a proxy knows. The proxy of the next release reads it in a takeover, so fields may only be added.</summary>
+public sealed record ProxyTable(ProxyRoute[] Routes, ProxyPort[] Ports)
+{
+    /// <summary>The chain and the key of each host, as PEM.</summary>
+    public Dictionary<string, string> Certificates { get => field ?? []; init; }
+
+    /// <summary>The thumbprint of the cluster's ACME account. Null: challenges go to the routes, like other requests.</summary>
+    public string? Thumbprint { get; init; }
+
+    /// <summary>The networks whose forwarded headers count.</summary>
+    public string[] TrustedProxies { get => field ?? []; init; }
+
+    public bool LogsRequests { get; init; }
+}
+
+/// <param name="Prefix">Empty, or a path without a final slash.</param>
+/// <param name="Endpoints">The healthy instances, as <c>HOST:PORT</c>.</param>
+public sealed record ProxyRoute(string Host, string Prefix, bool AllowsHttp, string[] Endpoints);
+
+/// <summary>A port on the loopback interface that leads to a service.</summary>
+public sealed record ProxyPort(int Port, string[] Endpoints);
+
+/// <param name="Table">Replaces the proxy's table. Null: it stays.</param>
+/// <param name="IsTakeover">The caller is the next proxy, and wants the sockets and the table.</param>
+public sealed record ProxyRequest(ProxyTable? Table = null, bool WithMetrics = false, bool IsTakeover = false);
+
+/// <param name="Name">The name that the proxy was started with.</param>
+/// <param name="Process">Changes when another process answers, which may lack the table.</param>
+/// <param name="PortErrors">Why ports of the table are not open.</param>
+public sealed record ProxyStatus(string Name, int Process, Dictionary<int, string> PortErrors, string? Metrics = null);
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
+[JsonSerializable(typeof(ProxyRequest))]
+[JsonSerializable(typeof(ProxyStatus))]
+public sealed partial class ProxyJson : JsonSerializerContext;

@@ -1,0 +1,50 @@
+using System.Net;
+using Microsoft.AspNetCore.Http;
+
+namespace Coreutil.Proxy.Ingress;
+
+/// <summary>Tells the application who the client is. Only a trusted proxy may speak for another client.</summary>
+internal static class ForwardedHeaders
+{
+    private const string For = "X-Forwarded-For";
+    private const string Proto = "X-Forwarded-Proto";
+    private const string RealIp = "X-Real-IP";
+
+    /// <summary>Rewrites the headers of the request, and returns the client and whether it has used TLS.</summary>
+    public static (string Client, bool IsSecure) Apply(HttpRequest request, IPAddress peer, RouteIndex index)
+    {
+        var headers = request.Headers;
+        string client = $"{FindClient(headers, peer, index)}";
+        if (!index.Trusts(peer))
+        {
+            Array.ForEach([.. headers.Select(header => header.Key).Where(IsForwarded)], name => headers.Remove(name));
+        }
+
+        headers[For] = client;
+        headers[RealIp] = client;
+        headers.TryAdd("X-Forwarded-Host", headers.Host);
+        headers.TryAdd(Proto, request.Scheme);
+        return (client, request.IsHttps || headers[Proto] == "https");
+    }
+
+    /// <summary>Each proxy appends its caller, so all that stands before the first untrusted address may be forged.</summary>
+    private static IPAddress FindClient(IHeaderDictionary headers, IPAddress peer, RouteIndex index)
+    {
+        string[] hops = headers.GetCommaSeparatedValues(For);
+        for (int hop = hops.Length - 1; hop >= 0 && index.Trusts(peer) && IPEndPoint.TryParse(hops[hop], out var earlier); hop--)
+        {
+            peer = ClientCounts.Unmap(earlier.Address);
+        }
+
+        return peer;
+    }
+
+    /// <summary>CGI and its heirs read an underscore like a dash.</summary>
+    private static bool IsForwarded(string header)
+    {
+        string name = header.Replace('_', '-');
+        return name.StartsWith("X-Forwarded-", StringComparison.OrdinalIgnoreCase)
+            || name.Equals("Forwarded", StringComparison.OrdinalIgnoreCase)
+            || name.Equals(RealIp, StringComparison.OrdinalIgnoreCase);
+    }
+}

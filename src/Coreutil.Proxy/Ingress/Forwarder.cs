@@ -1,0 +1,130 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using Coreutil.Proxy.Backends;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Net.Http.Headers;
+using Yarp.ReverseProxy.Forwarder;
+
+namespace Coreutil.Proxy.Ingress;
+
+/// <summary>Passes a request to an instance with YARP, and changes as little as HTTP allows.</summary>
+internal sealed class Forwarder : IDisposable
+{
+    private static readonly Uri _unchosen = new("http://instance.invalid");
+    private static readonly UriCreationOptions _unchanged = new() { DangerousDisablePathAndQueryCanonicalization = true };
+    private static readonly HttpRequestOptionsKey<Exchange> _exchange = new(nameof(Exchange));
+    private static readonly ForwarderRequestConfig _config = new()
+    {
+        Version = HttpVersion.Version11,
+        VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        ActivityTimeout = TimeSpan.FromHours(1),
+    };
+
+    private readonly ServiceProvider _services = new ServiceCollection().AddLogging().AddHttpForwarder().BuildServiceProvider();
+    private readonly IHttpForwarder _yarp;
+    private readonly HttpMessageInvoker _client = new(new Balancer(new SocketsHttpHandler
+    {
+        UseProxy = false,
+        UseCookies = false,
+        AllowAutoRedirect = false,
+        ActivityHeadersPropagator = null,
+        RequestHeaderEncodingSelector = (_, _) => Encoding.Latin1,
+        ResponseHeaderEncodingSelector = (_, _) => Encoding.Latin1,
+
+        // A request is lost if it meets a connection that the server is closing. gunicorn does that after two idle seconds.
+        PooledConnectionIdleTimeout = TimeSpan.FromMilliseconds(800),
+        ConnectCallback = async (context, _) => await ExchangeOf(context.InitialRequestMessage).ConnectAsync(context.DnsEndPoint),
+    }));
+
+    public Forwarder() => _yarp = _services.GetRequiredService<IHttpForwarder>();
+
+    /// <summary>Returns the path and the query as the client has written them.</summary>
+    public static string TargetOf(HttpContext http) => http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget switch
+    {
+        ['/', ..] target => target,
+        _ => $"/{http.Request.Path.ToUriComponent().TrimStart('/')}{http.Request.QueryString}",
+    };
+
+    public ValueTask<ForwarderError> SendAsync(HttpContext http, BackendPool pool) =>
+        _yarp.SendAsync(http, _unchosen.OriginalString, _client, _config, new Exchange(pool, TargetOf(http)));
+
+    public void Dispose()
+    {
+        _client.Dispose();
+        _services.Dispose();
+    }
+
+    private static Exchange ExchangeOf(HttpRequestMessage request) =>
+        request.Options.TryGetValue(_exchange, out var exchange) ? exchange : throw new InvalidOperationException("a foreign request");
+
+    /// <summary>Chooses the instance below YARP, which sends each request only once.</summary>
+    private sealed class Balancer(HttpMessageHandler sockets) : DelegatingHandler(sockets)
+    {
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            var exchange = ExchangeOf(request);
+            return exchange.Pool.UseAsync(
+                backend => base.SendAsync(exchange.Direct(request, backend), cancellationToken), cancellationToken);
+        }
+    }
+
+    private sealed class Exchange(BackendPool pool, string target) : HttpTransformer
+    {
+        private Backend? _backend;
+
+        public BackendPool Pool => pool;
+
+        public HttpRequestMessage Direct(HttpRequestMessage request, Backend backend)
+        {
+            // .NET repeats a request without content if its connection ends before the answer.
+            if (request.Method == HttpMethod.Post || request.Method == HttpMethod.Patch)
+            {
+                request.Content ??= new ByteArrayContent([]);
+            }
+
+            _backend = backend;
+            request.RequestUri = new(backend.Origin + target, _unchanged);
+            return request;
+        }
+
+        /// <summary>The request may have gone on to another instance, whose connection must not join the pool of this address.</summary>
+        public Task<NetworkStream> ConnectAsync(DnsEndPoint address) =>
+            _backend is { } backend && backend.IsAt(address) ? backend.ConnectAsync() : throw new UnreachableException();
+
+        public override ValueTask TransformRequestAsync(
+            HttpContext httpContext, HttpRequestMessage proxyRequest, string destinationPrefix, CancellationToken cancellationToken)
+        {
+            proxyRequest.RequestUri = _unchosen;
+            proxyRequest.Options.Set(_exchange, this);
+            return base.TransformRequestAsync(httpContext, proxyRequest, destinationPrefix, cancellationToken);
+        }
+
+        public override async ValueTask<bool> TransformResponseAsync(
+            HttpContext httpContext, HttpResponseMessage? proxyResponse, CancellationToken cancellationToken)
+        {
+            if (proxyResponse is null)
+            {
+                return false;
+            }
+
+            await base.TransformResponseAsync(httpContext, proxyResponse, cancellationToken);
+            var response = httpContext.Response;
+
+            // YARP drops this header, but only the application can know whether its host is ready for it.
+            if (proxyResponse.Headers.NonValidated.TryGetValues(HeaderNames.StrictTransportSecurity, out var policy))
+            {
+                response.Headers.StrictTransportSecurity = policy.ToString();
+            }
+
+            if (response.ContentType?.StartsWith("text/event-stream", StringComparison.OrdinalIgnoreCase) == true)
+            {
+                await response.Body.FlushAsync(cancellationToken);
+            }
+
+            return true;
+        }
+    }
+}

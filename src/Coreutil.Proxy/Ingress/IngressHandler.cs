@@ -1,0 +1,89 @@
+using Coreutil.Core.Go;
+using Coreutil.Proxy.Backends;
+using Microsoft.AspNetCore.Http;
+using Yarp.ReverseProxy.Forwarder;
+
+namespace Coreutil.Proxy.Ingress;
+
+/// <summary>Answers one request of a client: a challenge, a redirect, a refusal, or the answer of an instance.</summary>
+internal sealed class IngressHandler(Forwarder forwarder, int httpsPort, Action<string> log, TimeProvider time)
+{
+    private const string ChallengePath = "/.well-known/acme-challenge/";
+    private const int UsualHttpsPort = 443;
+
+    public async Task AnswerAsync(HttpContext http, RouteIndex index)
+    {
+        long begun = time.GetTimestamp();
+        var request = http.Request;
+
+        // HttpRequest.Host would decode punycode.
+        var address = new HostString(request.Headers.Host.ToString());
+        string host = address.Host.TrimEnd('.');
+        var route = index.Find(host, request.Path);
+        var (client, isSecure) = ForwardedHeaders.Apply(request, ClientCounts.Unmap(http.Connection.RemoteIpAddress!), index);
+        if (FindKeyAuthorization(request, index) is { } authorization)
+        {
+            await WriteAsync(http, StatusCodes.Status200OK, authorization);
+        }
+        else if (route is null)
+        {
+            await WriteAsync(http, StatusCodes.Status404NotFound, "No route has this address.\n");
+        }
+        else if (!isSecure && !route.Rule.AllowsHttp)
+        {
+            // A client that has reached another port as port 80 has come through a mapping, which then covers 443 too.
+            string port = address.Port is null || httpsPort == UsualHttpsPort ? "" : $":{httpsPort}";
+            http.Response.Redirect($"https://{route.Rule.Host}{port}{Forwarder.TargetOf(http)}", permanent: true, preserveMethod: true);
+        }
+        else if (route.Pool.IsDown || await forwarder.SendAsync(http, route.Pool) != ForwarderError.None)
+        {
+            await TellFailureAsync(http);
+        }
+
+        var duration = time.GetElapsedTime(begun);
+        route?.Counts.Add(http.Response.StatusCode, duration);
+        if (index.Table.LogsRequests)
+        {
+            // The query is left out, because it may have a token.
+            string target = GoQuote.Quote($"{request.Method} {request.Scheme}://{host}{Forwarder.TargetOf(http).Split('?')[0]}");
+            log($"{client} {target} {http.Response.StatusCode} {(long)duration.TotalMilliseconds}ms");
+        }
+    }
+
+    /// <summary>
+    /// The answer follows from the token and the account (RFC 8555, 8.3), so no ingress needs the order. It need not know the host either,
+    /// which it would not while its fleetd is away. The answer is of use only to the holder of the account's key.
+    /// </summary>
+    private static string? FindKeyAuthorization(HttpRequest request, RouteIndex index)
+    {
+        string path = request.Path.Value ?? "";
+        if (index.Table.Thumbprint is not { } thumbprint || !path.StartsWith(ChallengePath, StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        string token = path[ChallengePath.Length..];
+        bool isToken = token.Length > 0 && token.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_');
+        return isToken ? $"{token}.{thumbprint}" : null;
+    }
+
+    private static Task TellFailureAsync(HttpContext http)
+    {
+        if (http.Response.HasStarted || http.RequestAborted.IsCancellationRequested)
+        {
+            return Task.CompletedTask;
+        }
+
+        return http.GetForwarderErrorFeature() is null or { Exception: UnreachableException }
+            ? WriteAsync(http, StatusCodes.Status503ServiceUnavailable, "No instance of this service is healthy.\n")
+            : WriteAsync(http, http.Response.StatusCode, "The request has ended without an answer of the service.\n");
+    }
+
+    private static Task WriteAsync(HttpContext http, int status, string text)
+    {
+        http.Response.StatusCode = status;
+        http.Response.ContentType = "text/plain";
+        http.Response.ContentLength = text.Length;
+        return http.Response.WriteAsync(text);
+    }
+}

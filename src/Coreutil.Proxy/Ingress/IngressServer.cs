@@ -1,0 +1,118 @@
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Text;
+using Coreutil.Core.Tasks;
+using Coreutil.Http;
+using Coreutil.Proxy.Backends;
+using Coreutil.Proxy.Control;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Https;
+
+namespace Coreutil.Proxy.Ingress;
+
+/// <summary>Serves <c>Route=</c> on a port for HTTP and one for HTTPS. Connections wait in their queues until the first table.</summary>
+/// <param name="stop">Ends the accepting. Open connections continue.</param>
+internal sealed class IngressServer(
+    Socket http, Socket https, IngressLimits limits, Action<string> log, TimeProvider time, CancellationToken stop) : IAsyncDisposable
+{
+    /// <summary>Kestrel closes an idle connection at once, though a request may be on its way. So busy clients leave first.</summary>
+    private static readonly TimeSpan _farewell = TimeSpan.FromSeconds(5);
+
+    private readonly Forwarder _forwarder = new();
+    private readonly ClientCounts _clients = new(limits);
+    private readonly Lazy<SslStreamCertificateContext> _selfSigned = new(() => HostCertificate.CreateSelfSigned(time.GetUtcNow()));
+    private volatile RouteIndex? _index;
+    private HttpServer? _server;
+
+    public async Task ApplyAsync(ProxyTable table, BackendSet backends)
+    {
+        _index = new(table, _index, backends, time);
+        if (_server is null)
+        {
+            var handler = new IngressHandler(_forwarder, ((IPEndPoint)https.LocalEndPoint!).Port, log, time);
+            var transport = new SharedTransport([http, https], time, stop);
+            _server = await HttpServer.StartAsync(Configure, request => AnswerAsync(request, handler), stop, transport);
+        }
+    }
+
+    public string WriteMetrics() => IngressMetrics.Write([.. _index?.Routes ?? []], _clients);
+
+    public async Task DrainAsync(bool hasSuccessor, CancellationToken timeout)
+    {
+        if (_server is not null)
+        {
+            await Task.Delay(hasSuccessor ? _farewell : TimeSpan.Zero, time, timeout).EndAsync();
+            await _server.StopAsync(timeout);
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await (_server?.DisposeAsync() ?? default);
+        _forwarder.Dispose();
+    }
+
+    private Task AnswerAsync(HttpContext request, IngressHandler handler)
+    {
+        if (stop.IsCancellationRequested && HttpProtocol.IsHttp11(request.Request.Protocol))
+        {
+            request.Response.Headers.Connection = "close";
+        }
+
+        return handler.AnswerAsync(request, _index!);
+    }
+
+    private void Configure(KestrelServerOptions kestrel)
+    {
+        limits.ApplyTo(kestrel.Limits);
+
+        // Latin-1 maps each byte to itself, so a header in any encoding passes.
+        kestrel.RequestHeaderEncodingSelector = _ => Encoding.Latin1;
+        kestrel.ResponseHeaderEncodingSelector = _ => Encoding.Latin1;
+        kestrel.Listen(http.LocalEndPoint!, listen =>
+        {
+            listen.Protocols = HttpProtocols.Http1;
+            listen.Use(next => connection => AdmitAsync(connection, next));
+        });
+        kestrel.Listen(https.LocalEndPoint!, listen =>
+        {
+            listen.Protocols = HttpProtocols.Http1AndHttp2;
+            listen.Use(next => connection => AdmitAsync(connection, next));
+            listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = ChooseCertificate, HandshakeTimeout = limits.ClientTimeout });
+        });
+    }
+
+    private ValueTask<SslServerAuthenticationOptions> ChooseCertificate(TlsHandshakeCallbackContext client) =>
+        new(new SslServerAuthenticationOptions
+        {
+            // The handshake has decoded punycode.
+            ServerCertificateContext = _index!.CertificateOf(new HostString(client.ClientHelloInfo.ServerName).ToUriComponent())
+                ?? _selfSigned.Value,
+#pragma warning disable CA5398 // The host's openssl.cnf has no effect on this program, so nothing else would exclude older versions.
+            EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
+#pragma warning restore CA5398
+        });
+
+    private async Task AdmitAsync(ConnectionContext connection, ConnectionDelegate next)
+    {
+        var address = ClientCounts.Unmap(((IPEndPoint)connection.RemoteEndPoint!).Address);
+        if (!_clients.TryEnter(address, _index!.Trusts(address)))
+        {
+            return;
+        }
+
+        try
+        {
+            await next(connection);
+        }
+        finally
+        {
+            _clients.Leave(address);
+        }
+    }
+}
