@@ -132,3 +132,20 @@ groups:
           severity: warning
         annotations:
           summary: "confd cannot update or reload {{ $labels.dest }} on {{ $value }} of the machines. See 'journalctl -u confd'."
+
+      # The error is left out of the labels, because each attempt may word it anew.
+      - alert: CertificateFails
+        expr: max by (job, host) (fleet_certificate_error) == 1
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.host }} gets no new certificate. See 'fleetctl status'."
+          description: '{{ with printf "fleet_certificate_error{host=%q}" $labels.host | query }}{{ . | first | label "error" }}{{ end }}'
+
+      - alert: CertificateExpires
+        expr: (max by (job, host) (fleet_certificate_expiry_timestamp_seconds) > 0) - time() < 7 * 86400
+        labels:
+          severity: critical
+        annotations:
+          summary: "The certificate of {{ $labels.host }} has {{ humanizeDuration $value }} left. See 'fleetctl status'."

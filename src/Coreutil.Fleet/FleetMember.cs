@@ -8,6 +8,7 @@ using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Health;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Proxies;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Fleet.Settings;
@@ -55,6 +56,9 @@ internal sealed record MemberGround(IKeysApi Keys, IUnitManager Manager, Machine
 
     /// <summary>Answers a <c>Check=</c> with its failure or null. Null: request the URL.</summary>
     public Func<Uri, string?>? Check { get; init; }
+
+    /// <summary>False in a simulation, because a proxy is a real process.</summary>
+    public bool HasProxies { get; init; }
 
     public IPassWitness? Witness { get; init; }
 
@@ -104,7 +108,10 @@ internal sealed class FleetMember
         var specifiers = new SpecifierContext { HostName = Environment.MachineName, MachineId = _id };
         string boot = ground.Boot ?? BootIdentity.Read(ground.Manager.SoftReboots);
         Units = new(ground.Manager, new(Path.Combine(config.StateDirectory, "launched"), boot), specifiers);
-        Presence = new(Registry, Watch, readMachine, config.AgentTtl, _time, _log) { Beats = beats };
+        Presence = new(Registry, Watch, () => readMachine() with { Ingress = Proxies?.IngressState }, config.AgentTtl, _time, _log)
+        {
+            Beats = beats,
+        };
         _checks = new(_time, ground.Check);
         var health = new UnitHealth(_checks, new(ground.Keys, paths, _id, config.AgentTtl, _time), _id, () => Presence.PublicIp, _time, _log);
         _promise = config.Fence ? new(Registry, Units, _id, config.FenceMargin) : null;
@@ -123,8 +130,13 @@ internal sealed class FleetMember
             ReadSecret = async (name, cancel) =>
                 await Registry.ReadCurrentSecretAsync(name, cancel) is { } version ? await secrets.ReadAsync(version, cancel) : null,
         };
-        var supplies = new UnitSupplies(credentials, cache, Registry, _id, _time, _log) { Fetch = ground.Fetch };
-        var files = new UnitFiles(Registry, Units, supplies, open, _time);
+        if (ground.HasProxies)
+        {
+            Proxies = new(config, ground.Manager, secrets, NewView, Presence.OnChanged, _time, _log);
+        }
+
+        var supplies = new UnitSupplies(credentials, cache, Registry, _id, _time, _log) { Fetch = ground.Fetch, Ports = Proxies?.Ports };
+        var files = new UnitFiles(Registry, Units, supplies, new(Units, _id), open, _time);
         _publisher = new(
             Registry, Watch, ground.Manager, Units, ground.Containers, health, runs, repairs, retries, _id, config.AgentTtl, _time, _log)
         {
@@ -136,7 +148,12 @@ internal sealed class FleetMember
         Agent = new(
             Registry, Watch, ground.Manager, Units, _publisher, new(Registry, _publisher, _promise, _id), stops, files, runs, repairs,
             retries, userStops, known, new(_id, config.Fence ? config.AgentTtl + config.FenceMargin : null), _time, _log);
+
+        RoutingView NewView() => new(Mirror, Watch, known, config.AgentTtl, _time);
     }
+
+    /// <summary>Null in a simulation.</summary>
+    public MachineProxies? Proxies { get; }
 
     public EngineMetrics Metrics { get; } = new();
 
@@ -166,6 +183,7 @@ internal sealed class FleetMember
         Presence.RunAsync(OnRegisteredAsync, cancel),
         Agent.GuardAsync(cancel),
         _checks.RunAsync(cancel),
+        .. Proxies?.Run(cancel) ?? [],
         RunRegisteredAsync(Agent.RunAsync, cancel),
         RunRegisteredAsync(_publisher.RunAsync, cancel),
         RunRegisteredAsync(_engine.RunAsync, cancel),
@@ -183,6 +201,7 @@ internal sealed class FleetMember
             if (mode == LeaveMode.Purge)
             {
                 await Task.WhenAll(HoldWhileStoppingAsync(longest, cancel), TellLeavingAsync(cancel), PurgeUnitsAsync(cancel));
+                await (Proxies?.StopAsync(cancel) ?? Task.CompletedTask);
                 if (Presence.IsRegistered)
                 {
                     await Registry.RemoveMachineAsync(_id, cancel);

@@ -5,6 +5,7 @@ using Coreutil.Core.Tls;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Client.Failover;
 using Coreutil.Fleet.Api.Server;
+using Coreutil.Fleet.Certificates;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Hosts;
@@ -53,6 +54,11 @@ public sealed class FleetServer : IAsyncDisposable
         (_log, _time) = (log, time);
         string instance = LocalInstance.Read(config.StateDirectory);
         var worker = roster?.Own is { IsWorker: true } own ? own : null;
+        if (worker is not null && config.Ingress.IsEnabled)
+        {
+            throw new FleetStartException(IngressConfig.NotOnWorker);
+        }
+
         var key = worker is null ? ReadSecretKey(config) : null;
         _id = ReadMachine().Id;
         _http = new(StoreOf(config, log, roster) with { OnRequest = onRequest });
@@ -69,6 +75,7 @@ public sealed class FleetServer : IAsyncDisposable
         _memberLoops.AddRange(_files.Loops);
         _member = new(config, ReadMachine, new(keys, manager, _containers, time, log)
         {
+            HasProxies = true,
             SecretKeys = secretKeys,
             CopyUpload = _files.Cluster.DownloadAsync,
             Members = worker is null ? null : new MemberSecrets(roster!, tls),
@@ -88,6 +95,12 @@ public sealed class FleetServer : IAsyncDisposable
         if (roster is not null)
         {
             _memberLoops.Add(cancel => roster.RunAsync(keys, _http, paths, time, cancel));
+        }
+
+        if (config.Ingress.IsEnabled)
+        {
+            var store = new CertificateStore(registry, keys, paths, secretKeys, time);
+            _memberLoops.Add(new CertificateLoop(config.Ingress, _id, registry, store, time, log).RunAsync);
         }
 
         if (config.EtcdPeers)
@@ -114,7 +127,8 @@ public sealed class FleetServer : IAsyncDisposable
             _files.Cluster,
             new(_files.Cluster, _files.Own, ReadCurrentAsync));
         _api = new(parts, cancel => IsAvailableAsync(config.EtcdRequestTimeout, cancel), log);
-        _machineMetrics = new(Metrics, ReadCurrentAsync, etcd, new(config, _http), time);
+        var local = new LocalSources(config, _http) { ReadIngressAsync = _member.Proxies!.ReadMetricsAsync };
+        _machineMetrics = new(Metrics, ReadCurrentAsync, etcd, local, time);
 
         MachineState ReadMachine()
         {

@@ -9,6 +9,7 @@ using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Applets.Fleetd;
 using Coreutil.Applets.Node;
 using Coreutil.Applets.PaasMonitor;
+using Coreutil.Applets.Proxy;
 using Coreutil.Applets.Setup;
 using Coreutil.Applets.Unitctl;
 using Coreutil.Applets.Unitd;
@@ -32,6 +33,7 @@ internal static class AppletTable
         SshAskApplet.Declaration,
         NodeApplet.Declaration,
         PaasMonitorApplet.Declaration,
+        ProxyApplet.Declaration,
         SetupApplet.Declaration,
         UnitdApplet.Declaration,
         UnitctlApplet.Declaration,

@@ -21,6 +21,9 @@ public sealed record MemberChoices(JoinTarget? Join, IPAddress? Address, string?
     /// <summary>The v3 API of the built-in etcd is switched on.</summary>
     public bool EnablesV3 { get; init; }
 
+    /// <summary>The given options of the ingress, by their names in fleet.conf.</summary>
+    public IReadOnlyDictionary<string, string> Ingress { get; init; } = new Dictionary<string, string>();
+
     public EtcdChoices Etcd { get; init; } = EtcdChoices.None;
 
     public IPAddress FindAddress(ClusterDirectory cluster) => Address ?? cluster.Address ?? Join?.FindOwnAddress() ?? LocalAddress.Main();

@@ -141,6 +141,7 @@ public sealed class NodeMember(NodeRequest request)
         Metadata = FleetConfigReader.ParseMetadata(request.Metadata),
         Listen = [NodeRequest.FleetSocketIn(request.DataDirectory)],
         SocketGroup = request.Group,
+        Ingress = request.Ingress,
         MetricsListen = request.Metrics,
         ConfdMetricsFile = request.ConfdMetricsFile,
         RosterFile = Files.RosterPath,

@@ -30,6 +30,8 @@ public sealed record NodeRequest
 
     public IPEndPoint? Metrics { get; init; }
 
+    public IngressConfig Ingress { get; init; } = new();
+
     /// <summary>The group that may use fleetctl, or null.</summary>
     public string? Group { get; init; }
 

@@ -5,6 +5,7 @@ using Coreutil.Cluster.Join;
 using Coreutil.Core.Files;
 using Coreutil.Core.Net;
 using Coreutil.Core.Terminals;
+using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Cluster.Setup;
 
@@ -64,6 +65,12 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
             throw new SetupException("--enable-v3 is for the built-in etcd, of which this machine is no member: leave it out here");
         }
 
+        bool wantsIngress = IngressConfig.Of(choices.Ingress).IsEnabled;
+        if (wantsIngress && _cluster.IsWorker)
+        {
+            throw new SetupException(IngressConfig.NotOnWorker);
+        }
+
         bool isPackaged = CheckProgram(needsEtcd: external is null);
         if (!isPackaged)
         {
@@ -86,6 +93,11 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         var services = new StartedServices(member, _cluster, time);
         await services.RegisterAsync(cancel);
         await services.WaitUntilListedAsync(cancel);
+        if (wantsIngress)
+        {
+            await services.WaitForIngressAsync(cancel);
+        }
+
         if (choices.EnablesV3)
         {
             await services.EnableV3Async(cancel);
@@ -141,6 +153,10 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         SetFleetVariable("FLEET_METADATA", choices.Metadata);
         SetFleetVariable(MetricsVariable, choices.Metrics);
         SetFleetVariable("FLEET_SOCKET_GROUP", choices.Group);
+        foreach (var (option, value) in choices.Ingress)
+        {
+            SetFleetVariable(FleetConfigReader.VariableOf(option), value);
+        }
     }
 
     /// <summary>The variable outlasts this run, so a later one needs no options.</summary>

@@ -3,6 +3,7 @@ using Coreutil.Cluster.Join;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
+using Coreutil.Fleet.Routes;
 
 namespace Coreutil.Cluster.Setup;
 
@@ -115,6 +116,30 @@ internal sealed class StartedServices(ClusterMember member, ClusterDirectory clu
                     $"the services were started, but fleet is not ready after {_timeout.TotalSeconds} s ({cause}): "
                     + "see 'journalctl -u etcd -u fleet'");
             }
+        }
+    }
+
+    public async Task WaitForIngressAsync(CancellationToken cancel)
+    {
+        using var fleet = new FleetApiClient(new($"unix://{InstalledServices.FleetSocket}"));
+        string? error = IngressState.Starting;
+        for (long begun = time.GetTimestamp(); error == IngressState.Starting && time.GetElapsedTime(begun) < _timeout;)
+        {
+            await Task.Delay(_interval, time, cancel);
+            try
+            {
+                var own = (await fleet.ReadOverviewAsync(cancel))?.Ingresses?.FirstOrDefault(one => one.Machine == member.Name);
+                error = own is null ? error : own.Error;
+            }
+            catch (FleetApiException)
+            {
+                // The members may be electing a leader.
+            }
+        }
+
+        if (error is not null)
+        {
+            throw new SetupException($"etcd and fleet run, but the ingress does not ({error}): free its ports, or give --ingress-ports");
         }
     }
 

@@ -471,9 +471,9 @@ public sealed class AgentLoop(
             await registry.ClearLaunchedAsync(name, settings.MachineId, cancel);
         }
 
-        var (text, loaded) = files.Of(load);
+        string loaded = files.Of(load);
         await manager.LoadAsync(name, loaded, cancel);
-        if (units.Add(name, text) is { IsWaiting: true, IsGlobal: false } && IsLaunchWanted(name))
+        if (units.Add(name, loaded) is { IsWaiting: true, IsGlobal: false } && IsLaunchWanted(name))
         {
             // A waiting unit counts as launched, and no start follows that would publish this.
             await publisher.BeatAsync(name, watch.Layout, cancel);

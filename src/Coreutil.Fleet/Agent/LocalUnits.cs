@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Routes;
 using Coreutil.Fleet.Supplies;
 using Coreutil.Units;
 using Coreutil.Units.Files;
@@ -30,6 +31,7 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
     {
         var before = Current;
         var texts = await manager.ReadLoadedUnitsAsync(cancel);
+        texts = texts.RemoveRange(texts.Where(unit => ProxyUnit.Is(unit.Value)).Select(unit => unit.Key));
         Barred = [.. texts.Where(unit => StartBar.IsIn(unit.Value)).Select(unit => unit.Key)];
         ImmutableArray<string> unknown;
         lock (_lock)
@@ -46,7 +48,7 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
             var known = Current;
             var units = texts.Where(unit => known.ContainsKey(unit.Key) || !before.ContainsKey(unit.Key)).ToImmutableSortedDictionary(
                 unit => unit.Key,
-                unit => Recall(unit.Key, SourceOf(unit.Value), states.GetValueOrDefault(unit.Key, UnitState.NotFound)),
+                unit => Recall(unit.Key, unit.Value, states.GetValueOrDefault(unit.Key, UnitState.NotFound)),
                 StringComparer.Ordinal);
             foreach (string name in unknown.IsEmpty ? [] : FindStartedByOthers(units).Intersect(unknown))
             {
@@ -61,29 +63,29 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
             return Current;
         }
 
-        static string SourceOf(string loaded) => LoadedText.SourceOf(StartBar.RemoveFrom(loaded));
-
         bool IsStarted(string name) => Current.GetValueOrDefault(name) is { IsStarted: true };
     }
 
-    /// <summary>Returns a unit with this text that is not launched.</summary>
-    public LocalUnit Recognise(string name, string text)
+    /// <summary>Returns a unit with this loaded text that is not launched.</summary>
+    public LocalUnit Recognise(string name, string loaded)
     {
+        string text = SourceOf(loaded);
         var file = new UnitFile(UnitText.Read(text));
         var requirements = XFleetRequirements.Read(name, file);
+        var service = requirements.Service;
         return new(UnitText.HashOf(text), IsLaunched: false, UnitContainer.Find(name, file, specifiers))
         {
             Text = text,
             IsGlobal = requirements.IsGlobal,
             IsInContainer = UnitContainer.IsMain(file),
-            Service = requirements.Service,
+            Service = service.EndpointPort is not null && LoadedText.PortOf(loaded) is { } port ? service.WithPort(port) : service,
             Application = requirements.Application,
             Triggered = requirements.Triggered,
             IsPersistent = TimerSchedule.IsPersistent(file),
             Needs = requirements.Needs,
             Wants = Dependents.ReadWants(name, file),
             IsOneTime = requirements.IsOneTime,
-            LongestStop = StopTime.LongestOf(file) + (requirements.Service.Key is null ? TimeSpan.Zero : UnitHealth.LongestRemoval + requirements.Service.Delay),
+            LongestStop = StopTime.LongestOf(file) + (service.IsWithdrawn ? UnitHealth.LongestRemoval + service.Delay : TimeSpan.Zero),
         };
     }
 
@@ -122,9 +124,9 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
     /// goes on waiting, because its start would start that unit.
     /// </summary>
     /// <exception cref="IOException">The launch record cannot be written.</exception>
-    public LocalUnit Add(string name, string text)
+    public LocalUnit Add(string name, string loaded)
     {
-        var unit = Recognise(name, text);
+        var unit = Recognise(name, loaded);
         lock (_lock)
         {
             if (record.InterruptionOf(name) is not { } earlier)
@@ -242,16 +244,18 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
         };
     }
 
-    private LocalUnit Recall(string name, string text, UnitState state)
+    private static string SourceOf(string loaded) => LoadedText.SourceOf(StartBar.RemoveFrom(loaded));
+
+    private LocalUnit Recall(string name, string loaded, UnitState state)
     {
         var known = Current.GetValueOrDefault(name);
-        if (known?.Text == text)
+        if (known?.Text == SourceOf(loaded))
         {
             return known;
         }
 
         bool showsStart = state.Activity is not (Activity.Inactive or Activity.Deactivating);
-        return Recognise(name, text) with
+        return Recognise(name, loaded) with
         {
             IsLaunched = known?.IsLaunched ?? (record.Contains(name) || showsStart),
             Interruption = record.InterruptionOf(name),

@@ -17,6 +17,7 @@ public sealed class MachinePresence(
     private static readonly TimeSpan _firstPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _longestPause = TimeSpan.FromSeconds(60);
     private bool _isRegistered;
+    private volatile TaskCompletionSource _changed = Waiting.NewSignal();
 
     // The index of this machine's last write, or 0 before the first one.
     private ulong _index;
@@ -29,6 +30,9 @@ public sealed class MachinePresence(
     /// <summary>If set, successful heartbeats are recorded for the next fleetd.</summary>
     public BeatRecord? Beats { get; init; }
 
+    /// <summary>Sends the next heartbeat at once, because the description of the machine has changed.</summary>
+    public void OnChanged() => _changed.TrySetResult();
+
     /// <param name="onRegistered">Called before the machine follows orders, each time the store may have forgotten it.</param>
     /// <param name="cancel">Ends the loop. The machine stays registered until its TTL expires.</param>
     public async Task RunAsync(Func<CancellationToken, Task> onRegistered, CancellationToken cancel)
@@ -39,6 +43,7 @@ public sealed class MachinePresence(
         {
             try
             {
+                _changed = Waiting.NewSignal();
                 var machine = readMachine();
                 PublicIp = machine.PublicIp;
                 long sentAt = time.GetTimestamp();
@@ -56,7 +61,7 @@ public sealed class MachinePresence(
 
                     watch.OnBeat(sentAt);
                     Remember(sentAt);
-                    await Task.Delay(ttl / 2, time, cancel);
+                    await Waiting.AnyAsync(time, ttl / 2, cancel, _changed.Task);
                     continue;
                 }
 

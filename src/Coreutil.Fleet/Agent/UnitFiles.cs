@@ -10,7 +10,8 @@ namespace Coreutil.Fleet.Agent;
 /// Gets all that a unit needs before the agent touches it: its file, its secrets and its downloads. Until then the unit keeps its present
 /// file and continues. Only the agent's loop calls it.
 /// </summary>
-public sealed class UnitFiles(IRegistry registry, LocalUnits units, UnitSupplies supplies, OpenRuns permits, TimeProvider time)
+public sealed class UnitFiles(
+    IRegistry registry, LocalUnits units, UnitSupplies supplies, UnitPorts ports, OpenRuns permits, TimeProvider time)
 {
     private const int Readers = 32;
     private static readonly TimeSpan _cleanPeriod = TimeSpan.FromHours(1);
@@ -49,12 +50,13 @@ public sealed class UnitFiles(IRegistry registry, LocalUnits units, UnitSupplies
         return [.. tasks.Where(task => !lacking.ContainsKey(task.UnitName)), .. stops];
     }
 
-    /// <summary>Returns the file of a load that was not postponed, as the registry has it and as the unit manager gets it.</summary>
-    public (string Text, string Loaded) Of(AgentTask.Load load)
+    /// <summary>Returns the file of a load that was not postponed, as the unit manager gets it.</summary>
+    public string Of(AgentTask.Load load)
     {
         string text = _texts[load.Hash];
         var settings = SettingsOf(load.UnitName, text);
-        return (text, LoadedText.Of(text, settings, supplies.PathsOf(settings, permits.PermitOf(load.UnitName))));
+        var paths = supplies.PathsOf(settings, permits.PermitOf(load.UnitName)) with { Port = ports.Choose(load.UnitName, text) };
+        return LoadedText.Of(text, settings, paths);
     }
 
     /// <summary>Removes what no unit needs any more.</summary>

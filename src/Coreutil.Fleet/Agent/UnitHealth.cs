@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Net;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Health;
 using Coreutil.Fleet.Jobs;
@@ -22,7 +23,7 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
     private readonly ConcurrentDictionary<string, Stops> _stopping = new(StringComparer.Ordinal);
 
     // Whether a unit was down when it was last seen. It then serves no requests, so its stop needs no delay.
-    private readonly Dictionary<string, bool> _isDown = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, bool> _isDown = new(StringComparer.Ordinal);
     private readonly long _begun = time.GetTimestamp();
 
     /// <summary>Brings the unit's check and key up to date. Returns why the unit is active but not healthy, or null.</summary>
@@ -77,10 +78,15 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         {
             await Task.WhenAll(units.Select(async unit =>
             {
+                // The endpoint goes with the unit's next published state.
+                bool hasEndpoint = unit.Value.Service.EndpointPort is not null && !_isDown.GetValueOrDefault(unit.Key);
+                var delay = Task.Delay(hasEndpoint ? unit.Value.Service.Delay : TimeSpan.Zero, time, cancel);
                 if (KeyOf(unit.Value) is { } key)
                 {
                     await Task.Delay(await WithdrawAsync(unit.Key, key, unit.Value.Service.Delay, cancel), time, cancel);
                 }
+
+                await delay;
             }));
             return retirement;
         }
@@ -91,6 +97,19 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         }
     }
 
+    /// <summary>Returns where proxies reach a healthy unit with <c>Port=</c>, or null.</summary>
+    public string? FindEndpoint(LocalUnit unit, PublishedState state)
+    {
+        if (unit.Service.EndpointPort is not { } port || !state.State.Activity.IsUp() || state.Trouble is not null)
+        {
+            return null;
+        }
+
+        string host = readHost();
+        int published = ServiceAddress.Find(port, _last.GetValueOrDefault(state.UnitName)?.Container, host)?.Port ?? port;
+        return IPAddress.TryParse(host, out var address) ? $"{new IPEndPoint(address, published)}" : $"{host}:{published}";
+    }
+
     /// <summary>Ends the check and removes the key of a unit that is no longer on this machine.</summary>
     public async Task ForgetAsync(string name, CancellationToken cancel)
     {
@@ -98,7 +117,7 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         checks.Forget(name);
         _stopping.TryRemove(name, out _);
         _last.TryRemove(name, out _);
-        _isDown.Remove(name);
+        _isDown.TryRemove(name, out _);
         await announcements.RemoveAsync(name, key: null, cancel);
         announcements.Forget(name);
     }
@@ -154,6 +173,8 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
             return null;
         }
 
+        // A container that is published only on another address must fail its check, because no proxy would reach it.
+        address = unit.Service.EndpointPort == url.Port ? address with { Host = readHost() } : address;
         string host = Uri.CheckHostName(address.Host) == UriHostNameType.Unknown ? "127.0.0.1" : address.Host;
         url = url.Host == ServiceSettings.OwnHost ? new UriBuilder(url) { Host = host, Port = address.Port }.Uri : url;
         return checks.Follow(state.UnitName, url, state.State.Restarts + (state.Container?.Restarts ?? 0));

@@ -181,7 +181,10 @@ public sealed class UnitStatePublisher(
                 {
                     var container = unit.Container is { } reference ? running.GetValueOrDefault(reference) : null;
                     var state = await ObserveAsync(name, unit, states.GetValueOrDefault(name, UnitState.NotFound), container, cancel);
-                    writes.Enqueue(PublishUnitAsync(new(state, HasLaunchKey(name, unit), layout), cancel));
+                    if (!KeepsEarlierState(unit, state))
+                    {
+                        writes.Enqueue(PublishUnitAsync(new(state, HasLaunchKey(name, unit), layout), cancel));
+                    }
                 }
             }
         }
@@ -209,10 +212,15 @@ public sealed class UnitStatePublisher(
         }
 
         state = repairs.Observe(unit, state with { Trouble = trouble?.Text, TroubleCode = trouble?.Code });
+        state = state with { Endpoint = health.FindEndpoint(unit, state) };
         await runs.ObserveAsync(name, unit, cancel);
         NoteRun(unit, state);
         return state with { IsInCrashLoop = _crashLoops.Observe(name, state.State.Restarts) };
     }
+
+    /// <summary>A new fleetd leaves the endpoint of its predecessor until its own check has an answer.</summary>
+    private bool KeepsEarlierState(LocalUnit unit, PublishedState state) => unit is { IsStarted: true, Service.EndpointPort: not null }
+        && state.TroubleCode == TroubleCode.CheckPending && !_published.ContainsKey(state.UnitName);
 
     private bool HasLaunchKey(string name, LocalUnit unit)
     {

@@ -27,7 +27,7 @@ public sealed class UnitStops(
     private ImmutableList<string> _restarting = [];
 
     /// <summary>True if a stop of the unit may have to wait for a delay.</summary>
-    public bool HasKeys(string name) => GroupOf(name).Any(unit => unit.Value.Service.Key is not null);
+    public bool HasKeys(string name) => GroupOf(name).Any(unit => unit.Value.Service.IsWithdrawn);
 
     /// <summary>Returns the units that must not start now, because their start would cancel a stop, or bring back an old file.</summary>
     /// <param name="stopping">The units whose stop or unload has not ended.</param>

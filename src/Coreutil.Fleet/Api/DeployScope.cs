@@ -3,8 +3,8 @@ using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Routing;
 using Coreutil.Fleet.Scheduling;
-
 using static Coreutil.Fleet.Api.FleetApiException;
 
 namespace Coreutil.Fleet.Api;
@@ -41,6 +41,8 @@ internal sealed record DeployScope(string? App, Dictionary<string, StoredUnit> F
         var kept = Pruning.FindKept(leaving, planned);
         string[] removable = [.. leaving.Except(kept.Select(step => step.Unit))];
         string[] removed = request.IsPruning ? removable : [.. removable.Intersect(unwanted)];
+        var after = planned.RemoveRange(removed).Values;
+        ThrowIfRefused(RouteRules.WhyTaken(changed.Values, after) ?? RouteRules.WhyIncomplete(changed.Values, after, app, snapshot));
         OperationStep[] notes =
         [
             .. adopted.Select(job => new OperationStep(StepAction.Adopt, [job.Name])),

@@ -135,13 +135,14 @@ internal sealed class RegistrySecrets(
         }
     }
 
-    /// <summary>A version stays while a unit has it, or while a deployment in the history can go back to it.</summary>
+    /// <summary>A version stays while a unit or an ingress has it, or while a deployment in the history can go back to it.</summary>
     private async Task RemoveUnusedAsync(string name, RegistrySnapshot snapshot, CancellationToken cancel)
     {
         var secret = snapshot.Secrets[name];
         var changes = snapshot.Deployments.Values.SelectMany(deployment => deployment.Plan.AllSecrets);
         var used = snapshot.Jobs.Values.SelectMany(job => job.Application.Secrets)
-            .Concat(changes.SelectMany(change => (SecretVersion[])[change.From, change.To])).Append(secret.Current!);
+            .Concat(changes.SelectMany(change => (SecretVersion[])[change.From, change.To])).Append(secret.Current!)
+            .Concat(snapshot.Certificates.Values.Select(record => SecretVersion.Parse(record.Secret ?? "")).OfType<SecretVersion>());
         var old = secret.Times.Where(version => time.GetUtcNow() - version.Value > _shortestLife);
         foreach (var version in old.Select(version => new SecretVersion(name, version.Key)).Except(used))
         {

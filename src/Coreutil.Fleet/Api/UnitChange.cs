@@ -1,6 +1,8 @@
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Uploads;
+using Coreutil.Fleet.Routing;
 using Coreutil.Units.Files;
 using Microsoft.AspNetCore.Http;
 
@@ -56,6 +58,12 @@ internal sealed record UnitChange(StoredUnit? Unit, TargetState Target)
             }
 
             unit = SecretPins.Apply(name, unit, snapshot.CurrentSecret);
+            var job = DeploySteps.NewJob(name, unit, TargetState.Inactive).With(unit);
+            if (RouteRules.WhyTaken([job], snapshot.Jobs.SetItem(name, job).Values) is { } taken)
+            {
+                refusal = new(StatusCodes.Status409Conflict, taken);
+                return null;
+            }
         }
 
         bool isNew = unit is not null && unit.Hash != existing?.Unit.Hash;

@@ -32,9 +32,12 @@ internal static class Pruning
             .Select(name => OperationStep.Skip(name, "it has Sticky=true: only 'fleetctl destroy' removes it")).ToList();
         leaving.ExceptWith(kept.Select(step => step.Unit));
         var staying = new Queue<Job>(planned.Values.Where(job => !leaving.Contains(job.Name)));
+        var served = staying.Select(job => job.Service).ToHashSet(StringComparer.Ordinal);
+        var services = leaving.Where(name => !served.Contains(Instance.ServiceOf(name))).ToLookup(UnitName.Prefix);
         while (leaving.Count > 0 && staying.TryDequeue(out var job))
         {
-            foreach (string needed in NeedsOf(job).Where(leaving.Remove))
+            var connected = job.Application.Connections.SelectMany(connection => services[connection.Service]);
+            foreach (string needed in NeedsOf(job).Concat(connected).Where(leaving.Remove))
             {
                 kept.Add(OperationStep.Skip(needed, $"{job.Name} needs it"));
                 staying.Enqueue(planned[needed]);

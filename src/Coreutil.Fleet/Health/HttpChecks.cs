@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net.Sockets;
 using Coreutil.Core.Tasks;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Health;
@@ -43,7 +44,8 @@ public sealed class HttpChecks(TimeProvider time, Func<Uri, string?>? simulated 
         using var http = new HttpClient(handler) { Timeout = _patience, DefaultRequestHeaders = { ConnectionClose = true } };
         for (; ; )
         {
-            await Waiting.EachAsync(_checks.Values, MostAtOnce, async check => check.OnResult(await RequestAsync(http, check.Url, cancel)));
+            var due = _checks.Values.Where(check => !check.IsFinished);
+            await Waiting.EachAsync(due, MostAtOnce, async check => check.OnResult(await RequestAsync(http, check.Url, cancel)));
             await Task.Delay(_interval, time, cancel);
         }
     }
@@ -58,12 +60,20 @@ public sealed class HttpChecks(TimeProvider time, Func<Uri, string?>? simulated 
 
         try
         {
+            if (url.Scheme == ServiceSettings.TcpScheme)
+            {
+                using var client = new TcpClient();
+                await client.ConnectAsync(url.DnsSafeHost, url.Port, cancel).AsTask().WaitAsync(_patience, time, cancel);
+                return null;
+            }
+
             using var reply = await http.GetAsync(url, HttpCompletionOption.ResponseHeadersRead, cancel);
             return (int)reply.StatusCode is >= 200 and < 400 ? null : $"status {(int)reply.StatusCode}";
         }
         catch (Exception failure) when (failure is not OperationCanceledException)
         {
-            return failure.InnerException is SocketException socket ? socket.Message.ToLowerInvariant() : "no valid answer";
+            var cause = failure.InnerException ?? failure;
+            return cause is SocketException ? cause.Message.ToLowerInvariant() : "no valid answer";
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
@@ -81,6 +91,9 @@ public sealed class HttpChecks(TimeProvider time, Func<Uri, string?>? simulated 
 
         // An engine before revision 5 recognises this state by its text.
         public UnitTrouble? Trouble { get; private set; } = new(TroubleCode.CheckPending, "has not passed its check yet");
+
+        /// <summary>A bare connection is not repeated, because MySQL, for one, blocks a host that keeps making them.</summary>
+        public bool IsFinished => url.Scheme == ServiceSettings.TcpScheme && Trouble is null;
 
         public void OnResult(string? failure)
         {

@@ -1,3 +1,4 @@
+using System.Net;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 
@@ -15,7 +16,7 @@ public sealed class WorkerRights(Host worker, RegistryKeys paths, Func<string, s
     public bool MayWrite(string key, string? value, string prevValue) => RegistryTree.RelativeName(key, paths.Root)?.Split('/') switch
     {
         ["machines", var id, var part] => id == worker.Id && MayWriteMachine(part, value),
-        ["states", var unit, var id] => id == worker.Id && (value is null || Has(unit)),
+        ["states", var unit, var id] => id == worker.Id && (value is null || (Has(unit) && HasOwnEndpoint(unit, value))),
         ["x-supplies", _, var id] => id == worker.Id,
         ["job", var unit, "job-state"] => value is null ? prevValue == worker.Id : value == worker.Id && Has(unit),
         ["job", var unit, "x-runs"] => value is not null && Has(unit),
@@ -40,8 +41,12 @@ public sealed class WorkerRights(Host worker, RegistryKeys paths, Func<string, s
 
     /// <summary>A machine that seems to be fleet 1.0 switches deployments off, and one with another key blocks new secrets.</summary>
     private bool IsHarmless(string machine) =>
-        RegistryJson.ReadMachine(worker.Id, machine) is { IsNative: true, IsEngineDisabled: true } state
+        RegistryJson.ReadMachine(worker.Id, machine) is { IsNative: true, IsEngineDisabled: true, Ingress: null } state
         && state.SecretKeyId == worker.SecretKeyId;
+
+    /// <summary>Proxies connect to an endpoint from inside other machines, so it must not name a port of those.</summary>
+    private bool HasOwnEndpoint(string unit, string state) => RegistryJson.ReadState(unit, worker.Id, state)?.Endpoint is not { } text
+        || (IPEndPoint.TryParse(text, out var endpoint) && endpoint.Address.Equals(IPAddress.Parse(worker.Address)));
 
     /// <summary>A unit that the engine has taken away still counts until the worker has reported its end.</summary>
     private bool Has(string unit) =>

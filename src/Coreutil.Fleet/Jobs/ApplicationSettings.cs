@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Fleet.Routes;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Jobs;
@@ -34,8 +35,8 @@ public sealed record ApplicationSettings
     /// <summary>The secrets of <c>login=</c>. A download takes their present values, so a new one restarts no unit.</summary>
     public IEnumerable<string> Logins => Fetches.Select(item => item.Login).OfType<string>();
 
-    /// <summary>The names of all secrets that the unit or its downloads need.</summary>
-    public IEnumerable<string> SecretNames => Credentials.Union(Logins);
+    /// <summary>The names of all secrets that the unit, its downloads or its routes need.</summary>
+    public IEnumerable<string> SecretNames => Credentials.Union(Logins).Union(RouteCertificate is null ? [] : [RouteCertificate]);
 
     /// <summary>The hash of the file without the versions of its secrets, if the unit is a job. Each such file runs once.</summary>
     public string? OnceHash { get; private init; }
@@ -46,6 +47,13 @@ public sealed record ApplicationSettings
     /// <summary>The schedule of a timer whose firings are claimed in the registry.</summary>
     public TimerSchedule? Schedule { get; private init; }
 
+    public ImmutableArray<Route> Routes { get; private init; } = [];
+
+    /// <summary>The secret with the certificate of the routes. The unit does not get it, so a new value restarts nothing.</summary>
+    public string? RouteCertificate { get; private init; }
+
+    public ImmutableArray<Connection> Connections { get; private init; } = [];
+
     public TimeSpan? CheckRestart { get; private init; }
 
     public int? MoveAfterRestarts { get; private init; }
@@ -53,8 +61,8 @@ public sealed record ApplicationSettings
     /// <summary>True for a service with <c>Once=true</c>.</summary>
     public bool IsJob => OnceHash is not null;
 
-    /// <summary>True if the machine must provide files before the unit can be loaded.</summary>
-    public bool HasSupplies => !Credentials.IsEmpty || !Fetches.IsEmpty;
+    /// <summary>True if the machine must provide files or ports before the unit can be loaded.</summary>
+    public bool HasSupplies => !Credentials.IsEmpty || !Fetches.IsEmpty || !Connections.IsEmpty;
 
     public string? MissingSecret => Credentials.FirstOrDefault(name => !Secrets.Any(secret => secret.Name == name));
 
@@ -87,6 +95,9 @@ public sealed record ApplicationSettings
             OnceHash = isOnce && type == "service" ? UnitText.HashOf(SecretPins.Remove(file).Serialise()) : null,
             HasAttempts = file.Value("Service", "Restart") is not (null or "" or "no"),
             Schedule = isOnce && type == "timer" ? TimerSchedule.Read(section.Unit, file) : null,
+            Routes = section.All(XFleetTable.Route),
+            RouteCertificate = section.One(XFleetTable.RouteCertificate),
+            Connections = [.. section.All(XFleetTable.Connect).Distinct()],
             CheckRestart = section.One(XFleetTable.CheckRestartSec),
             MoveAfterRestarts = section.One(XFleetTable.MoveAfterRestarts),
         };

@@ -10,18 +10,68 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
     /// <summary>Stands for the address of the unit, because a <see cref="Uri"/> needs a host.</summary>
     public const string OwnHost = "unit.invalid";
 
+    /// <summary>Stands for the unit's <c>$PORT</c>, until its machine has chosen that.</summary>
+    public const int OwnPort = 0;
+
+    /// <summary>The lowest revision of a fleetd that knows <c>Port=</c>, <c>Route=</c> and <c>Connect=</c>.</summary>
+    public const int RevisionOfPorts = 5;
+
+    /// <summary>The scheme of the check that only waits until a port accepts a connection.</summary>
+    public const string TcpScheme = "tcp";
+
     private static readonly TimeSpan _usualDelay = TimeSpan.FromSeconds(3);
 
     /// <summary>The value of the key is a URL, and no JSON.</summary>
     public bool AnnouncesUrl { get; private init; }
 
+    /// <summary>The port of <c>Port=</c>, to which proxies send their clients.</summary>
+    public int? EndpointPort { get; private init; }
+
+    /// <summary>Clients must learn of the unit's stop before it begins.</summary>
+    public bool IsWithdrawn => Key is not null || EndpointPort is not null;
+
+    /// <summary>Returns the settings with this port in place of <see cref="OwnPort"/>.</summary>
+    public ServiceSettings WithPort(int port) => this with
+    {
+        Check = Check?.Port == OwnPort ? new UriBuilder(Check) { Port = port }.Uri : Check,
+        Port = Port == OwnPort ? port : Port,
+        EndpointPort = port,
+    };
+
     internal static ServiceSettings Read(XFleetSection section)
     {
+        int? endpoint = section.One(XFleetTable.Port);
         var check = section.One(XFleetTable.Check);
-        string? key = section.One(XFleetTable.Announce);
-        int? port = section.One(XFleetTable.AnnouncePort) ?? check?.Port;
-        var delay = section.One(XFleetTable.AnnounceDelaySec) ?? _usualDelay;
-        bool announcesUrl = section.One(XFleetTable.AnnounceFormat) == "url";
-        return new(check, key, port, key is null ? TimeSpan.Zero : delay) { AnnouncesUrl = announcesUrl };
+        if (endpoint is not null)
+        {
+            check ??= new($"{TcpScheme}://{OwnHost}:{OwnPort}");
+        }
+        else if (check?.Port == OwnPort)
+        {
+            check = null;
+        }
+
+        int? announced = section.One(XFleetTable.AnnouncePort) ?? endpoint ?? check?.Port;
+        var settings = new ServiceSettings(check, section.One(XFleetTable.Announce), announced, Delay: TimeSpan.Zero)
+        {
+            AnnouncesUrl = section.One(XFleetTable.AnnounceFormat) == "url",
+            EndpointPort = endpoint,
+        };
+        return settings.IsWithdrawn ? settings with { Delay = section.One(XFleetTable.AnnounceDelaySec) ?? _usualDelay } : settings;
+    }
+
+    internal static string? FindMisuse(XFleetSection section)
+    {
+        if (section.Has(XFleetTable.Port))
+        {
+            return null;
+        }
+
+        if (section.One(XFleetTable.Check) is { Port: OwnPort } check)
+        {
+            return $"Check={check.PathAndQuery} is not a URL such as http://:8080/health, so it needs Port=";
+        }
+
+        return section.Has(XFleetTable.Route) ? "Route= needs Port=auto, or Port= with the program's own port" : null;
     }
 }

@@ -92,7 +92,7 @@ public sealed record XFleetRequirements
             ExtraOf = SurgeMark.Read(unitName, file),
             Service = ServiceSettings.Read(section),
             Application = application,
-            Mistake = section.FindError() ?? misuse,
+            Mistake = section.FindError() ?? misuse ?? ServiceSettings.FindMisuse(section),
         };
     }
 

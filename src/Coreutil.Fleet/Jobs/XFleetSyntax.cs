@@ -69,8 +69,15 @@ internal static class XFleetSyntax
     public static Func<string, TimeSpan?> Seconds(int least, int most) => text =>
         TimeSpanText.TryParse(text, out var span) && span?.TotalSeconds >= least && span?.TotalSeconds <= most ? span : null;
 
+    public static int? PortOrAuto(string text) => text == "auto" ? ServiceSettings.OwnPort : Number(1, ushort.MaxValue)(text);
+
     public static Uri? CheckUrl(string text)
     {
+        if (text.StartsWith('/'))
+        {
+            return IsShortAscii(text) ? new($"http://{ServiceSettings.OwnHost}:{ServiceSettings.OwnPort}{text}") : null;
+        }
+
         const string Hostless = "http://:";
         bool lacksHost = text.StartsWith(Hostless, StringComparison.Ordinal);
         string whole = lacksHost ? text.Insert(Hostless.Length - 1, ServiceSettings.OwnHost) : text;

@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Routes;
 using Coreutil.Units.Files;
 using static Coreutil.Fleet.Jobs.XFleetSyntax;
 
@@ -103,7 +104,7 @@ internal static class XFleetTable
     public static XFleetSetting<TimeSpan?> AnnounceDelaySec { get; } = Add<TimeSpan?>(new("AnnounceDelaySec", Seconds(0, 30))
     {
         Expected = "a time of at most 30s",
-        Needs = Announce,
+        UselessOn = unit => unit.Service.IsWithdrawn ? null : "a unit without Announce= or Port=",
     });
 
     public static XFleetSetting<string> AnnounceFormat { get; } = Add<string>(new("AnnounceFormat", OneOf("json", "url"))
@@ -167,6 +168,35 @@ internal static class XFleetTable
         UselessOn = unit => unit.IsGlobal || unit.IsSticky || unit.MachineId is not null
             ? "a unit with Global=, Sticky= or MachineID=, which cannot move"
             : null,
+    });
+
+    public static XFleetSetting<int?> Port { get; } = Add<int?>(new("Port", PortOrAuto)
+    {
+        Expected = "auto or a port",
+        Revision = _ => ServiceSettings.RevisionOfPorts,
+    });
+
+    public static XFleetSetting<Route> Route { get; } = Add<Route>(new("Route", Routes.Route.Parse)
+    {
+        Expected = Routes.Route.Form,
+        Count = XFleetCount.All,
+        Split = UnquotedWords,
+        HasUrl = true,
+        Revision = _ => ServiceSettings.RevisionOfPorts,
+    });
+
+    public static XFleetSetting<string> RouteCertificate { get; } = Add<string>(new("RouteCertificate", SecretName)
+    {
+        Expected = SecretVersion.FormOfName,
+        Needs = Route,
+    });
+
+    public static XFleetSetting<Connection> Connect { get; } = Add<Connection>(new("Connect", Connection.Parse)
+    {
+        Expected = Connection.Form,
+        Count = XFleetCount.All,
+        Split = UnquotedWords,
+        Revision = _ => ServiceSettings.RevisionOfPorts,
     });
 
     /// <summary>Only a deployment reads it, through <see cref="InstanceCount"/>.</summary>

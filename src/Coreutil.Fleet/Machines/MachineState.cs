@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Routes;
 
 namespace Coreutil.Fleet.Machines;
 
@@ -49,6 +50,9 @@ public sealed record MachineState
 
     /// <summary>The ID of the machine's key for secrets, or null if it has none.</summary>
     public string? SecretKeyId { get; init; }
+
+    /// <summary>Null if the machine has no ingress.</summary>
+    public IngressState? Ingress { get; init; }
 
     /// <summary>The address where other machines reach its API, or null.</summary>
     public string? ApiAddress { get; init; }

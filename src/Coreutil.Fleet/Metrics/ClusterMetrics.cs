@@ -3,6 +3,7 @@ using Coreutil.Core.Metrics;
 using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Routing;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Metrics;
@@ -20,6 +21,7 @@ internal static class ClusterMetrics
         WriteRestarts(text, overview.Units);
         WriteMachines(text, etcd is null ? overview.Machines : Survey.WithEtcd(overview, etcd, snapshot).Machines);
         WriteTimers(text, snapshot);
+        WriteCertificates(text, snapshot);
         WriteDeployment(text, snapshot.Deployments.Values.LastOrDefault());
     }
 
@@ -77,6 +79,24 @@ internal static class ClusterMetrics
         foreach (var timer in timers.Where(timer => !timer.IsGlobal && !UnitName.IsTemplate(timer.Name)))
         {
             text.Sample(Success, timer.Runs.LastSuccess?.ToUnixTimeSeconds() ?? 0, ("unit", timer.Name));
+        }
+    }
+
+    private static void WriteCertificates(PrometheusText text, RegistrySnapshot snapshot)
+    {
+        const string Expiry = "fleet_certificate_expiry_timestamp_seconds";
+        const string Error = "fleet_certificate_error";
+        var hosts = new RoutingTable(snapshot).FindSecureHosts().Keys.ToDictionary(host => host, snapshot.Certificates.GetValueOrDefault);
+        text.Family(Expiry, MetricType.Gauge, "Seconds since 1970 at which the certificate of the host expires, 0 if it has none.");
+        foreach (var (host, record) in hosts)
+        {
+            text.Sample(Expiry, record?.Expires?.ToUnixTimeSeconds() ?? 0, ("host", host));
+        }
+
+        text.Family(Error, MetricType.Gauge, "1 while the last attempt at a new certificate for the host has failed.");
+        foreach (var (host, record) in hosts.Where(one => one.Value?.Error is not null))
+        {
+            text.Sample(Error, 1, ("host", host), ("error", record!.Error!));
         }
     }
 

@@ -11,6 +11,9 @@ namespace Coreutil.Fleet.Metrics;
 /// <summary>Reads the metrics that other programs on this machine keep. Each method returns whole families in Prometheus' format.</summary>
 internal sealed class LocalSources(FleetConfig config, EtcdHttpClient http)
 {
+    /// <summary>Returns null if the machine has no ingress.</summary>
+    public Func<Task<string?>> ReadIngressAsync { get; init; } = () => Task.FromResult<string?>(null);
+
     /// <summary>Returns null if the machine has no etcd of its own, or if that is an etcd 3.</summary>
     public async Task<string?> ReadEtcdAsync()
     {

@@ -25,6 +25,7 @@ internal sealed partial class MachineMetrics(
     private const string SourceUp = "fleet_metrics_source_up";
     private readonly Turns _writers = new();
     private readonly MetricsSource<string> _etcd = new(local.ReadEtcdAsync, time);
+    private readonly MetricsSource<string> _ingress = new(local.ReadIngressAsync, time);
     private readonly MetricsSource<string> _confd = new(() => Task.FromResult(local.ReadConfd()), time);
     private readonly MetricsSource<string> _backup = new(() => Task.FromResult<string?>(local.ReadBackup()), time);
 
@@ -38,9 +39,9 @@ internal sealed partial class MachineMetrics(
     {
         var askingRegistry = _registry.ReadAsync(patience, cancel);
         var askingMembers = _members.ReadAsync(patience, cancel);
-        var texts = await Task.WhenAll(
-            _backup.ReadAsync(patience, cancel), _etcd.ReadAsync(patience, cancel), _confd.ReadAsync(patience, cancel));
-        var (backup, etcd, confd) = (texts[0], texts[1], texts[2]);
+        MetricsSource<string>[] sources = [_backup, _etcd, _confd, _ingress];
+        var texts = await Task.WhenAll(sources.Select(source => source.ReadAsync(patience, cancel)));
+        var (backup, etcd, confd, ingress) = (texts[0], texts[1], texts[2], texts[3]);
         var (registry, health) = (await askingRegistry, await askingMembers);
 
         // One answer is written at a time, so that many scrapes cannot take the threads from the heartbeat.
@@ -53,6 +54,7 @@ internal sealed partial class MachineMetrics(
         Tell("etcd", etcd);
         Tell("confd", confd);
         Tell("backup", backup);
+        Tell("ingress", ingress);
 
         MetricsText.WriteEngine(text, engine.Current);
         if (registry.Value is { } snapshot)
@@ -66,7 +68,7 @@ internal sealed partial class MachineMetrics(
             MemberMetrics.Write(text, checkedMembers);
         }
 
-        return string.Concat([.. reasons, text.ToString(), backup.Value, etcd.Value, confd.Value]);
+        return string.Concat([.. reasons, text.ToString(), backup.Value, etcd.Value, confd.Value, ingress.Value]);
 
         void Tell<T>(string source, Reading<T> reading)
             where T : class

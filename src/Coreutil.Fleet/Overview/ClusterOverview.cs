@@ -16,6 +16,12 @@ public sealed record ClusterOverview(ImmutableArray<MachineRow> Machines, Immuta
     /// <summary>Null in the answer of a fleetd of an earlier release.</summary>
     public IReadOnlyList<HaltedDrain>? HaltedDrains { get; init; }
 
+    /// <summary>Null in the answer of a fleetd of an earlier release.</summary>
+    public IReadOnlyList<RouteRow>? Routes { get; init; }
+
+    /// <inheritdoc cref="Routes"/>
+    public IReadOnlyList<IngressRow>? Ingresses { get; init; }
+
     /// <summary>The number of wanted units, and the number of units in each state.</summary>
     public IReadOnlyDictionary<string, int> Counts => new OrderedDictionary<string, int>(
         UnitRow.States.Select(state => KeyValuePair.Create(state, Units.Count(unit => unit.CountsAs(state)))).Prepend(new("wanted", Units.Count(unit => unit.IsWanted))));
@@ -79,11 +85,17 @@ public sealed record OverviewChange(
     /// <inheritdoc cref="ClusterOverview.Deployment"/>
     public string Deployment { get; init; } = "";
 
+    public IReadOnlyList<RouteRow>? Routes { get; init; }
+
+    public IReadOnlyList<IngressRow>? Ingresses { get; init; }
+
     public static OverviewChange Between(ClusterOverview before, ClusterOverview after, bool canWrite) => new(
         canWrite, before.Machines.Except(after.Machines), after.Machines.Except(before.Machines), before.Units.Except(after.Units), after.Units.Except(before.Units),
         after.Counts, after.Events, after.Etcd)
     {
         Deployment = after.Deployment,
+        Routes = after.Routes,
+        Ingresses = after.Ingresses,
     };
 }
 

@@ -21,6 +21,8 @@ internal static class Survey
         {
             Units = [.. rows.Units.Select(unit => unit.State == UnitRow.Pending ? unit with { Detail = reasons.GetValueOrDefault(unit.Name, unit.Detail) } : unit)],
             Events = ClusterEvents.Recent(snapshot),
+            Routes = RouteRows.Of(snapshot),
+            Ingresses = RouteRows.IngressesOf(snapshot),
         };
     }
 

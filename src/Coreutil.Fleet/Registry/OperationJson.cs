@@ -4,6 +4,7 @@ using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Routes;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -22,6 +23,8 @@ namespace Coreutil.Fleet.Registry;
 [JsonSerializable(typeof(RepairRecord))]
 [JsonSerializable(typeof(SupplyNote))]
 [JsonSerializable(typeof(SealedSecret))]
+[JsonSerializable(typeof(CertificateRecord))]
+[JsonSerializable(typeof(IngressState))]
 internal sealed partial class OperationJson : JsonSerializerContext
 {
     /// <summary>A damaged deployment counts as halted, so that it neither changes a unit nor blocks the next deployment.</summary>

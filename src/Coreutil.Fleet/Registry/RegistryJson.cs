@@ -27,6 +27,8 @@ internal static class RegistryJson
     private const string LeavingMember = "x-leaving";
     private const string StartMember = "x-start";
     private const string CrashLoopMember = "x-crash-loop";
+    private const string IngressMember = "x-ingress";
+    private const string EndpointMember = "x-endpoint";
     private const string FailuresMember = "x-failures";
     private const string HostNameMember = "x-hostname";
     private const string KeyMember = "x-secret-key";
@@ -64,6 +66,12 @@ internal static class RegistryJson
             json.WriteString(KeyMember, keyId);
         }
 
+        if (machine.Ingress is { } ingress)
+        {
+            json.WritePropertyName(IngressMember);
+            JsonSerializer.Serialize(json, ingress, OperationJson.Default.IngressState);
+        }
+
         if (machine.LeavesWith is { } kept)
         {
             WriteNames(json, LeavingMember, kept);
@@ -93,6 +101,7 @@ internal static class RegistryJson
         Revision = root.TryGetProperty(RevisionMember, out var revision) ? revision.GetInt32() : 1,
         LeavesWith = ReadNames(root, LeavingMember),
         SecretKeyId = Text(root, KeyMember),
+        Ingress = root.TryGetProperty(IngressMember, out var ingress) ? ingress.Deserialize(OperationJson.Default.IngressState) : null,
     });
 
     /// <summary>An older fleetd reads only <c>Raw</c>. For a unit with settings that it does not know, no machine fits that text.</summary>
@@ -166,6 +175,11 @@ internal static class RegistryJson
             json.WriteString(InstanceMember, instance);
         }
 
+        if (state.Endpoint is { } endpoint)
+        {
+            json.WriteString(EndpointMember, endpoint);
+        }
+
         ContainerJson.Write(json, state.Container);
         if (state.Failures > 0)
         {
@@ -192,6 +206,7 @@ internal static class RegistryJson
         Trouble = TroubleJson.Read(root),
         TroubleCode = TroubleJson.ReadCode(root),
         Instance = Text(root, InstanceMember),
+        Endpoint = Text(root, EndpointMember),
         Container = ContainerJson.Read(root),
         Start = Enum.TryParse(Text(root, StartMember), out StartResult start) ? start : null,
         IsInCrashLoop = root.TryGetProperty(CrashLoopMember, out var loop) && loop.GetBoolean(),

@@ -78,6 +78,8 @@ public sealed class RegistryKeys(string prefix)
     /// <summary>A directory with the name of each secret that a worker has received.</summary>
     public string GivenSecrets(string machineId) => $"{Root}/x-given/{machineId}";
 
+    public string Certificate(string host) => $"{Root}/x-certificates/{host}";
+
     public string Secrets => $"{Root}/x-secrets";
 
     public string Secret(string name) => $"{Secrets}/{name}";

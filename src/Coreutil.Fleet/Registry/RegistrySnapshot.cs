@@ -3,6 +3,7 @@ using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Routes;
 using Coreutil.Units;
 
 namespace Coreutil.Fleet.Registry;
@@ -54,6 +55,9 @@ public sealed record RegistrySnapshot
     public Move? Move { get; init; }
 
     public ImmutableSortedDictionary<string, StoredSecret> Secrets { get; init; } = Sorted<StoredSecret>();
+
+    /// <summary>The certificates of the routes, by host.</summary>
+    public ImmutableSortedDictionary<string, CertificateRecord> Certificates { get; init; } = Sorted<CertificateRecord>();
 
     /// <summary>Why machines cannot load units yet, by unit and machine.</summary>
     public ImmutableSortedDictionary<string, IReadOnlyDictionary<string, SupplyNote>> SupplyNotes { get; init; } =
@@ -149,6 +153,9 @@ public sealed record PublishedState(string UnitName, string MachineId, UnitState
     /// unit's name.
     /// </summary>
     public string? Trouble { get; init; }
+
+    /// <summary>The <c>HOST:PORT</c> of a unit with <c>Port=</c>, while it is healthy.</summary>
+    public string? Endpoint { get; init; }
 
     /// <summary>The code of <see cref="Trouble"/>.</summary>
     public TroubleCode? TroubleCode { get; init; }

@@ -155,6 +155,7 @@ internal sealed class RegistryView
         var operations = _snapshot.Operations.ToBuilder();
         var assignments = _snapshot.Assignments.ToBuilder();
         var secrets = _snapshot.Secrets.ToBuilder();
+        var certificates = _snapshot.Certificates.ToBuilder();
         var notes = _snapshot.SupplyNotes.ToBuilder();
         var (move, deployments, preparations) = (_snapshot.Move, _snapshot.Deployments, _snapshot.Preparations);
         foreach (var branch in _dirty)
@@ -209,6 +210,9 @@ internal sealed class RegistryView
                 case "x-secrets":
                     Put(secrets, branch.Name, leaves.Count > 0 ? ReadSecret(branch.Name, leaves) : null);
                     break;
+                case "x-certificates":
+                    Put(certificates, branch.Name, ReadAll(leaves, OperationJson.Default.CertificateRecord).GetValueOrDefault(""));
+                    break;
                 case "x-supplies":
                     Put(notes, branch.Name, leaves.Count > 0 ? ReadAll(leaves, OperationJson.Default.SupplyNote) : null);
                     break;
@@ -251,6 +255,7 @@ internal sealed class RegistryView
             Restarts = restarts.ToImmutable(),
             Operations = operations.ToImmutable(),
             Secrets = secrets.ToImmutable(),
+            Certificates = certificates.ToImmutable(),
             SupplyNotes = notes.ToImmutable(),
             HasNewerUnits = _branches.GetValueOrDefault(new("x-registry", "newer-units")) is { Count: > 0 },
             Preparations = preparations,

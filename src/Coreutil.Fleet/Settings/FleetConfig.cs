@@ -92,6 +92,8 @@ public sealed record FleetConfig
     /// <summary>The address that serves only <c>/metrics</c>, for all daemons of this machine. Null: there is none.</summary>
     public IPEndPoint? MetricsListen { get; init; }
 
+    public IngressConfig Ingress { get; init; } = new();
+
     /// <summary>The <c>-metrics-file</c> of this machine's confd, which <see cref="MetricsListen"/> serves too.</summary>
     public string? ConfdMetricsFile { get; init; }
 

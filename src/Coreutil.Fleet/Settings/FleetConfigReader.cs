@@ -23,7 +23,7 @@ public static class FleetConfigReader
         "etcd_request_timeout", "engine_reconcile_interval", "public_ip", "metadata", "agent_ttl", "units_directory", "systemd_user",
         "token_limit", "disable_engine", "disable_watches", "enable_grpc", "verify_units", "authorized_keys_file",
         "listen", "socket_group", "advertise_api", "tls_cert_file", "tls_key_file", "tls_client_ca_file",
-        "metrics_listen", "confd_metrics_file",
+        "metrics_listen", "confd_metrics_file", .. IngressConfig.Options.Select(option => option.Name),
         "unit_manager", "state_dir", "machine_id", "leave_running", "engine_reschedule_grace", "fence", "fence_margin",
         "docker_endpoint", "memory", "etcd_peers", "secret_key_file", "credentials_dir", "fetch_dir", "fetch_limit", "roster_file",
         "upload_limit",
@@ -50,7 +50,7 @@ public static class FleetConfigReader
         return values.Values.Aggregate(new FleetConfig(), Apply);
     }
 
-    internal static string VariableOf(string option) => $"FLEET_{option.ToUpperInvariant()}";
+    public static string VariableOf(string option) => $"FLEET_{option.ToUpperInvariant()}";
 
     /// <summary>Returns the flags, and the variables that no flag overrides.</summary>
     internal static IEnumerable<Setting> ReadOverrides(Func<string, string?> variable, IReadOnlyDictionary<string, string> flags)
@@ -152,7 +152,7 @@ public static class FleetConfigReader
         "state_dir" => config with { StateDirectory = setting.Value },
         "machine_id" => config with { MachineId = setting.Optional() },
         "leave_running" => config with { LeaveRunning = setting.Boolean() },
-        _ => config,
+        _ => config with { Ingress = config.Ingress.With(setting) },
     };
 
     /// <summary>Parses pairs <c>k=v</c>, separated by commas. The last value of a key is used. Pairs without '=' are ignored.</summary>

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.RegularExpressions;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Units.Files;
@@ -15,6 +16,9 @@ public sealed record UnitPaths(IEnumerable<(string Name, string Path)> Credentia
 
     /// <summary>The file with the secrets that are variables, or null.</summary>
     public string? Environment { get; init; }
+
+    /// <summary>The value of <c>$PORT</c>, or null.</summary>
+    public int? Port { get; init; }
 
     /// <summary>The machine can give the unit a read-only mount of <see cref="FetchDirectory"/>.</summary>
     public bool CanProtectDownloads { get; init; }
@@ -35,7 +39,7 @@ public static partial class LoadedText
     /// <summary>Returns the text for the unit manager. It is the same text if the unit needs no translation.</summary>
     public static string Of(string text, ApplicationSettings settings, UnitPaths paths)
     {
-        if (!settings.HasSupplies && !settings.IsJob && settings.Schedule is null)
+        if (!settings.HasSupplies && !settings.IsJob && settings.Schedule is null && paths.Port is null)
         {
             return text;
         }
@@ -46,6 +50,14 @@ public static partial class LoadedText
         if (paths.Environment is { } environment)
         {
             options.Add(Service("EnvironmentFile", Escape(environment)));
+        }
+
+        if (paths.Port is { } port)
+        {
+            // The unit manager replaces no variable in Environment=, where a program with its own name for the port needs it.
+            options = options.ConvertAll(option =>
+                option.Name == "Environment" ? option with { Value = PortVariable().Replace(option.Value, $"{port}") } : option);
+            options.Add(Service("Environment", $"PORT={port}"));
         }
 
         if (paths.FetchDirectory is { } directory)
@@ -99,6 +111,10 @@ public static partial class LoadedText
             .TakeWhile(line => line.Length > Opening.Length && line.StartsWith(Opening, StringComparison.Ordinal));
         return string.Join('\n', quoted.Select(line => line[Opening.Length..^1]));
     }
+
+    /// <summary>Returns the last <c>$PORT</c> of a loaded text, or null.</summary>
+    public static int? PortOf(string loaded) =>
+        int.TryParse(PortLine().Match(loaded).Groups["port"].Value, CultureInfo.InvariantCulture, out int port) ? port : null;
 
     /// <summary>
     /// fleet replaces the variable itself, because the unit manager does that neither in the name of a program nor in paths.
@@ -165,11 +181,17 @@ public static partial class LoadedText
 
     private static string Escape(string path) => path.Replace("%", "%%", StringComparison.Ordinal);
 
-    private static string Quote(string path)
+    internal static string Quote(string path)
     {
         string word = Escape(path).Replace("$", "$$", StringComparison.Ordinal);
         return $"\"{word.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
     }
+
+    [GeneratedRegex(@"\$(\{PORT\}|PORT\b)")]
+    private static partial Regex PortVariable();
+
+    [GeneratedRegex("^Environment=PORT=(?<port>[0-9]+)$", RegexOptions.Multiline | RegexOptions.RightToLeft)]
+    private static partial Regex PortLine();
 
     // Two dollar signs stand for one that the unit manager leaves to a shell.
     [GeneratedRegex(@"(?<!\$)\$(\{FETCH_DIRECTORY\}|FETCH_DIRECTORY\b)")]

@@ -2,6 +2,7 @@ using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Routes;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Fleet.Supplies;
@@ -29,6 +30,9 @@ public sealed partial class UnitSupplies(
 
     /// <summary>Provides the downloads of a unit in a simulation. Null: the cache does that.</summary>
     internal Func<IEnumerable<FetchItem>, CancellationToken, Task>? Fetch { get; init; }
+
+    /// <summary>Opens the ports of <c>Connect=</c>. Null in a simulation.</summary>
+    internal ILocalPorts? Ports { get; init; }
 
     /// <summary>Returns true if this file of the unit has all that it needs. Otherwise the work begins or continues.</summary>
     /// <param name="onEnd">Called when work that has continued in the background ends, well or not.</param>
@@ -92,6 +96,7 @@ public sealed partial class UnitSupplies(
     public void Clean(IEnumerable<ApplicationSettings> loaded)
     {
         ApplicationSettings[] needs = [.. loaded.Concat(_supplies.Values.Select(supply => supply.Needs)).Where(unit => unit.HasSupplies)];
+        Ports?.Keep(needs.SelectMany(unit => unit.Connections));
         credentials.Keep(needs);
         cache.Clean(needs.Select(unit => unit.Fetches).Where(items => !items.IsEmpty));
     }
@@ -139,7 +144,12 @@ public sealed partial class UnitSupplies(
             return supply.Success;
         }
 
-        string awaited = supply.Needs.Fetches.IsEmpty ? "secrets" : "download";
+        string awaited = supply.Needs switch
+        {
+            { Fetches.IsEmpty: false } => "download",
+            { Connections.IsEmpty: false } => "ports of Connect=",
+            _ => "secrets",
+        };
         return supply.Failure ?? new(supply.Hash, $"waits for its {awaited}", IsFinal: false);
     }
 
@@ -184,6 +194,11 @@ public sealed partial class UnitSupplies(
         }
 
         await credentials.ProvideAsync(needs, cancel);
+        foreach (var connection in needs.Connections)
+        {
+            await (Ports?.OpenAsync(connection, cancel) ?? Task.CompletedTask);
+        }
+
         if (needs.Fetches.IsEmpty)
         {
             return;

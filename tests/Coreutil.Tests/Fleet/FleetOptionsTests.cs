@@ -49,6 +49,12 @@ public sealed class FleetOptionsTests
         { "memory=2K", "Memory", "2048" },
         { "fence_margin=7s", "FenceMargin", "00:00:07" },
         { "docker_endpoint=unix:///a", "DockerEndpoint", "unix:///a" },
+        { "ingress=true", "IsEnabled", "True" },
+        { "ingress_ports=81, 444", "Ports", "(81, 444)" },
+        { "ingress_trusted_proxies=10.0.0.7,fd00::/8", "TrustedProxies", "10.0.0.7/32 fd00::/8" },
+        { "ingress_log=true", "LogsRequests", "True" },
+        { "acme_email=a@b", "AcmeEmail", "a@b" },
+        { "acme_url=https://a/dir", "AcmeUrl", "https://a/dir" },
         { "roster_file=/a", "RosterFile", "/a" },
         { "secret_key_file=/a", "SecretKeyFile", "/a" },
         { "credentials_dir=/a", "CredentialsDirectory", "/a" },
@@ -70,10 +76,14 @@ public sealed class FleetOptionsTests
     public void Every_option_is_in_this_test() =>
         Assert.Equal(FleetConfigReader.Options.Order(StringComparer.Ordinal), Options.Select(row => row.Data.Item1.Split('=')[0]).Order(StringComparer.Ordinal));
 
-    private static string[] Describe(FleetConfig config) => [.. typeof(FleetConfig).GetProperties().Select(property => property.GetValue(config) switch
-    {
-        string text => $"{property.Name}={text}",
-        IEnumerable list => $"{property.Name}={string.Join(' ', list.Cast<object>())}",
-        var value => $"{property.Name}={value}",
-    })];
+    private static string[] Describe(FleetConfig config) => [.. ValuesOf(config), .. ValuesOf(config.Ingress)];
+
+    private static IEnumerable<string> ValuesOf(object config) => config.GetType().GetProperties()
+        .Where(property => property.Name is not (nameof(FleetConfig.Ingress) or nameof(IngressConfig.AcmeDirectory)))
+        .Select(property => property.GetValue(config) switch
+        {
+            string text => $"{property.Name}={text}",
+            IEnumerable list => $"{property.Name}={string.Join(' ', list.Cast<object>())}",
+            var value => $"{property.Name}={value}",
+        });
 }

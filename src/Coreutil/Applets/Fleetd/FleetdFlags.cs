@@ -85,6 +85,8 @@ internal sealed class FleetdFlags
         "fetch_limit" => "The size of all downloads together, packed and unpacked (default: 4G)",
         "upload_limit" => "The size of all uploads of Fetch=./PATH that a member keeps (default: 8G)",
         "enable_grpc" or "verify_units" or "authorized_keys_file" => null,
+        _ when IngressConfig.Options.FirstOrDefault(option => option.Name == name).Help is [var first, .. var rest] =>
+            char.ToUpperInvariant(first) + rest,
         _ => throw new InvalidOperationException($"the option {name} has no description"),
     };
 }

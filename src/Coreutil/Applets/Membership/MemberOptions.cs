@@ -32,6 +32,8 @@ internal sealed class MemberOptions(string applet)
 
     public Option<bool> EnableV3 { get; } = new("--enable-v3") { Description = "switch etcd's v3 API on for the whole cluster, for good" };
 
+    public IngressOptions Ingress { get; } = new();
+
     public static Option<bool> CreateWorker() =>
         new("--worker") { Description = "invite a machine that runs units, but is no member of etcd and cannot change the cluster" };
 
@@ -77,8 +79,19 @@ internal sealed class MemberOptions(string applet)
             return Refuse($"--group {group} is not in /etc/group: create it with groupadd, or give its number");
         }
 
+        Dictionary<string, string> ingress;
+        try
+        {
+            ingress = Ingress.Read(parsed);
+        }
+        catch (FleetStartException invalid)
+        {
+            return Refuse(invalid.Message);
+        }
+
         return new(target, address, metadata)
         {
+            Ingress = ingress,
             IsForced = parsed.GetValue(Force),
             Metrics = endpoint?.ToString() ?? metrics,
             Group = group,

@@ -4,6 +4,7 @@ using Coreutil.Applets.Membership;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Node;
 using Coreutil.Core.CommandLine;
+using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Applets.Node;
 
@@ -48,6 +49,7 @@ internal static class NodeApplet
             backups.CreateBackup(),
             backups.CreateRestore(),
         };
+        member.Ingress.All.ToList().ForEach(root.Add);
         root.SetAction(async (parsed, cancel) =>
         {
             if (member.TryRead(parsed, context) is not { } choices)
@@ -88,6 +90,7 @@ internal static class NodeApplet
                 IsForced = choices.IsForced,
                 EnablesV3 = choices.EnablesV3,
                 Metrics = choices.Metrics is { Length: > 0 } metrics ? IPEndPoint.Parse(metrics) : null,
+                Ingress = IngressConfig.Of(choices.Ingress),
                 Group = choices.Group is { Length: > 0 } group ? group : null,
                 ListenAddresses = [.. open],
                 ConfigDirectory = parsed.GetValue(confdir) is { } templates ? Path.GetFullPath(templates) : null,

@@ -14,7 +14,7 @@ internal static class RestoreSetupCommand
         var member = new MemberOptions(applet);
         var etcd = new EtcdOptions();
         var restore = new RestoreCommand(context, applet);
-        var command = restore.Create([member.Address, member.Metadata, member.Metrics, member.Group, .. etcd.All]);
+        var command = restore.Create([member.Address, member.Metadata, member.Metrics, member.Group, .. etcd.All, .. member.Ingress.All]);
         command.SetAction(async (parsed, cancel) => member.TryRead(parsed, context) is { } choices
             ? await ClusterCommand.TryAsync(context, applet, () => RunAsync(parsed, choices, cancel), cancel)
             : ExitCode.Usage);

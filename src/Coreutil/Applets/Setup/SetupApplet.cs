@@ -36,6 +36,7 @@ internal static class SetupApplet
             RestoreSetupCommand.Create(context, Declaration.Name),
         };
         Array.ForEach(etcd.All, root.Add);
+        member.Ingress.All.ToList().ForEach(root.Add);
         root.SetAction(async (parsed, cancel) => member.TryRead(parsed, context) is { } choices
             ? await TryAsync(context, () => SetupCommand.RunAsync(context, choices with { Etcd = etcd.Read(parsed) }, cancel), cancel)
             : ExitCode.Usage);

@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Routes;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Apps;
@@ -21,7 +22,7 @@ internal sealed partial class AppNames
         ["Timer"] = ["Unit"],
         ["Path"] = ["Unit"],
         ["Install"] = ["Also", "WantedBy", "RequiredBy", "UpheldBy"],
-        [XFleetRequirements.Section] = ["MachineOf", "X-ConditionMachineOf", "Conflicts", "X-Conflicts", "Replaces"],
+        [XFleetRequirements.Section] = ["MachineOf", "X-ConditionMachineOf", "Conflicts", "X-Conflicts", "Replaces", "Connect"],
     };
 
     private readonly string _prefix;
@@ -81,6 +82,11 @@ internal sealed partial class AppNames
         if (word[0] is '*' or '%')
         {
             return word;
+        }
+
+        if (Connection.Parse(word) is { Service: var service } && _services.Any(name => UnitName.Prefix(name) == service))
+        {
+            return UnitName.Prefix(Of($"{service}.service")) + word[service.Length..];
         }
 
         if (_services.Contains(Instance.ServiceOf(word)))

@@ -37,7 +37,13 @@ internal static class DeployCommand
 
             var request = release.Apply(options.Read(parsed), parsed) with { IsWhole = given.Any(Directory.Exists) };
             var units = await input.ReadAsync(api, parsed, given, request.App, cancel);
-            return await DeployAsync(api, session.Context, units, request, cancel);
+            int code = await DeployAsync(api, session.Context, units, request, cancel);
+            if (code == ExitCode.Success && !request.IsDryRun)
+            {
+                await RouteReport.TellAsync(api, session.Context, units, cancel);
+            }
+
+            return code;
         }
     }
 

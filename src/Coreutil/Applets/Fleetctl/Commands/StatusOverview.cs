@@ -62,6 +62,7 @@ internal sealed partial class StatusOverview(AppOption app)
             {
                 Units = overview.Units.RemoveAll(unit => !only.Contains(unit.Name)),
                 Events = overview.Events.RemoveAll(happened => !only.Contains(happened.Unit)),
+                Routes = overview.Routes?.Where(route => only.Contains(route.Service)).ToList(),
                 Deployment = last?.Summary ?? "",
             };
         }
@@ -103,9 +104,23 @@ internal sealed partial class StatusOverview(AppOption app)
             + Table(["MEMBER", "NAME", "ADDRESS", "STATE", "DETAIL"], [.. members], terminal)
             + Table(["MACHINE", "IP", .. hasHosts ? (string[])["HOST"] : [], "STATE", "RUNNING", "LASTSEEN"], [.. machines], terminal)
             + Table(["UNIT", "MACHINE", "STATE", "RESTARTS", "DETAIL"], [.. units], terminal)
+            + RouteTables(overview, terminal)
             + Table(["TIME", "UNIT", "MACHINE", "EVENT"], [.. events], terminal);
 
         string NameOf(string id) => names.GetValueOrDefault(id, id);
+    }
+
+    private static string RouteTables(ClusterOverview overview, Terminal? terminal)
+    {
+        var ingresses = (overview.Ingresses ?? [])
+            .Select(one => (string[])[one.Machine, one.Ip, $"{one.HttpPort},{one.HttpsPort}", one.Error ?? "serving"]);
+        var routes = (overview.Routes ?? []).OrderBy(route => route is { Healthy: > 0, Error: null }).Select(route => (string[])
+        [
+            route.Url, route.Service, $"{route.Healthy}", route.Expires is null ? "" : ListMachinesCommand.TimeText(route.Expires),
+            overview.Ingresses is [] ? RouteReport.NoIngress : RouteReport.CertificateProblemOf(route) ?? "",
+        ]);
+        return Table(["INGRESS", "IP", "PORTS", "STATE"], [.. ingresses], terminal)
+            + Table(["ROUTE", "SERVICE", "HEALTHY", "EXPIRES", "DETAIL"], [.. routes], terminal);
     }
 
     /// <summary>Returns the host names by machine ID. A name that several machines share cannot stand for one of them.</summary>

@@ -10,6 +10,7 @@ public sealed class AppNamesTests
     [InlineData("Unit", "Requires", "cache.service old.service data.mount", "shop-cache.service old.service data.mount")]
     [InlineData("Unit", "OnFailure", "web@%n.service", "shop-web@%n.service")]
     [InlineData("Unit", "Description", "db.service", "db.service")]
+    [InlineData("X-Fleet", "Connect", "db:2000 web:2001 old:2002 other:2003", "shop-db:2000 shop-web:2001 old:2002 other:2003")]
     [InlineData("Timer", "Unit", "db.service", "shop-db.service")]
     [InlineData("X-Fleet", "MachineOf", "\"web@%i.service\" \"shop-db.service\"", "\"shop-web@%i.service\" \"shop-db.service\"")]
     [InlineData("X-Fleet", "Conflicts", "web@*.service web@* d*", "shop-web@*.service shop-web@* shop-d*")]

@@ -1,0 +1,57 @@
+using System.Net;
+using System.Net.Sockets;
+using Coreutil.Fleet.Jobs;
+
+namespace Coreutil.Fleet.Agent;
+
+/// <summary>Chooses the ports of <c>Port=auto</c>. A port stands in the unit's loaded file, so it outlasts this fleetd.</summary>
+public sealed class UnitPorts(LocalUnits units, string machineId)
+{
+    // The range lies below the ports that Linux gives to outgoing connections.
+    private const int First = 20_000;
+    private const int Count = 10_000;
+
+    // The choices for units whose loads may not have ended.
+    private readonly Queue<int> _recent = new();
+
+    /// <summary>Returns null for a unit without <c>Port=</c>.</summary>
+    /// <exception cref="IOException">No port is free.</exception>
+    public int? Choose(string name, string text)
+    {
+        int? wanted = ServiceSettings.Read(new(name, new(UnitText.Read(text)))).EndpointPort;
+        if (wanted != ServiceSettings.OwnPort)
+        {
+            return wanted;
+        }
+
+        // The search begins at a place of the unit's own, so an outdated endpoint hardly ever leads to another unit.
+        int start = Convert.ToUInt16(UnitText.HashOf($"{machineId} {name}")[..4], 16);
+        var loaded = units.Current.Values.Select(unit => unit.Service.EndpointPort).OfType<int>();
+        lock (_recent)
+        {
+            var candidates = Enumerable.Range(start, Count).Select(offset => First + (offset % Count)).Except(loaded.Concat(_recent));
+            int port = candidates.FirstOrDefault(IsFree);
+            _recent.Enqueue(port > 0 ? port : throw new IOException($"no port from {First} to {First + Count - 1} is free for Port=auto"));
+            if (_recent.Count > Count / 10)
+            {
+                _recent.Dequeue();
+            }
+
+            return port;
+        }
+    }
+
+    private static bool IsFree(int port)
+    {
+        try
+        {
+            using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+            socket.Bind(new IPEndPoint(Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any, port));
+            return true;
+        }
+        catch (SocketException)
+        {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,80 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Net;
+using Setting = Coreutil.Fleet.Settings.FleetConfigReader.Setting;
+
+namespace Coreutil.Fleet.Settings;
+
+/// <summary>The options of a machine's ingress. fleetd, <c>setup</c> and <c>node</c> all read them by this one table.</summary>
+public sealed record IngressConfig
+{
+    public const string NotOnWorker = "a worker gets no keys of certificates: give --ingress to a member, and leave it out here";
+
+    private static readonly Uri _letsEncrypt = new("https://acme-v02.api.letsencrypt.org/directory");
+
+    public static ImmutableArray<(string Name, bool IsFlag, string Help)> Options { get; } =
+    [
+        ("ingress", true, "serve the routes of the cluster on this machine"),
+        ("ingress_ports", false, "its ports for HTTP and HTTPS (default: 80,443)"),
+        ("ingress_trusted_proxies", false, "addresses or networks of the load balancers whose forwarded headers count"),
+        ("ingress_log", true, "log each request of the ingress"),
+        ("acme_email", false, "order certificates for this contact, which accepts the terms of the CA"),
+        ("acme_url", false, "order them from this ACME directory (default: Let's Encrypt)"),
+    ];
+
+    public bool IsEnabled { get; init; }
+
+    public (int Http, int Https) Ports { get; init; } = (80, 443);
+
+    public ImmutableArray<IPNetwork> TrustedProxies { get; init; } = [];
+
+    public bool LogsRequests { get; init; }
+
+    public string? AcmeEmail { get; init; }
+
+    public Uri? AcmeUrl { get; init; }
+
+    /// <summary>Null unless the operator has asked for certificates.</summary>
+    public Uri? AcmeDirectory => AcmeUrl ?? (AcmeEmail is null ? null : _letsEncrypt);
+
+    /// <exception cref="FleetStartException">A value is invalid.</exception>
+    public static IngressConfig Of(IReadOnlyDictionary<string, string> flags) => FleetConfigReader.Read(null, "", _ => null, flags).Ingress;
+
+    /// <summary>Returns this same configuration for an option that is none of <see cref="Options"/>.</summary>
+    internal IngressConfig With(Setting setting) => setting.Option switch
+    {
+        "ingress" => this with { IsEnabled = setting.Boolean() },
+        "ingress_ports" => this with { Ports = ReadPorts(setting) },
+        "ingress_trusted_proxies" => this with { TrustedProxies = [.. setting.List().Select(text => ReadNetwork(text, setting))] },
+        "ingress_log" => this with { LogsRequests = setting.Boolean() },
+        "acme_email" => this with { AcmeEmail = setting.Value == "" ? null : ReadEmail(setting) },
+        "acme_url" => this with { AcmeUrl = setting.Value == "" ? null : ReadUrl(setting) },
+        _ => this,
+    };
+
+    private static (int Http, int Https) ReadPorts(Setting setting)
+    {
+        int[] ports = [.. setting.List().Select(text => ushort.TryParse(text, CultureInfo.InvariantCulture, out ushort port) ? port : 0)];
+        return ports is [> 0 and var http, > 0 and var https] && http != https
+            ? (http, https)
+            : throw setting.Refuse("HTTP_PORT,HTTPS_PORT");
+    }
+
+    private static IPNetwork ReadNetwork(string text, Setting setting)
+    {
+        if (IPAddress.TryParse(text, out var address))
+        {
+            return new(address, address.GetAddressBytes().Length * 8);
+        }
+
+        return IPNetwork.TryParse(text, out var network) ? network : throw setting.Refuse("a list such as 10.0.0.7,192.168.0.0/24");
+    }
+
+    private static string ReadEmail(Setting setting) =>
+        setting.Value.Split('@') is [not "", not ""] && !setting.Value.AsSpan().ContainsAny(" ,<>?:")
+            ? setting.Value
+            : throw setting.Refuse("one mail address");
+
+    private static Uri ReadUrl(Setting setting) =>
+        Uri.TryCreate(setting.Value, UriKind.Absolute, out var url) && url.Scheme == "https" ? url : throw setting.Refuse("an https URL");
+}

@@ -1,0 +1,104 @@
+using Coreutil.Fleet.Certificates;
+using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Routes;
+using Coreutil.Fleet.Routing;
+using Coreutil.Fleet.Settings;
+
+namespace Coreutil.Tests.Fleet.Routing;
+
+// docs/routes.md
+public sealed class RoutingTests
+{
+    [Theory]
+    [InlineData("HTTPS://Shop.Example.com./api/", "https://shop.example.com/api")]
+    [InlineData("http://bücher.example/", "http://xn--bcher-kva.example")]
+    [InlineData("shop.example.com", null)]
+    [InlineData("https://*.example.com", null)]
+    [InlineData("https://example.com/api/*", null)]
+    [InlineData("https://example.com:8443", null)]
+    [InlineData("https://@HOST@", null)]
+    public void A_route_has_one_form(string typed, string? expected) => Assert.Equal(expected, Route.Parse(typed)?.ToString());
+
+    [Theory]
+    [InlineData("Route=https://a/x", "Route=http://A/x/", true)]
+    [InlineData("Route=https://a/x", "Route=https://a", false)]
+    [InlineData("Route=https://a/x\nRouteCertificate=one", "Route=https://a\nRouteCertificate=two", true)]
+    [InlineData("Connect=db:5432", "Connect=db.service:5432", false)]
+    [InlineData("Connect=shop-db:5432", "Connect=test-db:5432", true)]
+    [InlineData("Port=5432", "Connect=a:5432", true)]
+    [InlineData("Port=5432", "Port=5432", true)]
+    [InlineData("Port=auto", "Port=auto", false)]
+    public void An_address_and_a_port_lead_to_one_service(string present, string added, bool isRefused)
+    {
+        Job[] jobs = [JobOf("a", present), JobOf("b@1", added), JobOf("b@2", added)];
+
+        Assert.Equal(isRefused, RouteRules.WhyTaken(jobs[1..], jobs) is not null);
+    }
+
+    [Theory]
+    [InlineData("db", "would reach the application shop")]
+    [InlineData("none", "names no service with Port=")]
+    [InlineData("shop-cache", "^$")]
+    public void An_application_reaches_another_one_only_by_its_full_name(string service, string reason)
+    {
+        Job[] shop = [JobOf("db", "Port=auto") with { App = "shop" }, JobOf("shop-cache", "Port=auto") with { App = "shop" }];
+
+        string? refusal = RouteRules.WhyIncomplete([JobOf("web", $"Connect={service}:2000")], shop, "test", RegistrySnapshot.Empty);
+
+        Assert.Matches(reason, refusal ?? "");
+    }
+
+    [Theory]
+    [InlineData("m1 m2 m3", false, "m1:1 m2:1")]
+    [InlineData("m1", false, "m1:1")]
+    [InlineData("m1", true, "m1:1 m2:1")]
+    [InlineData("m3", false, "m1:1 m2:1")]
+    public void A_vanished_machine_counts_only_after_an_outage_or_as_the_last_hope(string present, bool isRecovering, string expected)
+    {
+        var snapshot = RegistrySnapshot.Empty;
+        foreach (string id in new[] { "m1", "m2" })
+        {
+            var job = JobOf($"web@{id}", "Port=auto") with { TargetMachine = id };
+            var states = RegistrySnapshot.Sorted<PublishedState>().Add(id, StateOn(id)).Add("m3", StateOn("m3"));
+            snapshot = snapshot with { Jobs = snapshot.Jobs.Add(job.Name, job) };
+            snapshot = snapshot with { StatesByUnit = snapshot.StatesByUnit.Add(job.Name, states) };
+        }
+
+        var machines = present.Split(' ').Aggregate(snapshot.Machines, (all, id) => all.Add(id, new() { Id = id }));
+
+        Assert.Equal(expected.Split(' '), new RoutingTable(snapshot with { Machines = machines }, isRecovering).EndpointsOf("web"));
+
+        static PublishedState StateOn(string id) => new("", id, default, "") { Endpoint = $"{id}:1" };
+    }
+
+    [Fact]
+    public void Failing_orders_stay_within_the_limits_of_Lets_Encrypt()
+    {
+        var record = CertificateRecord.None;
+        var orders = new List<int>();
+        for (int minute = 0; minute < 30 * 24 * 60; minute++)
+        {
+            var now = DateTimeOffset.UnixEpoch.AddMinutes(minute);
+            if (CertificateRules.IsDue(record, isStored: false, "ca", now))
+            {
+                record = CertificateRules.BeginOrder(record, "ca", now);
+                orders.Add(minute);
+            }
+        }
+
+        Assert.All(orders.Zip(orders.Skip(5)), pair => Assert.True(pair.Second - pair.First > 60));
+        Assert.Equal(24 * 60, orders[^1] - orders[^2]);
+        Assert.True(CertificateRules.IsDue(record, isStored: false, "another ca", DateTimeOffset.UnixEpoch));
+    }
+
+    [Fact]
+    public void An_ingress_alone_calls_no_CA() => Assert.Null(new IngressConfig { IsEnabled = true }.AcmeDirectory);
+
+    private static Job JobOf(string name, string settings)
+    {
+        var file = new StoredUnit("", $"[X-Fleet]\n{settings}\n");
+        return DeploySteps.NewJob($"{name}.service", file, TargetState.Launched).With(file);
+    }
+}

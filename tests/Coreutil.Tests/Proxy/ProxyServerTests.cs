@@ -1,0 +1,78 @@
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Http;
+using static Coreutil.Tests.Proxy.ProxyBench;
+
+namespace Coreutil.Tests.Proxy;
+
+// docs/routes.md
+public sealed class ProxyServerTests : IAsyncDisposable
+{
+    private readonly ProxyBench _bench = new();
+
+    public ValueTask DisposeAsync() => _bench.DisposeAsync();
+
+    [Fact]
+    public async Task A_failed_takeover_changes_nothing_and_the_next_one_loses_no_request()
+    {
+        await _bench.StartAsync(TableOf(await _bench.ServeAsync(http => http.Response.WriteAsync("ok"))));
+        using var client = _bench.NewClient(1);
+        var requests = Task.Run(RequestAsync, Cancel);
+        using (var other = new TcpListener(IPAddress.Loopback, _bench.Http = FreePorts.Next()))
+        {
+            other.Start();
+            await Assert.ThrowsAsync<IOException>(() => _bench.StartAsync(table: null));
+        }
+
+        _bench.Http = FreePorts.Next();
+        await _bench.StartAsync(table: null);
+
+        await requests;
+        Assert.EndsWith("ok", await _bench.GetAsync("/"), StringComparison.Ordinal);
+
+        async Task RequestAsync()
+        {
+            for (; !_bench.Proxies[0].IsCompleted; await Task.Delay(20, Cancel))
+            {
+                using var answer = await client.PostAsync(client.BaseAddress, new StringContent("x"), Cancel);
+                answer.EnsureSuccessStatusCode();
+            }
+        }
+    }
+
+    [Fact]
+    public async Task A_connection_waits_for_an_instance_and_passes_a_half_close_after_a_takeover()
+    {
+        int port = FreePorts.Next();
+        using var server = new TcpListener(IPAddress.Loopback, 0);
+        server.Start();
+        await _bench.StartAsync(new([], [new(port, [])]));
+        await using var client = await ConnectAsync(port, "question");
+
+        await _bench.AskAsync(new(new([], [new(port, [$"{server.LocalEndpoint}"])])));
+        await using var served = new NetworkStream(await server.AcceptSocketAsync(Cancel), ownsSocket: true);
+        await _bench.StartAsync(table: null);
+        client.Socket.Shutdown(SocketShutdown.Send);
+
+        Assert.Equal("question", await ReadToEndAsync(served));
+        await served.WriteAsync("answer"u8.ToArray(), Cancel);
+        served.Socket.Shutdown(SocketShutdown.Send);
+        Assert.Equal("answer", await ReadToEndAsync(client));
+    }
+
+    [Fact]
+    public async Task A_port_that_is_in_use_is_reported_until_it_is_free()
+    {
+        int port = FreePorts.Next();
+        using var other = new TcpListener(IPAddress.Loopback, port);
+        other.Start();
+        await _bench.StartAsync(new([], [new(port, [])]));
+
+        Assert.Contains("in use", (await _bench.AskAsync(new()))!.PortErrors[port], StringComparison.Ordinal);
+        other.Stop();
+        for (int attempt = 0; (await _bench.AskAsync(new()))!.PortErrors.Count > 0; await Task.Delay(20, Cancel))
+        {
+            Assert.True(++attempt < 1000, "the port stays closed");
+        }
+    }
+}
