@@ -62,6 +62,7 @@ provide_system_peers() {
   provide_mounted_peers
   from_conda proxies traefik coredns || true
   unpack_packages prometheus bookworm "$host_architecture" prometheus || true
+  unpack_packages pebble bookworm "$host_architecture" pebble || true
   unpack_packages vip-manager bookworm "$host_architecture" vip-manager || true
   unpack_packages openrc bookworm "$host_architecture" openrc librc1 libeinfo1 || true
   unpack_packages headers bookworm "$host_architecture" {libc6-dev,linux-libc-dev}-{amd64,arm64}-cross || true

@@ -1,6 +1,6 @@
 const os = require("node:os");
-const { connect } = require("./database");
+const { Pool } = require("pg");
 
 const started = new Date(performance.timeOrigin);
 
-connect().then((database) => database.query("INSERT INTO reports SELECT $1, $2, count(*) FROM orders", [started, os.hostname()]));
+new Pool({ allowExitOnIdle: true }).query("INSERT INTO reports SELECT $1, $2, count(*) FROM orders", [started, os.hostname()]);

@@ -1,7 +1,11 @@
 const http = require("node:http");
-const { connect } = require("./database");
+const { Pool } = require("pg");
 
-async function answer(database, request) {
+// The address and the login come from the variables PGHOST, PGUSER and so on.
+const database = new Pool();
+database.on("error", (error) => console.error(`lost a connection: ${error.message}`));
+
+async function answer(request) {
   // The check does not ask the database, because no restart of this program would repair that.
   if (request.url === "/health") {
     return "ok\n";
@@ -17,16 +21,16 @@ async function answer(database, request) {
 }
 
 // The port opens only after a login has worked, so a wrong password fails the check of a deployment.
-connect().then((database) => {
+database.query("SELECT 1").then(() => {
   const server = http.createServer(async (request, response) => {
     try {
-      response.end(await answer(database, request));
+      response.end(await answer(request));
     } catch (error) {
       console.error(error.message);
       response.writeHead(503).end("Try again later.\n");
     }
   });
-  server.listen(Number(process.argv[2]));
+  server.listen(process.env.PORT);
 
   // Open requests still get their answers.
   process.on("SIGTERM", () => server.close(() => database.end()));

@@ -8,10 +8,10 @@ namespace Coreutil.FunctionalTests.Documents;
 internal sealed record Tally(string Step, int Sent, int Lost, int SlowestMilliseconds);
 
 /// <summary>Sends orders to the shop with <c>customers.js</c>. It runs on this machine, so it outlasts a reboot of the hosts.</summary>
-internal sealed class Customers(HostNetwork network, string url) : IDisposable
+internal sealed class Customers(HostNetwork network, string url, string host) : IDisposable
 {
     private readonly Process _process = Published.Start(
-        "nsenter", [$"--net=/run/netns/{network.Name}", "node", "tests/Coreutil.FunctionalTests/Documents/customers.js", url]);
+        "nsenter", [$"--net=/run/netns/{network.Name}", "node", "tests/Coreutil.FunctionalTests/Documents/customers.js", url, host]);
 
     /// <summary>The next requests count for this step.</summary>
     public Task BeginAsync(string step) => _process.StandardInput.WriteLineAsync(step);

@@ -1,17 +1,22 @@
 using System.Globalization;
 using System.Text;
+using Coreutil.FunctionalTests.Routes;
 using Coreutil.FunctionalTests.Units;
 
 namespace Coreutil.FunctionalTests.Documents;
 
-/// <summary>Follows the guide of examples/shop on three hosts with systemd, and with Debian's Node.js, PostgreSQL and nginx.</summary>
+/// <summary>Follows the guide of examples/shop on three hosts with systemd, and with Debian's Node.js, PostgreSQL and pebble.</summary>
 public sealed class ShopTests
 {
     private const string Guide = "docs/application.md";
     private const string LoseMachine = "Lose a machine";
     private const string LosePower = "Reboot all machines";
     private const int NightSeconds = 10;
-    private const string FindLogin = "cat /run/credentials/shop-login.service/shop-login";
+    private const string FindLogin = "fleetctl exec shop-web@2 sh -c 'printf %s $PGUSER:$PGPASSWORD'";
+    private const string Serial = "openssl s_client -connect shop.example.com:443 </dev/null 2>/dev/null | openssl x509 -noout -serial";
+
+    /// <summary>The ingress sends little more to an instance that stops answering, whatever the rate is.</summary>
+    private const int LostWithMachine = 25;
 
     private static readonly string[] _plannedSteps =
         ["Change the password", "Deploy a broken version", "Deploy a good version", "Drain a machine"];
@@ -26,13 +31,15 @@ public sealed class ShopTests
         await reader.FollowAsync(Guide, "Start the shop");
         string firstLogin = await hosts[0].ShellAsync(FindLogin);
 
-        using var customers = new Customers(network, "http://10.0.0.1:8080/orders");
+        using var customers = new Customers(network, "https://10.0.0.1/orders", "shop.example.com");
         foreach (string step in _plannedSteps)
         {
             await customers.BeginAsync(step);
             await reader.FollowAsync(Guide, step);
         }
 
+        await DisturbControlPlaneAsync(hosts, customers);
+        string secondLogin = await hosts[0].ShellAsync(FindLogin);
         await customers.BeginAsync(LoseMachine);
         await hosts[1].CrashAsync();
         await reader.FollowAsync(Guide, LoseMachine);
@@ -51,7 +58,7 @@ public sealed class ShopTests
         Assert.InRange(await CountAsync(hosts[0], "* FROM orders"), tallies.Sum(step => step.Sent - step.Lost), int.MaxValue);
         Assert.Equal(1, await CountAsync(hosts[0], "* FROM migrations"));
         await AssertOneReportEachNightAsync(hosts[0]);
-        await AssertHiddenAsync(hosts, firstLogin, await hosts[0].ShellAsync(FindLogin));
+        await AssertHiddenAsync(hosts, firstLogin, secondLogin);
     }
 
     [Theory]
@@ -86,18 +93,43 @@ public sealed class ShopTests
     /// <summary>Provides what the guide requires, and shortens the nights.</summary>
     private static async Task<NspawnHost[]> FormClusterAsync(HostNetwork network)
     {
-        string[] binds = [.. HostNetwork.Installed, $"{Published.Root}/examples:/examples"];
+        string[] binds = [.. HostNetwork.Installed, $"{Published.Root}/examples:/examples", $"{Pebble.Program}:/usr/local/bin/pebble"];
         var hosts = await Task.WhenAll(Enumerable.Range(1, 3).Select(number => network.BootAsync(number, binds: binds)));
         await Task.WhenAll(hosts.Select(host => host.ShellAsync("coreutil --install /usr/bin")));
         await hosts[0].ShellAsync("coreutil setup");
         await SetupTests.JoinAsync(hosts[0], hosts[1..]);
+        string pebble = Pebble.Config("/root", (14000, 15000, 80), TimeSpan.FromDays(90));
+        await File.WriteAllTextAsync(hosts[0].Inside("/root/pebble.json"), pebble);
         await hosts[0].ShellAsync($"""
             set -e
-            systemctl start nginx
+            openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=ca -addext subjectAltName=IP:127.0.0.1 -keyout /root/server.key \
+              -out /root/server.pem
+            echo 10.0.0.1 shop.example.com >>/etc/hosts
+            systemd-run -E PEBBLE_VA_NOSLEEP=1 pebble -strict -config /root/pebble.json
+            mkdir -p /etc/ssl/certs
+            curl -sk --retry 30 --retry-connrefused https://127.0.0.1:15000/roots/0 >>/etc/ssl/certs/ca-certificates.crt
+            printf '%s\n' SSL_CERT_FILE=/root/server.pem FLEET_ACME_URL=https://127.0.0.1:14000/dir >>/etc/default/fleet
             cp -R /examples/shop /root/
-            sed -i 's|^OnCalendar=.*|OnCalendar=*:*:0/{NightSeconds}|' /root/shop/units/shop-nightly.timer
+            sed -i 's|^OnCalendar=.*|OnCalendar=*:*:0/{NightSeconds}|' /root/shop/nightly.timer
             """);
         return hosts;
+    }
+
+    private static async Task DisturbControlPlaneAsync(NspawnHost[] hosts, Customers customers)
+    {
+        const string AllRouted = "fleetctl status | grep -P 'shop-web@.service\\s+3\\s'";
+        await customers.BeginAsync("Renew the certificate");
+        string serial = await hosts[0].ShellAsync(Serial);
+        await hosts[0].ShellAsync("fleetctl secret rm acme-cert.shop.example.com");
+        await hosts[0].UntilAsync($"{Serial} | grep -v {serial.Trim()} && curl -sf https://shop.example.com/");
+
+        await customers.BeginAsync("Restart all fleetd");
+        await Task.WhenAll(hosts.Select(host => host.ShellAsync("systemctl restart fleet")));
+        await hosts[0].UntilAsync($"sleep 3; {AllRouted}");
+
+        await customers.BeginAsync("A minute without a quorum");
+        await Task.WhenAll(hosts[1..].Select(host => host.ShellAsync("systemctl stop etcd; sleep 60; systemctl start etcd")));
+        await hosts[0].UntilAsync($"sleep 5; {AllRouted} && fleetctl status | grep '3 up'");
     }
 
     private static string Query(string sql) => $"cd / && runuser -u postgres -- psql -p 5433 -At shop -c \"{sql}\"";
@@ -119,12 +151,12 @@ public sealed class ShopTests
         await File.WriteAllLinesAsync(Path.Combine(Published.Root, "out", "shop-requests.txt"), lines);
     }
 
-    /// <summary>A machine takes its open requests with it, and nginx does not repeat a POST that it has sent.</summary>
+    /// <summary>A machine takes its open requests with it, and the ingress repeats no request that it has sent.</summary>
     private static void AssertLosses(Tally[] tallies)
     {
-        Assert.Equal([.. _plannedSteps, LoseMachine, LosePower], tallies.Select(step => step.Step));
-        Assert.DoesNotContain(tallies, step => _plannedSteps.Contains(step.Step) && step.Lost > 0);
-        Assert.DoesNotContain(tallies, step => step.Step == LoseMachine && step.Lost > step.Sent / 10);
+        Assert.Equal(_plannedSteps.Length + 5, tallies.Length);
+        Assert.DoesNotContain(tallies, step => step.Step is not (LoseMachine or LosePower) && step.Lost > 0);
+        Assert.DoesNotContain(tallies, step => step.Step == LoseMachine && step.Lost > LostWithMachine);
         Assert.Contains(tallies, step => step.Step == LosePower && step.Lost > 0);
     }
 

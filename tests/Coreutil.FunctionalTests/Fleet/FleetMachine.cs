@@ -30,6 +30,9 @@ internal sealed class FleetMachine : IAsyncDisposable
     /// <summary>Gives fleetd a host name of its own, which needs root. Null: it has the name of this host.</summary>
     public string? HostName { get; init; }
 
+    /// <summary>Further variables of fleetd, as <c>NAME=VALUE</c>.</summary>
+    public string[] Variables { get; init; } = [];
+
     public string Socket => Path.Combine(_directory, "fleet.sock");
 
     public string Log => _daemon?.Log ?? _ended;
@@ -39,7 +42,7 @@ internal sealed class FleetMachine : IAsyncDisposable
     public async Task StartAsync(params string[] arguments)
     {
         string[] naming = HostName is null ? [] : ["unshare", "--uts", "sh", "-ec", "hostname \"$0\"; exec \"$@\"", HostName];
-        string[] command = [.. naming, Published.Link("fleetd"), .. _arguments, .. arguments];
+        string[] command = [.. naming, "env", .. Variables, Published.Link("fleetd"), .. _arguments, .. arguments];
         _daemon = await Daemon.StartAsync(command[0], command[1..], () => Task.FromResult(File.Exists(Socket)));
     }
 

@@ -215,3 +215,23 @@ tests:
           - exp_labels: { job: c, dest: /f, severity: warning }
             exp_annotations:
               summary: "confd cannot update or reload /f on 2 of the machines. See 'journalctl -u confd'."
+
+  - name: a certificate fires with the error of its CA, and before its end
+    interval: 1m
+    input_series:
+      - { series: 'fleet_certificate_error{job="c",instance="a",host="h",error="no A record"}', values: 1x40 }
+      - { series: 'fleet_certificate_expiry_timestamp_seconds{job="c",instance="a",host="h"}', values: 605400x40 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m }
+      - expr: *firing
+        eval_time: 11m
+        exp_samples:
+          - { labels: '{alertname="CertificateExpires",job="c",host="h"}', value: 1 }
+    alert_rule_test:
+      - alertname: CertificateFails
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels: { job: c, host: h, severity: warning }
+            exp_annotations:
+              summary: "h gets no new certificate. See 'fleetctl status'."
+              description: no A record

@@ -54,15 +54,19 @@ internal sealed partial class MetricsTour(Tour tour)
             machine_id=m1
             public_ip=127.0.0.1
             agent_ttl=300s
+            ingress=true
             """);
-        tour.Write("a.service", "[Service]\nExecStart=/bin/true\n");
+        tour.Write("a.service", "[Service]\nExecStart=/bin/true\n[X-Fleet]\nPort=auto\nRoute=https://a.test\nRouteCertificate=unset\n");
         tour.Write("b.timer", "[Timer]\nOnCalendar=daily\n");
-        await tour.StartAsync($"fleetd --config {{dir}}/fleet.conf --metrics-listen {new Uri(tour["machine"]).Authority}");
+        string ingress = $"--ingress-ports {FreePorts.Next()},{FreePorts.Next()}";
+        await tour.StartAsync($"fleetd --config {{dir}}/fleet.conf {ingress} --metrics-listen {new Uri(tour["machine"]).Authority}");
         await tour.UntilAsync("{fleet}/fleet/v1/machines", "m1");
         const string fleetctl = "--endpoint unix://{dir}/fleet.sock --request-timeout 60";
         await tour.UntilAsync(async () => await tour.RunAsync("fleetctl submit {dir}/a.service", fleetctl) is not null, "no unit");
         await NoteMetricsAsync("fleetd", "fleet", "fleet_units{");
         await tour.RunAllAsync(fleetctl, "fleetctl submit {dir}/b.timer\nfleetctl load --no-block {dir}/a.service");
+        await tour.UntilAsync("{machine}/metrics", "fleet_certificate_error{");
+        await tour.UntilAsync("{machine}/metrics", "fleet_ingress_endpoints{");
         string ofApi = await tour.Http.GetStringAsync(new Uri($"{tour["fleet"]}/metrics"));
         await NoteMetricsAsync("The cluster", "machine", "fleet_unit_restarts_total{", IsAdded);
 

@@ -5,6 +5,7 @@ using Coreutil.FunctionalTests.Operation;
 using Coreutil.FunctionalTests.Patroni;
 using Coreutil.FunctionalTests.Releases;
 using Coreutil.FunctionalTests.Shipping;
+using Coreutil.FunctionalTests.Routes;
 using Coreutil.FunctionalTests.Upgrades;
 
 namespace Coreutil.FunctionalTests.Running;
@@ -35,6 +36,7 @@ internal static class SlowTests
         new(Pace.Usual, typeof(ReleasedStateTests), nameof(ReleasedStateTests.A_node_keeps_its_keys_its_units_and_its_authority),
             Turn: nameof(NodePorts)),
         new(Pace.Sleeping, typeof(SystemdFleetTests), nameof(SystemdFleetTests.No_outage_disturbs_a_unit)),
+        new(Pace.Sleeping, typeof(RouteTests)),
         new(Pace.Sleeping, typeof(Etcd3ClusterTests)),
         new(Pace.Sleeping, typeof(StaticStabilityOnBuiltInEtcdTests)),
         new(Pace.Sleeping, typeof(StaticStabilityOnEtcd3Tests)),

@@ -1,7 +1,7 @@
 -- Creates the database, and the login that the secret names. Earlier logins stay valid.
 \set ON_ERROR_STOP on
-\set name `cut -s -d : -f 1 "$CREDENTIALS_DIRECTORY/shop-login"`
-\set password `cut -s -d : -f 2- "$CREDENTIALS_DIRECTORY/shop-login"`
+\getenv name PGUSER
+\getenv password PGPASSWORD
 
 -- PostgreSQL would log a failed statement with its password.
 SET log_min_error_statement = panic;

@@ -1,9 +1,0 @@
-const { connect } = require("./database");
-
-// PostgreSQL runs the statements of one query in one transaction.
-connect().then((database) => database.query(`
-  CREATE TABLE IF NOT EXISTS orders (id serial PRIMARY KEY, placed timestamptz DEFAULT now());
-  CREATE TABLE IF NOT EXISTS reports (started timestamptz, host text, orders integer);
-  CREATE TABLE IF NOT EXISTS migrations (ran timestamptz);
-  INSERT INTO migrations VALUES (now());
-`));

@@ -1,0 +1,115 @@
+using Coreutil.FunctionalTests.Fleet;
+
+namespace Coreutil.FunctionalTests.Routes;
+
+/// <summary>docs/routes.md with real proxies, pebble, curl and Redis.</summary>
+public sealed class RouteTests : IAsyncDisposable
+{
+    private readonly RouteSite _site = new();
+
+    public ValueTask DisposeAsync() => _site.DisposeAsync();
+
+    [Fact]
+    public async Task The_cluster_orders_one_certificate_and_another_machine_finishes_after_a_crash()
+    {
+        await _site.StartAsync(StoreKind.BuiltIn, TimeSpan.FromDays(90));
+        string output = await DeployAsync("web", "Route=https://a.good.test https://unknown.test");
+
+        Assert.Contains($"https://a.good.test:{_site.Ports[0].Https} is served by 127.0.0.1", output, StringComparison.Ordinal);
+        Assert.Matches(@"WARNING: https://unknown.test: .*\(next attempt at ", output);
+        await UntilAllServeAsync("a.good.test");
+        Assert.Equal(2, CountOf("Added order"));
+
+        await _site.Authority.SignalAsync("STOP");
+        await _site.WriteAsync("late.service", Unit("Route=https://b.good.test"));
+        await _site.RunAsync("fleetctl start late.service");
+        await _site.UntilAsync($"etcdctl --endpoints {_site.Etcd} get /_coreos.com/fleet/x-certificates/b.good.test");
+        await _site.Machines[0].EndAsync("KILL");
+        await _site.Authority.SignalAsync("CONT");
+
+        await _site.UntilAsync($"{_site.Curl(1)} https://b.good.test/health");
+        await _site.RunAsync($"{_site.Curl(0)} https://a.good.test/health");
+        Assert.Equal(2, CountOf("Issued certificate"));
+        Assert.InRange(CountOf("Added order"), 3, 4);
+    }
+
+    [Fact]
+    public async Task Certificates_proxies_and_servers_change_below_a_running_unit()
+    {
+        await _site.StartAsync(StoreKind.Etcd35, TimeSpan.FromSeconds(45));
+        await DeployAsync("web", "Route=https://a.good.test");
+        string process = await _site.RunAsync("fleetctl status web | grep 'Main PID'");
+
+        await AWrongCertificateLeavesTheRightOneAsync();
+        await AClientFollowsItsServerAsync();
+
+        await _site.Authority.UntilAsync(() => Task.FromResult(CountOf("Issued certificate") > 2), TimeSpan.FromMinutes(2), "no renewal");
+        await UntilAllServeAsync("a.good.test");
+        await ANewProxyTakesOverAsync();
+        Assert.Equal(process, await _site.RunAsync("fleetctl status web | grep 'Main PID'"));
+    }
+
+    private static string Unit(string settings) =>
+        $"[Service]\nExecStart={Published.Binary} paas-monitor\n[X-Fleet]\nPort=auto\nCheck=/health\nMachineID=m2\n{settings}\n";
+
+    private async Task AWrongCertificateLeavesTheRightOneAsync()
+    {
+        await _site.RunAsync("""
+            openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=own -addext 'subjectAltName=DNS:*.own.test' -keyout own.key -out own.pem
+            cat own.pem >>roots.pem
+            cat own.key own.pem | sed 's/$/\r/' | fleetctl secret set own
+            """);
+        await DeployAsync("own", "Route=https://www.own.test\nRouteCertificate=own");
+
+        await _site.RunAsync("cat server.pem server.key | fleetctl secret set own");
+
+        await _site.UntilAsync("fleetctl status | grep 'the secret own is not for www.own.test'");
+        await UntilAllServeAsync("www.own.test");
+    }
+
+    /// <summary>Another port for HTTP needs another process, as another release does.</summary>
+    private async Task ANewProxyTakesOverAsync()
+    {
+        string earlier = (await _site.RunAsync("pgrep -f \"control $PWD/m1/proxy/ingress\"")).Trim();
+        Assert.DoesNotMatch(@"Uid:.*\s0\s", await File.ReadAllTextAsync($"/proc/{earlier}/status"));
+        var requests = _site.RunAsync($"while [ -e /proc/{earlier} ]; do {_site.Curl(1)} https://www.own.test/health; sleep 0.02; done");
+
+        await _site.Machines[1].EndAsync("TERM");
+        _site.Ports[1].Http = FreePorts.Next();
+        await _site.StartMachineAsync(1);
+        await requests;
+    }
+
+    private async Task AClientFollowsItsServerAsync()
+    {
+        int port = FreePorts.Next();
+        await _site.WriteAsync("cache.service", $$"""
+            [Service]
+            ExecStart={{PeerFiles.Command("redis-server")}} --port ${PORT} --bind 127.0.0.1 --save ""
+            [X-Fleet]
+            Port=auto
+            MachineID=@MACHINE@
+            """);
+        await _site.WriteAsync("user.service", $"[Service]\nExecStart=/bin/sleep 1000\n[X-Fleet]\nMachineID=m2\nConnect=cache:{port}\n");
+        const string Deploy = "fleetctl deploy --wait 0s --app a cache.service user.service --set";
+        string ask = $"redis-cli -h localhost -p {port} info server | grep run_id";
+
+        string first = await _site.RunAsync($"{Deploy} MACHINE=m0 >&2; {ask}");
+        string second = await _site.RunAsync($"{Deploy} MACHINE=m1 >&2; {ask}");
+
+        Assert.NotEqual(first, second);
+        await _site.RunAsync("fleetctl destroy --app a");
+        await _site.UntilAsync("! pgrep -f \"control $PWD/m2/proxy/connect\"");
+    }
+
+    private async Task<string> DeployAsync(string name, string settings)
+    {
+        await _site.WriteAsync($"{name}.service", Unit(settings));
+        return await _site.RunAsync($"fleetctl deploy --wait 0s {name}.service 2>&1");
+    }
+
+    private Task<string> UntilAllServeAsync(string host) =>
+        _site.UntilAsync(string.Join(" && ", Enumerable.Range(0, 3).Select(machine => $"{_site.Curl(machine)} https://{host}/health")));
+
+    private int CountOf(string words) => _site.Authority.Log.Split(words).Length - 1;
+}
