@@ -6,6 +6,7 @@ using Coreutil.Http;
 using Coreutil.Proxy;
 using Coreutil.Proxy.Control;
 using Coreutil.Proxy.Ingress;
+using Coreutil.Tests.Shared;
 using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Tests.Proxy;

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Coreutil.Tests.Shared;
 using Microsoft.AspNetCore.Http;
 using static Coreutil.Tests.Proxy.ProxyBench;
 
