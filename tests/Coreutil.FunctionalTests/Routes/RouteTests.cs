@@ -13,7 +13,7 @@ public sealed class RouteTests : IAsyncDisposable
     public async Task The_cluster_orders_one_certificate_and_another_machine_finishes_after_a_crash()
     {
         await _site.StartAsync(StoreKind.BuiltIn, TimeSpan.FromDays(90));
-        string output = await DeployAsync("web", "Route=https://a.good.test https://unknown.test");
+        string output = await DeployAsync("site", "Route=https://a.good.test https://unknown.test");
 
         Assert.Contains($"https://a.good.test:{_site.Ports[0].Https} is served by 127.0.0.1", output, StringComparison.Ordinal);
         Assert.Matches(@"WARNING: https://unknown.test: .*\(next attempt at ", output);
@@ -27,8 +27,8 @@ public sealed class RouteTests : IAsyncDisposable
         await _site.Machines[0].EndAsync("KILL");
         await _site.Authority.SignalAsync("CONT");
 
-        await _site.UntilAsync($"{_site.Curl(1)} https://b.good.test/health");
-        await _site.RunAsync($"{_site.Curl(0)} https://a.good.test/health");
+        await _site.UntilAsync($"{_site.Curl(1)} https://b.good.test/status");
+        await _site.RunAsync($"{_site.Curl(0)} https://a.good.test/status");
         Assert.Equal(2, CountOf("Issued certificate"));
         Assert.InRange(CountOf("Added order"), 3, 4);
     }
@@ -50,7 +50,7 @@ public sealed class RouteTests : IAsyncDisposable
     }
 
     private static string Unit(string settings) =>
-        $"[Service]\nExecStart={Published.Binary} paas-monitor\n[X-Fleet]\nPort=auto\nCheck=/health\nMachineID=m2\n{settings}\n";
+        $"[Service]\nExecStart={Published.Binary} paas-monitor\n[X-Fleet]\nPort=auto\nCheck=/status\nMachineID=m2\n{settings}\n";
 
     private async Task AWrongCertificateLeavesTheRightOneAsync()
     {
@@ -72,7 +72,7 @@ public sealed class RouteTests : IAsyncDisposable
     {
         string earlier = (await _site.RunAsync("pgrep -f \"control $PWD/m1/proxy/ingress\"")).Trim();
         Assert.DoesNotMatch(@"Uid:.*\s0\s", await File.ReadAllTextAsync($"/proc/{earlier}/status"));
-        var requests = _site.RunAsync($"while [ -e /proc/{earlier} ]; do {_site.Curl(1)} https://www.own.test/health; sleep 0.02; done");
+        var requests = _site.RunAsync($"while [ -e /proc/{earlier} ]; do {_site.Curl(1)} https://www.own.test/status; sleep 0.02; done");
 
         await _site.Machines[1].EndAsync("TERM");
         _site.Ports[1].Http = FreePorts.Next();
@@ -109,7 +109,7 @@ public sealed class RouteTests : IAsyncDisposable
     }
 
     private Task<string> UntilAllServeAsync(string host) =>
-        _site.UntilAsync(string.Join(" && ", Enumerable.Range(0, 3).Select(machine => $"{_site.Curl(machine)} https://{host}/health")));
+        _site.UntilAsync(string.Join(" && ", Enumerable.Range(0, 3).Select(machine => $"{_site.Curl(machine)} https://{host}/status")));
 
     private int CountOf(string words) => _site.Authority.Log.Split(words).Length - 1;
 }
