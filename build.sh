@@ -241,9 +241,13 @@ bench() {
     need wrk=wrk nghttp2-client=h2load hyperfine=hyperfine procps=pgrep iproute2=ip
     provide_etcd
     from_conda nomad nomad || true
+    from_conda caddy caddy || true
     provide_example_peers
     provide_mounted_peers
     publish_if_stale
+  fi
+  if [[ "$*" != *--target* || "$*" = *growth* ]]; then
+    provide_release latest
   fi
   # Only the groups "fleet", "fleet-idle" and "fleet-engine" need the simulation, which takes long to compile.
   if [[ "$*" != *--target* || "$* " = *fleet[-\ ,]* ]]; then

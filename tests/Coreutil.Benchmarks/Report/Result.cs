@@ -7,6 +7,9 @@ public enum Role
 {
     Ours,
     Peer,
+
+    /// <summary>It has a column, and no part in the ratio.</summary>
+    SecondPeer,
 }
 
 /// <summary>The figure of one program in one round.</summary>

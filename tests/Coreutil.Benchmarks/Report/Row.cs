@@ -15,7 +15,9 @@ public sealed class Row(Sample[] samples)
 
     public Series Ours { get; } = SeriesOf([.. samples.Where(sample => sample.Role == Role.Ours)])!;
 
-    public Series? Peer { get; } = SeriesOf([.. samples.Where(sample => sample.Role != Role.Ours)]);
+    public Series? Peer { get; } = SeriesOf([.. samples.Where(sample => sample.Role == Role.Peer)]);
+
+    public Series? SecondPeer { get; } = SeriesOf([.. samples.Where(sample => sample.Role == Role.SecondPeer)]);
 
     public double? Ratio => Peer is not null && Peer.Values.All(value => value > 0) ? Ours.Median / Peer.Median : null;
 

@@ -3,8 +3,8 @@ namespace Coreutil.Benchmarks.Report;
 /// <summary>Markdown tables. Their columns are aligned, so a terminal can show them, too.</summary>
 internal static class Tables
 {
-    public static string OfGroup(Row[] rows) =>
-        Write(["work", rows[0].Peer?.Program ?? "", rows[0].Ours.Program, "ratio", "range"], rows.Select(Cells));
+    public static string OfGroup(Row[] rows) => Write(
+        ["work", rows[0].SecondPeer?.Program ?? "", rows[0].Peer?.Program ?? "", rows[0].Ours.Program, "ratio", "range"], rows.Select(Cells));
 
     public static string OfOrigins(Result[] results) => Write(
         ["machine", "date", "SHA-256 of the binary", "groups"],
@@ -12,7 +12,10 @@ internal static class Tables
             .Select(groups => (string[])[groups.Key.Machine, $"{groups.Key.Date:O}", $"{groups.Key.BinaryHash}…", string.Join(", ", groups)]));
 
     private static string[] Cells(Row row) =>
-        [row.Name, Figure(row.Peer?.Median, row.Unit), Figure(row.Ours.Median, row.Unit), Figure(row.Ratio), Range(row)];
+    [
+        row.Name, Figure(row.SecondPeer?.Median, row.Unit), Figure(row.Peer?.Median, row.Unit), Figure(row.Ours.Median, row.Unit),
+        Figure(row.Ratio), Range(row),
+    ];
 
     /// <summary>A single round has no range.</summary>
     private static string Range(Row row)

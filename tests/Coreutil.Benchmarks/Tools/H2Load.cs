@@ -8,7 +8,7 @@ using Google.Protobuf;
 namespace Coreutil.Benchmarks.Tools;
 
 /// <summary>
-/// Makes load for the v3 API with one thread of h2load. It does not see the status of a call, so callers check the effect.
+/// Makes load with one thread of h2load. It does not see the status of a call of gRPC, so callers check the effect.
 /// </summary>
 internal static partial class H2Load
 {
@@ -28,13 +28,22 @@ internal static partial class H2Load
         return Run(bench, body.WrittenSpan, connections, seconds, "--h1", url).Load;
     }
 
+    /// <summary>Reads the URL over HTTP/2.</summary>
+    public static Load RunGet(Bench bench, string url, string host, int connections, int seconds) =>
+        Measure(bench, connections, seconds, ["--warm-up-time=1", $"--header=:authority: {host}", url]).Load;
+
     private static (Load Load, long Bytes) Run(
         Bench bench, ReadOnlySpan<byte> request, int connections, int seconds, params string[] target)
     {
-        var (body, log) = (bench.NewPath("request"), bench.NewPath("calls"));
+        string body = bench.NewPath("request");
         File.WriteAllBytes(body, request);
-        string output = bench.Run(
-            ["h2load", $"--clients={connections}", $"--duration={seconds}", $"--data={body}", $"--log-file={log}", .. target]);
+        return Measure(bench, connections, seconds, [$"--data={body}", .. target]);
+    }
+
+    private static (Load Load, long Bytes) Measure(Bench bench, int connections, int seconds, string[] target)
+    {
+        string log = bench.NewPath("calls");
+        string output = bench.Run(["h2load", $"--clients={connections}", $"--duration={seconds}", $"--log-file={log}", .. target]);
         var summary = Summary().Match(output);
         Bench.Require(summary.Success, $"h2load had errors:\n{output}");
         double[] times = [.. File.ReadLines(log).Select(line => double.Parse(line.Split('\t')[2]) / 1000).Order()];

@@ -18,6 +18,9 @@ internal sealed record Scale
         Watchers = [10, 50],
         Keys = [500, 2_000],
         Overwrites = 5_000,
+        Routes = 10,
+        WebSockets = 50,
+        UploadMegabytes = 20,
         Templates = [1, 5],
         Services = [2, 20],
         Resources = [2, 20],
@@ -51,6 +54,12 @@ internal sealed record Scale
     public int[] Keys { get; init; } = [3_000, 30_000, 300_000];
 
     public int Overwrites { get; init; } = 1_000_000;
+
+    public int Routes { get; init; } = 1_000;
+
+    public int WebSockets { get; init; } = 5_000;
+
+    public int UploadMegabytes { get; init; } = 2_000;
 
     public int[] Templates { get; init; } = [1, 1_000];
 

@@ -1,0 +1,108 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Text.RegularExpressions;
+using Coreutil.Benchmarks.Report;
+using Coreutil.Benchmarks.Tools;
+using Coreutil.Tests.Shared;
+
+namespace Coreutil.Benchmarks.Groups;
+
+/// <summary>The proxy of <c>Route=</c> beside Caddy and nginx. Each measurement has a new process.</summary>
+internal sealed class Ingress(Bench bench, Contender program)
+{
+    private const int Connections = 64;
+
+    public static void Measure(Bench bench)
+    {
+        string caddy = CacheDirectory.Of("caddy/bin/caddy");
+        string version = Contender.VersionOf(bench, caddy) ?? throw new SkippedException($"{caddy} is missing, which needs micromamba");
+        Contender[] programs =
+        [
+            Contender.Ours("proxy"),
+            new($"Caddy {version}", Role.Peer, caddy),
+            new($"nginx {Regex.Match(bench.Run("nginx", "-v"), "[0-9.]+").Value}", Role.SecondPeer),
+        ];
+        int port = FreePorts.Next();
+        using var backend = ReverseProxy.StartNginx(bench, 1, $"server {{ listen 127.0.0.1:{port}; return 200 {new string('a', 100)}; }}");
+        foreach (var program in bench.Turns(programs))
+        {
+            new Ingress(bench, program).MeasureRequests(port);
+        }
+
+        foreach (var ingress in programs.Select(program => new Ingress(bench, program)))
+        {
+            ingress.MeasureWebSockets();
+            ingress.MeasureUpload();
+        }
+    }
+
+    /// <summary>The clients have many addresses, because an ingress limits the connections of one.</summary>
+    private static SslStream OpenWebSocket(int port, int number)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true, ReceiveTimeout = 60_000 };
+        socket.Bind(new IPEndPoint(IPAddress.Parse($"127.0.0.{1 + (number % 200)}"), 0));
+        socket.Connect(IPAddress.Loopback, port);
+        var stream = new SslStream(
+            new NetworkStream(socket, ownsSocket: true), false, (_, server, _, _) => server?.Subject == "CN=localhost");
+        stream.AuthenticateAsClient("localhost");
+        stream.Write(
+            "GET / HTTP/1.1\r\nHost: h0.test\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"u8
+            + "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n"u8);
+        byte[] status = new byte[12];
+        stream.ReadExactly(status);
+        Bench.Require(status.AsSpan().SequenceEqual("HTTP/1.1 101"u8), "a WebSocket was refused");
+        return stream;
+    }
+
+    private void MeasureRequests(int backend)
+    {
+        using var proxy = new ReverseProxy(bench, program, backend);
+        Record("HTTP/2", H2Load.RunGet(bench, proxy.Url, "h0.test", Connections, bench.Scale.MemberSeconds));
+        var one = Load(proxy, routes: 1);
+        Record("HTTP/1.1", one);
+
+        int routes = bench.Scale.Routes;
+        using var large = new ReverseProxy(bench, program, backend, routes);
+        bench.Record(program, $"rate with {routes:N0} routes, to that with one", Load(large, routes).Rate / one.Rate, "");
+
+        void Record(string protocol, Load load)
+        {
+            bench.Record(program, $"small answers, {protocol}", load.Rate, "/s");
+            bench.Record(program, $"small answers, {protocol}, p99", load.P99, "ms");
+        }
+    }
+
+    private Load Load(ReverseProxy proxy, int routes)
+    {
+        Wrk.Run(bench, proxy.Url, Connections, seconds: 1, "hosts", $"{routes}");
+        return Wrk.Run(bench, proxy.Url, Connections, bench.Scale.MemberSeconds, "hosts", $"{routes}");
+    }
+
+    private void MeasureWebSockets()
+    {
+        using var backend = new SinkServer();
+        using var proxy = new ReverseProxy(bench, program, backend.Port);
+        var clients = Enumerable.Range(0, bench.Scale.WebSockets).Select(number => OpenWebSocket(proxy.Port, number)).ToList();
+        bench.Pause(3000);
+        bench.Record(program, $"memory with {clients.Count:N0} idle WebSockets", proxy.Usages.Sum(one => one.ResidentBytes) / 1e6, "MB");
+        Bench.Require(backend.WebSockets == clients.Count, $"{program.Name} has kept only {backend.WebSockets} WebSockets");
+        clients.ForEach(client => client.Dispose());
+    }
+
+    private void MeasureUpload()
+    {
+        using var backend = new SinkServer();
+        using var proxy = new ReverseProxy(bench, program, backend.Port);
+        string file = bench.NewPath("upload");
+        long bytes = bench.Scale.UploadMegabytes * 1_000_000L;
+        bench.Run("truncate", $"--size={bytes}", file);
+        var watch = Stopwatch.StartNew();
+        string received = bench.Run([.. proxy.Curl, "--upload-file", file]);
+        Bench.Require(received == $"{bytes}", $"{program.Name} has passed {received} of {bytes} bytes");
+        string row = $"upload of {bench.Scale.UploadMegabytes:N0} MB";
+        bench.Record(program, row, watch.Elapsed.TotalSeconds, "s");
+        bench.Record(program, $"{row}, peak memory", proxy.Usages.Sum(one => one.PeakBytes) / 1e6, "MB");
+    }
+}
