@@ -9,7 +9,7 @@ system_peers=(
   nginx-light=/usr/sbin/nginx redis-server=/usr/bin/redis-server haproxy=haproxy socat=socat dnsmasq-base=dnsmasq
   docker.io=dockerd busybox-static=busybox openssh-client=ssh openssh-server=sshd vagrant=vagrant ignition=ignition-validate
   chromium=chromium npm=/usr/bin/npm curl=/usr/bin/curl openssl=openssl strace=strace jq=jq zsh=zsh fish=fish tmux=tmux git=git zip=zip
-  'postgresql=/usr/lib/postgresql/*/bin/postgres' patroni=patroni xz-utils=xz zstd=zstd bzip2=bzip2
+  'postgresql=/usr/lib/postgresql/*/bin/postgres' patroni=patroni xz-utils=xz zstd=zstd bzip2=bzip2 nghttp2-client=h2load
   python3-etcd=/usr/lib/python3/dist-packages/etcd python3-etcd3=/usr/lib/python3/dist-packages/etcd3
 )
 

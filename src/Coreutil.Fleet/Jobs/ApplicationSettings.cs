@@ -54,6 +54,9 @@ public sealed record ApplicationSettings
 
     public ImmutableArray<Connection> Connections { get; private init; } = [];
 
+    /// <inheritdoc cref="ContainerHosts.HasOwnNetwork"/>
+    public bool HasOwnNetwork { get; private init; }
+
     public TimeSpan? CheckRestart { get; private init; }
 
     public int? MoveAfterRestarts { get; private init; }
@@ -83,6 +86,7 @@ public sealed record ApplicationSettings
         var files = section.All(XFleetTable.Credential);
         var variables = section.All(XFleetTable.CredentialEnvironmentFile).AddRange(section.All(XFleetTable.CredentialEnvironment));
         ImmutableArray<string> credentials = [.. files.Union(variables.Select(variable => variable.Secret))];
+        bool hasOwnNetwork = ContainerHosts.HasOwnNetwork(file);
         var settings = new ApplicationSettings
         {
             Used = used,
@@ -97,7 +101,8 @@ public sealed record ApplicationSettings
             Schedule = isOnce && type == "timer" ? TimerSchedule.Read(section.Unit, file) : null,
             Routes = section.All(XFleetTable.Route),
             RouteCertificate = section.One(XFleetTable.RouteCertificate),
-            Connections = [.. section.All(XFleetTable.Connect).Distinct()],
+            Connections = [.. section.All(XFleetTable.Connect).Select(one => hasOwnNetwork ? one.ForContainer() : one).Distinct()],
+            HasOwnNetwork = hasOwnNetwork,
             CheckRestart = section.One(XFleetTable.CheckRestartSec),
             MoveAfterRestarts = section.One(XFleetTable.MoveAfterRestarts),
         };

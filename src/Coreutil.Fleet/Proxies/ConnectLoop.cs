@@ -1,9 +1,11 @@
-using System.Collections.Immutable;
+using System.Net;
+using Coreutil.Core.Linux;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Routes;
 using Coreutil.Fleet.Routing;
 using Coreutil.Proxy.Control;
 using Microsoft.Extensions.Logging;
+using Listeners = System.Collections.Immutable.ImmutableDictionary<string, Coreutil.Fleet.Routes.Connection>;
 
 namespace Coreutil.Fleet.Proxies;
 
@@ -16,22 +18,24 @@ internal sealed class ConnectLoop(ProxyProcess process, RoutingView view, TimePr
     private TaskCompletionSource _changed = Waiting.NewSignal();
     private bool _isComplete;
 
-    // The service of each port. It is replaced as a whole, and only when it changes.
-    private ImmutableDictionary<int, string> _wanted = [];
+    // It is replaced as a whole, and only when it changes.
+    private Listeners _wanted = [];
     private volatile Served? _served;
+    private IPAddress[] _addresses = [];
 
     public async Task OpenAsync(Connection connection, CancellationToken cancel)
     {
-        var (service, port) = connection;
+        var (service, listener) = (connection.Service, connection.Listener);
         for (; ; await Task.Delay(_poll, time, cancel))
         {
-            if (Change(wanted => wanted.ContainsKey(port) ? wanted : wanted.Add(port, service))[port] is var other && other != service)
+            var present = Change(wanted => wanted.ContainsKey(listener) ? wanted : wanted.Add(listener, connection))[listener];
+            if (present.Service != service)
             {
-                throw Refuse($"the port leads to {other} on this machine");
+                throw Refuse($"the port leads to {present.Service} on this machine");
             }
 
-            var status = _served is { } served && served.Ports.GetValueOrDefault(port) == service ? served.Status : null;
-            if ((status is null ? Error : status.PortErrors.GetValueOrDefault(port)) is { } error and not IngressState.Starting)
+            var status = _served is { } served && served.Ports.GetValueOrDefault(listener)?.Service == service ? served.Status : null;
+            if ((status is null ? Error : status.PortErrors.GetValueOrDefault(listener)) is { } error and not IngressState.Starting)
             {
                 throw Refuse(error);
             }
@@ -42,19 +46,19 @@ internal sealed class ConnectLoop(ProxyProcess process, RoutingView view, TimePr
             }
         }
 
-        IOException Refuse(string reason) => new($"Connect={connection} cannot listen on localhost:{port}: {reason}");
+        IOException Refuse(string reason) => new($"Connect={connection} cannot listen on {listener}: {reason}");
     }
 
     public void Keep(IEnumerable<Connection> needed) => Change(wanted =>
     {
         _isComplete = true;
-        var ports = needed.DistinctBy(one => one.Port).ToDictionary(one => one.Port, one => one.Service);
+        var ports = needed.DistinctBy(one => one.Listener).ToDictionary(one => one.Listener);
         return wanted.RemoveRange(wanted.Keys.Except(ports.Keys)).SetItems(ports);
     });
 
     protected override async Task PassAsync(CancellationToken cancel)
     {
-        ImmutableDictionary<int, string>? wanted;
+        Listeners? wanted;
         Task changed;
         lock (_lock)
         {
@@ -62,9 +66,11 @@ internal sealed class ConnectLoop(ProxyProcess process, RoutingView view, TimePr
             (wanted, changed) = (_isComplete ? _wanted : null, _changed.Task);
         }
 
+        var refusals = KeepAddresses([.. wanted?.Values.Where(one => one.Address is not null) ?? []]);
         if (wanted is { IsEmpty: false })
         {
             var status = await KeepAsync(View.Read(), wanted, table => Build(wanted, table), cancel);
+            refusals.ForEach(refusal => status?.PortErrors[refusal.Listener] = refusal.Reason);
             _served = status is null ? null : new(wanted, status);
             return;
         }
@@ -74,10 +80,25 @@ internal sealed class ConnectLoop(ProxyProcess process, RoutingView view, TimePr
         await changed.WaitAsync(cancel);
     }
 
-    private static ProxyTable Build(ImmutableDictionary<int, string> ports, RoutingTable table) =>
-        new(Routes: [], [.. ports.Select(port => new ProxyPort(port.Key, table.EndpointsOf(port.Value)))]);
+    private static ProxyTable Build(Listeners ports, RoutingTable table) =>
+        new(Routes: [], [.. ports.Values.Select(one => new ProxyPort(one.Port, table.EndpointsOf(one.Service), one.Address))]);
 
-    private ImmutableDictionary<int, string> Change(Func<ImmutableDictionary<int, string>, ImmutableDictionary<int, string>> change)
+    /// <summary>The proxy lacks the right to this. Each pass adds them, because a restart of the network removes them.</summary>
+    private List<(string Listener, string Reason)> KeepAddresses(Connection[] ofContainers)
+    {
+        var earlier = _addresses;
+        _addresses = [.. ofContainers.Select(one => IPAddress.Parse(one.Address!))];
+        Array.ForEach([.. earlier.Except(_addresses)], LoopbackAddresses.Remove);
+        return
+        [
+            .. from pair in ofContainers.Zip(_addresses)
+               let reason = LoopbackAddresses.Add(pair.Second)
+               where reason is not null
+               select (pair.First.Listener, $"fleetd cannot add this address to lo, which needs root: {reason}"),
+        ];
+    }
+
+    private Listeners Change(Func<Listeners, Listeners> change)
     {
         lock (_lock)
         {
@@ -87,5 +108,5 @@ internal sealed class ConnectLoop(ProxyProcess process, RoutingView view, TimePr
         }
     }
 
-    private sealed record Served(ImmutableDictionary<int, string> Ports, ProxyStatus Status);
+    private sealed record Served(Listeners Ports, ProxyStatus Status);
 }

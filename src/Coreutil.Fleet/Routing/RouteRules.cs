@@ -13,12 +13,12 @@ internal static class RouteRules
     public static string? WhyTaken(IEnumerable<Job> changed, IEnumerable<Job> planned)
     {
         Claim[] wanted = [.. changed.SelectMany(ClaimsOf)];
-        var all = (wanted.Length == 0 ? [] : planned).SelectMany(ClaimsOf).DistinctBy(claim => (claim.Place, claim.Use))
+        var all = (wanted.Length == 0 ? [] : planned).SelectMany(ClaimsOf).DistinctBy(claim => (claim.Place, claim.Use, claim.Listener))
             .ToLookup(claim => claim.Place);
         var reasons =
             from claim in wanted
             from other in all[claim.Place]
-            where other.Use != claim.Use
+            where other.Use != claim.Use && (other.Listener is null || claim.Listener is null || other.Listener == claim.Listener)
             select $"{claim.Unit}: {claim.Line} collides with {other.Line} of {other.Unit}: choose another one, by --set if need be";
         return reasons.FirstOrDefault();
     }
@@ -70,15 +70,17 @@ internal static class RouteRules
 
         foreach (var connection in job.Application.Connections)
         {
-            yield return new($"port {connection.Port}", $"to {connection.Service}", job.Name, $"Connect={connection}");
+            yield return new($"port {connection.Port}", $"to {connection.Service}", job.Name, $"Connect={connection}", connection.Listener);
         }
 
-        if (job.Requirements.Service.EndpointPort is { } port and not ServiceSettings.OwnPort)
+        // The port of a container is its inner one.
+        if (job.Requirements.Service.EndpointPort is { } port and not ServiceSettings.OwnPort && !job.Application.HasOwnNetwork)
         {
             yield return new($"port {port}", job.Service, job.Name, $"Port={port}");
         }
     }
 
     /// <summary>A place can have only one use.</summary>
-    private sealed record Claim(string Place, string Use, string Unit, string Line);
+    /// <param name="Listener">Null: a port is taken on all addresses.</param>
+    private sealed record Claim(string Place, string Use, string Unit, string Line, string? Listener = null);
 }

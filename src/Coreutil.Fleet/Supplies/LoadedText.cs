@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Routes;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Supplies;
@@ -46,6 +47,7 @@ public static partial class LoadedText
 
         var options = UnitText.Read(text).Where(option => option.Section != XFleetRequirements.Section).ToList();
         options = options.ConvertAll(option => settings.Credentials.IsEmpty ? option : WithBraces(option));
+        options = options.ConvertAll(option => ContainerHosts.AddTo(option, settings.Connections));
         options.AddRange(CredentialSettings(paths));
         if (paths.Environment is { } environment)
         {

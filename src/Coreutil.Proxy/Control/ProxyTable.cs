@@ -22,7 +22,11 @@ public sealed record ProxyTable(ProxyRoute[] Routes, ProxyPort[] Ports)
 public sealed record ProxyRoute(string Host, string Prefix, bool AllowsHttp, string[] Endpoints);
 
 /// <summary>A port on the loopback interface that leads to a service.</summary>
-public sealed record ProxyPort(int Port, string[] Endpoints);
+/// <param name="Address">Null: both addresses of localhost.</param>
+public sealed record ProxyPort(int Port, string[] Endpoints, string? Address = null)
+{
+    internal string Listener => $"{Address ?? "localhost"}:{Port}";
+}
 
 /// <param name="Table">Replaces the proxy's table. Null: it stays.</param>
 /// <param name="IsTakeover">The caller is the next proxy, and wants the sockets and the table.</param>
@@ -30,8 +34,8 @@ public sealed record ProxyRequest(ProxyTable? Table = null, bool WithMetrics = f
 
 /// <param name="Name">The name that the proxy was started with.</param>
 /// <param name="Process">Changes when another process answers, which may lack the table.</param>
-/// <param name="PortErrors">Why ports of the table are not open.</param>
-public sealed record ProxyStatus(string Name, int Process, Dictionary<int, string> PortErrors, string? Metrics = null);
+/// <param name="PortErrors">Why ports of the table are not open, by <c>ADDRESS:PORT</c> or <c>localhost:PORT</c>.</param>
+public sealed record ProxyStatus(string Name, int Process, Dictionary<string, string> PortErrors, string? Metrics = null);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(ProxyRequest))]

@@ -6,30 +6,30 @@ using Coreutil.Proxy.Sockets;
 
 namespace Coreutil.Proxy.Ports;
 
-/// <summary>Serves <c>Connect=</c>: it passes each connection to a port of localhost on to an instance of a service.</summary>
+/// <summary>Serves <c>Connect=</c>: it passes each connection to a local port on to an instance of a service.</summary>
 /// <param name="stop">Ends the accepting. Open connections continue.</param>
 internal sealed class LocalPorts(Listeners listeners, BackendSet backends, TimeProvider time, CancellationToken stop)
 {
     private static readonly TimeSpan _poll = TimeSpan.FromMilliseconds(200);
-    private readonly Dictionary<int, (BackendPool Pool, List<Socket> Sockets)> _ports = [];
+    private readonly Dictionary<string, (BackendPool Pool, List<Socket> Sockets)> _ports = [];
     private int _connections;
 
     /// <summary>Returns why ports cannot be opened.</summary>
-    public Dictionary<int, string> Apply(ProxyPort[] wanted)
+    public Dictionary<string, string> Apply(ProxyPort[] wanted)
     {
-        Array.ForEach([.. _ports.Keys.Except(wanted.Select(one => one.Port))], Close);
-        var errors = new Dictionary<int, string>();
-        foreach (var (port, endpoints) in wanted)
+        Array.ForEach([.. _ports.Keys.Except(wanted.Select(one => one.Listener))], Close);
+        var errors = new Dictionary<string, string>();
+        foreach (var port in wanted)
         {
             try
             {
-                var pool = _ports.TryGetValue(port, out var open) ? open.Pool : Open(port);
-                pool.Replace(backends.Select(endpoints));
+                var pool = _ports.TryGetValue(port.Listener, out var open) ? open.Pool : Open(port);
+                pool.Replace(backends.Select(port.Endpoints));
             }
             catch (SocketException refused)
             {
-                Close(port);
-                errors[port] = refused.Message;
+                Close(port.Listener);
+                errors[port.Listener] = refused.Message;
             }
         }
 
@@ -45,15 +45,15 @@ internal sealed class LocalPorts(Listeners listeners, BackendSet backends, TimeP
         while (Volatile.Read(ref _connections) > 0 && !timeout.IsCancellationRequested);
     }
 
-    private BackendPool Open(int port)
+    private BackendPool Open(ProxyPort port)
     {
-        var (pool, sockets) = _ports[port] = (new BackendPool(time), []);
-        sockets.Add(listeners.Open(new IPEndPoint(IPAddress.Loopback, port)));
+        var (pool, sockets) = _ports[port.Listener] = (new BackendPool(time), []);
+        IPAddress[] addresses = port.Address is null ? [IPAddress.Loopback, IPAddress.IPv6Loopback] : [IPAddress.Parse(port.Address)];
         try
         {
-            sockets.Add(listeners.Open(new IPEndPoint(IPAddress.IPv6Loopback, port)));
+            Array.ForEach(addresses, address => sockets.Add(listeners.Open(new IPEndPoint(address, port.Port))));
         }
-        catch (SocketException missing) when (missing.SocketErrorCode != SocketError.AddressAlreadyInUse)
+        catch (SocketException missing) when (sockets.Count > 0 && missing.SocketErrorCode != SocketError.AddressAlreadyInUse)
         {
             // The machine has no IPv6.
         }
@@ -62,10 +62,10 @@ internal sealed class LocalPorts(Listeners listeners, BackendSet backends, TimeP
         return pool;
     }
 
-    private void Close(int port)
+    private void Close(string listener)
     {
-        _ports[port].Sockets.ForEach(listeners.Close);
-        _ports.Remove(port);
+        _ports[listener].Sockets.ForEach(listeners.Close);
+        _ports.Remove(listener);
     }
 
     private async Task AcceptAsync(Socket listener, BackendPool pool)

@@ -37,6 +37,8 @@ internal sealed class Browser(Daemon process) : IAsyncDisposable
 
     public Task OpenAsync(string url) => CallAsync("Page.navigate", new() { ["url"] = url });
 
+    public Task TrustAllAsync() => CallAsync("Security.setIgnoreCertificateErrors", new() { ["ignore"] = true });
+
     public async Task<string> EvaluateAsync(string script)
     {
         var result = (await CallAsync("Runtime.evaluate", new() { ["expression"] = script, ["awaitPromise"] = true }))["result"]!;

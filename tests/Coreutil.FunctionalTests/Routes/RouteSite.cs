@@ -42,6 +42,8 @@ internal sealed class RouteSite : IAsyncDisposable
     /// <summary>Returns a command that asks one ingress, and trusts only the file roots.pem.</summary>
     public string Curl(int machine) => $"curl -sSf --noproxy '*' --cacert roots.pem --connect-to ::127.0.0.1:{Ports[machine].Https}";
 
+    public string PathOf(string name) => _directory[name];
+
     public Task WriteAsync(string name, string text) => File.WriteAllTextAsync(_directory[name], text);
 
     /// <summary>Runs a script that ends at its first failure. Its fleetctl calls the last machine.</summary>

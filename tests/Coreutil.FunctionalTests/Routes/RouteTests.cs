@@ -2,7 +2,7 @@ using Coreutil.FunctionalTests.Fleet;
 
 namespace Coreutil.FunctionalTests.Routes;
 
-/// <summary>docs/routes.md with real proxies, pebble, curl and Redis.</summary>
+/// <summary>docs/routes.md with real proxies, pebble, curl, h2load, Chromium and Redis.</summary>
 public sealed class RouteTests : IAsyncDisposable
 {
     private readonly RouteSite _site = new();
@@ -31,6 +31,7 @@ public sealed class RouteTests : IAsyncDisposable
         await _site.RunAsync($"{_site.Curl(0)} https://a.good.test/status");
         Assert.Equal(2, CountOf("Issued certificate"));
         Assert.InRange(CountOf("Added order"), 3, 4);
+        await OtherClientsAreServedAsync();
     }
 
     [Fact]
@@ -51,6 +52,24 @@ public sealed class RouteTests : IAsyncDisposable
 
     private static string Unit(string settings) =>
         $"[Service]\nExecStart={Published.Binary} paas-monitor\n[X-Fleet]\nPort=auto\nCheck=/status\nMachineID=m2\n{settings}\n";
+
+    private async Task OtherClientsAreServedAsync()
+    {
+        int port = _site.Ports[1].Https;
+        string load = await _site.RunAsync($"h2load -n 1000 -c 4 -m 8 --connect-to 127.0.0.1:{port} https://a.good.test/status");
+        Assert.Matches("(?s)protocol: h2.* 1000 2xx", load);
+
+        await using var browser = await Browser.StartAsync(_site.PathOf("profile"));
+        await browser.TrustAllAsync();
+        await browser.OpenAsync($"http://a.good.test:{_site.Ports[1].Http}/status");
+        await browser.UntilAsync("body", "servercount");
+        Assert.Equal("h2", await browser.EvaluateAsync("performance.getEntriesByType('navigation')[0].nextHopProtocol"));
+
+        await browser.OpenAsync($"http://127.0.0.1:{_site.Machines[^1].Port}/");
+        await browser.UntilAsync("#routes tbody tr:first-child", "could not resolve");
+        await browser.UntilAsync("#routes tbody tr:last-child", "https://b.good.test 1 healthy late.service");
+        await browser.PhotographAsync("overview-routes.png");
+    }
 
     private async Task AWrongCertificateLeavesTheRightOneAsync()
     {

@@ -69,7 +69,7 @@ public sealed class ProxyServerTests : IAsyncDisposable
         other.Start();
         await _bench.StartAsync(new([], [new(port, [])]));
 
-        Assert.Contains("in use", (await _bench.AskAsync(new()))!.PortErrors[port], StringComparison.Ordinal);
+        Assert.Contains("in use", (await _bench.AskAsync(new()))!.PortErrors[$"localhost:{port}"], StringComparison.Ordinal);
         other.Stop();
         for (int attempt = 0; (await _bench.AskAsync(new()))!.PortErrors.Count > 0; await Task.Delay(20, Cancel))
         {

@@ -63,6 +63,8 @@ internal static class ProxyApplet
 
     private static void LeaveRoot()
     {
+        // .NET looks for certificates in the user's home when it builds a chain, and fails if the user has none.
+        Environment.SetEnvironmentVariable("HOME", "/nonexistent");
         if (LibC.GetUser() == 0 && !LibC.TryBecome(User))
         {
             throw new IOException($"cannot become the user {User}: {Marshal.GetLastPInvokeErrorMessage()}");

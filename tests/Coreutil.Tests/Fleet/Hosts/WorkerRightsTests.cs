@@ -65,6 +65,17 @@ public sealed class WorkerRightsTests
     public void A_worker_writes_only_what_its_agent_reports(string key, string? value, bool isAllowed) =>
         Assert.Equal(isAllowed, MayWrite(key, value));
 
+    [Theory]
+    [InlineData("10.0.0.4:8080", true)]
+    [InlineData("10.0.0.1:2379", false)]
+    [InlineData("localhost:2379", false)]
+    public void A_worker_publishes_endpoints_only_on_its_own_address(string endpoint, bool isAllowed)
+    {
+        var state = new PublishedState("own.service", "w", Coreutil.Units.UnitState.NotFound, "hash") { Endpoint = endpoint };
+
+        Assert.Equal(isAllowed, MayWrite("states/own.service/w", RegistryJson.WriteState(state)));
+    }
+
     [Fact]
     public void A_worker_clears_a_launch_only_if_it_is_its_own() => Assert.True(MayWrite("job/other.service/job-state", null, "w"));
 

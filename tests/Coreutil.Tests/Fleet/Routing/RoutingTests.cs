@@ -5,12 +5,15 @@ using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Routes;
 using Coreutil.Fleet.Routing;
 using Coreutil.Fleet.Settings;
+using Coreutil.Fleet.Supplies;
 
 namespace Coreutil.Tests.Fleet.Routing;
 
 // docs/routes.md
 public sealed class RoutingTests
 {
+    private const string InContainer = "\n[Service]\nExecStart=docker run image";
+
     [Theory]
     [InlineData("HTTPS://Shop.Example.com./api/", "https://shop.example.com/api")]
     [InlineData("http://bücher.example/", "http://xn--bcher-kva.example")]
@@ -30,11 +33,32 @@ public sealed class RoutingTests
     [InlineData("Port=5432", "Connect=a:5432", true)]
     [InlineData("Port=5432", "Port=5432", true)]
     [InlineData("Port=auto", "Port=auto", false)]
+    [InlineData("Connect=shop-db:5432" + InContainer, "Connect=test-db:5432" + InContainer, false)]
+    [InlineData("Connect=shop-db:5432", "Connect=test-db:5432" + InContainer, false)]
+    [InlineData("Port=5432", "Connect=a:5432" + InContainer, true)]
+    [InlineData("Port=5432" + InContainer, "Port=5432" + InContainer, false)]
     public void An_address_and_a_port_lead_to_one_service(string present, string added, bool isRefused)
     {
         Job[] jobs = [JobOf("a", present), JobOf("b@1", added), JobOf("b@2", added)];
 
         Assert.Equal(isRefused, RouteRules.WhyTaken(jobs[1..], jobs) is not null);
+    }
+
+    [Theory]
+    [InlineData("ExecStart=/usr/bin/docker run^ --rm node npm run start")]
+    [InlineData("ExecStart=sh -c 'exec podman --log-level info --syslog container run^ --network hostile image'")]
+    [InlineData("ExecStartPre=docker create^ --name web image\nExecStart=docker start -a web")]
+    [InlineData("ExecStart=docker run --net=host image")]
+    [InlineData("ExecStart=docker compose run web")]
+    [InlineData("ExecStartPre=docker run image\nExecStart=/bin/web")]
+    public void Only_a_container_with_its_own_network_gets_host_names(string commands)
+    {
+        string text = $"Connect=db=shop-db:5432\n[Service]\n{commands.Replace("^", "", StringComparison.Ordinal)}";
+
+        string loaded = LoadedText.Of($"[X-Fleet]\n{text}", JobOf("web", text).Application, new([], null, ""));
+
+        string expected = commands.Replace("^", " --add-host=db:169.254.77.2", StringComparison.Ordinal);
+        Assert.EndsWith($"\n{expected}\n", loaded, StringComparison.Ordinal);
     }
 
     [Theory]

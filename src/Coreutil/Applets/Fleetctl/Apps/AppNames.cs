@@ -22,7 +22,7 @@ internal sealed partial class AppNames
         ["Timer"] = ["Unit"],
         ["Path"] = ["Unit"],
         ["Install"] = ["Also", "WantedBy", "RequiredBy", "UpheldBy"],
-        [XFleetRequirements.Section] = ["MachineOf", "X-ConditionMachineOf", "Conflicts", "X-Conflicts", "Replaces", "Connect"],
+        [XFleetRequirements.Section] = ["MachineOf", "X-ConditionMachineOf", "Conflicts", "X-Conflicts", "Replaces"],
     };
 
     private readonly string _prefix;
@@ -70,11 +70,30 @@ internal sealed partial class AppNames
         return isNamedByPath || HasPrefix(file) || _adopted.Contains(UnitName.Prefix(file)) ? file : _prefix + file;
     }
 
-    public UnitFile Follow(UnitFile file) => new([.. file.Options.Select(Follow)]);
+    public UnitFile Follow(UnitFile file) => new([.. file.Options.Select(option => Follow(option, file))]);
 
-    private UnitOption Follow(UnitOption option) => _references.GetValueOrDefault(option.Section, []).Contains(option.Name)
-        ? option with { Value = Word().Replace(option.Value, word => Follow(word.Value)) }
-        : option;
+    private UnitOption Follow(UnitOption option, UnitFile file)
+    {
+        if (option is { Section: XFleetRequirements.Section, Name: "Connect" })
+        {
+            return option with { Value = Word().Replace(option.Value, word => FollowConnection(word.Value, file)) };
+        }
+
+        bool hasUnits = _references.GetValueOrDefault(option.Section, []).Contains(option.Name);
+        return hasUnits ? option with { Value = Word().Replace(option.Value, word => Follow(word.Value)) } : option;
+    }
+
+    /// <summary>A container goes on using the short name as its host.</summary>
+    private string FollowConnection(string word, UnitFile file)
+    {
+        if (Connection.Parse(word) is not { Service: var service } connection || !_services.Any(name => UnitName.Prefix(name) == service))
+        {
+            return word;
+        }
+
+        string? alias = connection.Alias ?? (ContainerHosts.HasOwnNetwork(file) ? service : null);
+        return $"{connection with { Service = UnitName.Prefix(Of($"{service}.service")), Alias = alias }}";
+    }
 
     /// <summary>A word that begins with a wildcard or a specifier fits the new names as it is.</summary>
     private string Follow(string word)
@@ -82,11 +101,6 @@ internal sealed partial class AppNames
         if (word[0] is '*' or '%')
         {
             return word;
-        }
-
-        if (Connection.Parse(word) is { Service: var service } && _services.Any(name => UnitName.Prefix(name) == service))
-        {
-            return UnitName.Prefix(Of($"{service}.service")) + word[service.Length..];
         }
 
         if (_services.Contains(Instance.ServiceOf(word)))
