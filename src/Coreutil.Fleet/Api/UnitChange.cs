@@ -1,8 +1,8 @@
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Uploads;
 using Coreutil.Fleet.Routing;
+using Coreutil.Fleet.Uploads;
 using Coreutil.Units.Files;
 using Microsoft.AspNetCore.Http;
 

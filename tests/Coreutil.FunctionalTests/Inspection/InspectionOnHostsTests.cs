@@ -24,24 +24,14 @@ public sealed class InspectionOnHostsTests
         fleetctl drain n1; fleetctl start *.service
         """;
 
-    private const string MakeImage = """
-        mkdir /image/bin; for name in $(/image/busybox --list); do ln -s /busybox /image/bin/$name; done
-        systemctl start docker && tar -C /image -c . | docker import - box
-        """;
-
     private const string AllowSsh = "ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519 && cp /root/.ssh/{*.pub,authorized_keys}";
 
     [Fact]
     public async Task A_member_looks_into_the_services_and_containers_of_a_worker()
     {
-        Assert.SkipUnless(File.Exists("/bin/busybox"), "busybox is missing: install busybox-static");
         await using var network = await HostNetwork.StartAsync();
-        string[] binds = [.. HostNetwork.Installed, "/bin/busybox:/image/busybox"];
-        var hosts = await Task.WhenAll(network.BootAsync(1, binds: binds), network.BootAsync(2, binds: binds));
-        var (member, worker) = (hosts[0], hosts[1]);
-        await Task.WhenAll(hosts.Select(host => host.ShellAsync("coreutil --install /usr/bin")));
-        await Task.WhenAll(member.ShellAsync($"coreutil setup && {AllowSsh}"), worker.ShellAsync(MakeImage));
-        await worker.ShellAsync((await SetupTests.InviteAsync(member, 1, "--worker"))[0]);
+        var (member, worker) = await DockerWorker.StartAsync(network);
+        await member.ShellAsync(AllowSsh);
         await member.ShellAsync(Units);
         const string Tunnel = "export FLEETCTL_TUNNEL=root@10.0.0.1 FLEETCTL_STRICT_HOST_KEY_CHECKING=false";
         var checks = new InspectionChecks(script => member.RunAsync($"{Tunnel}\n{script}", TimeSpan.FromMinutes(2)));

@@ -4,8 +4,8 @@ using Coreutil.FunctionalTests.Fleet;
 using Coreutil.FunctionalTests.Operation;
 using Coreutil.FunctionalTests.Patroni;
 using Coreutil.FunctionalTests.Releases;
-using Coreutil.FunctionalTests.Shipping;
 using Coreutil.FunctionalTests.Routes;
+using Coreutil.FunctionalTests.Shipping;
 using Coreutil.FunctionalTests.Upgrades;
 
 namespace Coreutil.FunctionalTests.Running;

@@ -6,6 +6,7 @@ import { $ } from './x-page/dom.js';
 import { drawEvents } from './x-page/events.js';
 import { drawOpenMachine } from './x-page/machine-dialog.js';
 import { drawMachines, shownMachines, updateMachines } from './x-page/machines.js';
+import { drawRoutes } from './x-page/routes.js';
 import { drawSummary } from './x-page/summary.js';
 import { setFilter } from './x-page/table.js';
 import { updateTimers } from './x-page/timers.js';
@@ -28,6 +29,7 @@ followCluster((change, isComplete) => {
   drawUnits();
   updateDeployments(change.deployment);
   updateTimers();
+  drawRoutes(change.routes ?? [], change.ingresses ?? []);
   updateMachines();
   drawEvents(change.events);
   drawOpenUnit();
