@@ -39,7 +39,7 @@ internal static class Survey
         var byMachine = units.ToLookup(unit => unit.Machine, StringComparer.Ordinal);
         return new([.. snapshot.Machines.Keys.Concat(lost).Order(StringComparer.Ordinal).Select(id => MachineOf(snapshot, id, [.. byMachine[id]]))], units, [])
         {
-            Deployment = snapshot.Deployments.Values.LastOrDefault() is { } last ? $"{last.Number} {last.Progress.Phase}".ToLowerInvariant() : "",
+            Deployment = snapshot.Deployments.Values.LastOrDefault()?.Summary ?? "",
             HaltedDrains = HaltedDrain.Among(snapshot.Drains),
         };
     }

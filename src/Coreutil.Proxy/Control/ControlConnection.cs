@@ -94,7 +94,7 @@ public sealed class ControlConnection : IDisposable
         while (LocalSockets.Receive(WaitFor(SelectMode.SelectRead), new byte[1], out int[] received) == 1 && received is [var descriptor])
         {
             sockets.Add(Listeners.Share(descriptor));
-            LibC.Close(descriptor);
+            _ = LibC.Close(descriptor);
         }
 
         return sockets;

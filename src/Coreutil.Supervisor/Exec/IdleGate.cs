@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using Coreutil.Core.Linux;
-using Coreutil.Supervisor.Processes;
 
 namespace Coreutil.Supervisor.Exec;
 

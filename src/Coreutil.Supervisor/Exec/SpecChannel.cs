@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
 using Coreutil.Core.Linux;
-using Coreutil.Supervisor.Processes;
 
 namespace Coreutil.Supervisor.Exec;
 

@@ -4,7 +4,6 @@ using System.Text.Json.Nodes;
 using Coreutil.Core.Linux;
 using Coreutil.Supervisor.Guard;
 using Coreutil.Supervisor.Machine;
-using Coreutil.Supervisor.Processes;
 using Microsoft.Win32.SafeHandles;
 
 namespace Coreutil.Supervisor.Legacy;

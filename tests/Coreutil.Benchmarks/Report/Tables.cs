@@ -4,7 +4,8 @@ namespace Coreutil.Benchmarks.Report;
 internal static class Tables
 {
     public static string OfGroup(Row[] rows) => Write(
-        ["work", rows[0].SecondPeer?.Program ?? "", rows[0].Peer?.Program ?? "", rows[0].Ours.Program, "ratio", "range"], rows.Select(Cells));
+        ["work", rows[0].SecondPeer?.Program ?? "", rows[0].Peer?.Program ?? "", rows[0].Ours.Program, "ratio", "range"],
+        rows.Select(Cells));
 
     public static string OfOrigins(Result[] results) => Write(
         ["machine", "date", "SHA-256 of the binary", "groups"],

@@ -5,7 +5,6 @@ using Coreutil.Core.Linux;
 using Coreutil.Supervisor.Guard;
 using Coreutil.Supervisor.Journal;
 using Coreutil.Supervisor.Loading;
-using Coreutil.Supervisor.Processes;
 using Coreutil.Supervisor.Requests;
 using Coreutil.Supervisor.Supervision;
 using Coreutil.Supervisor.Units;

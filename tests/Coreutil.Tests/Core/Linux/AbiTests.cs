@@ -8,7 +8,6 @@ using Coreutil.Core.Linux;
 using Coreutil.Core.Terminals;
 using Coreutil.Supervisor.Exec;
 using Coreutil.Supervisor.Mounts;
-using Coreutil.Supervisor.Processes;
 using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Core.Linux;

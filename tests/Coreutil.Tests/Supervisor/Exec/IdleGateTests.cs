@@ -1,6 +1,5 @@
 using Coreutil.Core.Linux;
 using Coreutil.Supervisor.Exec;
-using Coreutil.Supervisor.Processes;
 
 namespace Coreutil.Tests.Supervisor.Exec;
 
