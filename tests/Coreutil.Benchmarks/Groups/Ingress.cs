@@ -59,13 +59,13 @@ internal sealed class Ingress(Bench bench, Contender program)
     private void MeasureRequests(int backend)
     {
         using var proxy = new ReverseProxy(bench, program, backend);
-        Record("HTTP/2", H2Load.RunGet(bench, proxy.Url, "h0.test", Connections, bench.Scale.MemberSeconds));
-        var one = Load(proxy, routes: 1);
+        Record("HTTP/2", Load(proxy, host: 0));
+        var one = Load(proxy, host: 0, "--h1");
         Record("HTTP/1.1", one);
 
         int routes = bench.Scale.Routes;
         using var large = new ReverseProxy(bench, program, backend, routes);
-        bench.Record(program, $"rate with {routes:N0} routes, to that with one", Load(large, routes).Rate / one.Rate, "");
+        bench.Record(program, $"rate with {routes:N0} routes, to that with one", Load(large, routes / 2, "--h1").Rate / one.Rate, "");
 
         void Record(string protocol, Load load)
         {
@@ -74,11 +74,8 @@ internal sealed class Ingress(Bench bench, Contender program)
         }
     }
 
-    private Load Load(ReverseProxy proxy, int routes)
-    {
-        Wrk.Run(bench, proxy.Url, Connections, seconds: 1, "hosts", $"{routes}");
-        return Wrk.Run(bench, proxy.Url, Connections, bench.Scale.MemberSeconds, "hosts", $"{routes}");
-    }
+    private Load Load(ReverseProxy proxy, int host, params string[] flags) => H2Load.Measure(
+        bench, Connections, bench.Scale.MemberSeconds, [.. flags, "--warm-up-time=1", $"-H:authority: h{host}.test", proxy.Url]).Load;
 
     private void MeasureWebSockets()
     {

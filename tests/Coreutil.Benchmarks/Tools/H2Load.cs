@@ -28,10 +28,6 @@ internal static partial class H2Load
         return Run(bench, body.WrittenSpan, connections, seconds, "--h1", url).Load;
     }
 
-    /// <summary>Reads the URL over HTTP/2.</summary>
-    public static Load RunGet(Bench bench, string url, string host, int connections, int seconds) =>
-        Measure(bench, connections, seconds, ["--warm-up-time=1", $"--header=:authority: {host}", url]).Load;
-
     private static (Load Load, long Bytes) Run(
         Bench bench, ReadOnlySpan<byte> request, int connections, int seconds, params string[] target)
     {
@@ -40,7 +36,7 @@ internal static partial class H2Load
         return Measure(bench, connections, seconds, [$"--data={body}", .. target]);
     }
 
-    private static (Load Load, long Bytes) Measure(Bench bench, int connections, int seconds, string[] target)
+    public static (Load Load, long Bytes) Measure(Bench bench, int connections, int seconds, string[] target)
     {
         string log = bench.NewPath("calls");
         string output = bench.Run(["h2load", $"--clients={connections}", $"--duration={seconds}", $"--log-file={log}", .. target]);

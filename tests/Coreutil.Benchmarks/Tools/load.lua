@@ -1,6 +1,5 @@
 -- The script for wrk. Its arguments select the load:
 --   get                reads the URL
---   hosts COUNT        reads it from the hosts h0.test, h1.test and so on in turn
 --   put KEYS BYTES     writes these keys below the URL again and again
 --   fill KEYS BYTES    creates these keys in 100 directories below the URL, and ends
 local ffi = require("ffi")
@@ -14,11 +13,9 @@ end
 function init(args)
   local mode, keys, bytes = args[1], tonumber(args[2]), tonumber(args[3])
   local sent, created = 0, 0
-  if mode == "put" or mode == "hosts" then
+  if mode == "put" then
     local requests = {}
-    for key = 0, keys - 1 do
-      requests[key] = mode == "put" and put(key, bytes) or wrk.format("GET", nil, { Host = "h" .. key .. ".test" })
-    end
+    for key = 0, keys - 1 do requests[key] = put(key, bytes) end
     function request()
       sent = sent + 1
       return requests[sent % keys]
