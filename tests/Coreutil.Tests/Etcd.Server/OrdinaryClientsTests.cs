@@ -77,7 +77,11 @@ public sealed class OrdinaryClientsTests(OrdinaryClientsTests.Servers servers) :
             Assert.Equal("HTTP/1.1 100 Continue", await client.ReadLineAsync());
         }
 
-        string[] answers = await Task.WhenAll(clients.Select(client => client.FinishAsync("7\r\nvalue=1\r\n0\r\n\r\n")));
+        string[] answers = await Task.WhenAll(clients.Select(async client =>
+        {
+            await client.SendAsync("7\r\nvalue=1\r\n0\r\n\r\n");
+            return await client.ReadLineAsync() + await client.ReadLineAsync();
+        }));
 
         Array.ForEach(clients, client => client.Dispose());
         Assert.All(answers, answer => Assert.Contains("HTTP/1.1 201 ", answer, StringComparison.Ordinal));

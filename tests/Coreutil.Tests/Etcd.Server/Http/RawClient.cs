@@ -41,6 +41,9 @@ internal sealed class RawClient(Socket socket, Stream stream) : IDisposable
     /// <summary>Sends the text, closes the sending side, and returns all that the server sends.</summary>
     public async Task<string> FinishAsync(string text)
     {
+        // The text and the end travel together, because a server takes a late end for a client that has given up.
+        const int Cork = 3;
+        socket.SetRawSocketOption((int)ProtocolType.Tcp, Cork, BitConverter.GetBytes(1));
         await SendAsync(text);
         socket.Shutdown(SocketShutdown.Send);
         return await ReadToEndAsync();
