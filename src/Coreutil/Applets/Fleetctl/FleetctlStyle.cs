@@ -84,8 +84,9 @@ internal sealed class FleetctlStyle(string program, string version) : CommandLin
             return Refuse(context, $"unknown flag: {foreign.Option.Name}");
         }
 
-        // Use the last value of a repeated flag.
-        GoFlagValue[] flags = [.. read.Flags.GroupBy(flag => flag.Option).Select(same => same.Last())];
+        // Use the last value of a repeated flag, unless it takes a list.
+        var repeated = read.Flags.GroupBy(flag => flag.Option);
+        GoFlagValue[] flags = [.. repeated.SelectMany(same => same.Key is Option<string[]> ? same : same.TakeLast(1))];
         var ofRoot = flags.Where(flag => root.Options.Contains(flag.Option)).SelectMany(Words);
         var ofCommand = flags.Where(flag => command.Options.Contains(flag.Option)).SelectMany(Words);
         return new CommandLineReading.Canonical([.. ofRoot, .. NamesOf(path), .. ofCommand, "--", .. words.Skip(path.Length)]);
