@@ -82,8 +82,9 @@ internal sealed class IngressLoop(IngressConfig config, ProxyProcess process, Ro
 
     private ProxyTable Build(RoutingTable table)
     {
-        var routes = table.Routes
-            .Select(one => new ProxyRoute(one.Route.Host, one.Route.Prefix, one.AllowsHttp, table.EndpointsOf(one.Units)));
+        var ordered = table.FindSecureHosts().Where(host => host.Value is null).ToDictionary();
+        var routes = table.Routes.Select(one => new ProxyRoute(
+            one.Route.Host, one.Route.Prefix, one.AllowsHttp, table.EndpointsOf(one.Units), !ordered.ContainsKey(one.Route.Host)));
         return new([.. routes], Ports: [])
         {
             Certificates = _opened.Remove(Account).ToDictionary(host => host.Key, host => host.Value.Text),

@@ -15,7 +15,7 @@ internal sealed class Backend(string endpoint, TimeProvider time)
     private static readonly TimeSpan _connectTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _avoidance = TimeSpan.FromSeconds(5);
     private readonly Uri _address = new($"http://{endpoint}");
-    private readonly ConcurrentDictionary<Connection, bool> _connections = new();
+    private readonly ConcurrentDictionary<BackendConnection, bool> _connections = new();
     private long _failedAt;
     private int _waiting;
 
@@ -37,7 +37,7 @@ internal sealed class Backend(string endpoint, TimeProvider time)
         {
             await socket.ConnectAsync(_address.DnsSafeHost, _address.Port, limit.Token);
             KeepAlive.EnableForClient(socket);
-            var connection = new Connection(socket, this);
+            var connection = new BackendConnection(socket, closed => _connections.TryRemove(closed, out _));
             _connections[connection] = true;
             return connection;
         }
@@ -76,15 +76,6 @@ internal sealed class Backend(string endpoint, TimeProvider time)
         catch (UnreachableException failure)
         {
             return failure.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionRefused };
-        }
-    }
-
-    private sealed class Connection(Socket socket, Backend backend) : NetworkStream(socket, ownsSocket: true)
-    {
-        protected override void Dispose(bool disposing)
-        {
-            backend._connections.TryRemove(this, out _);
-            base.Dispose(disposing);
         }
     }
 }

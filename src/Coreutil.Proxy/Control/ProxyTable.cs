@@ -19,7 +19,8 @@ public sealed record ProxyTable(ProxyRoute[] Routes, ProxyPort[] Ports)
 
 /// <param name="Prefix">Empty, or a path without a final slash.</param>
 /// <param name="Endpoints">The healthy instances, as <c>HOST:PORT</c>.</param>
-public sealed record ProxyRoute(string Host, string Prefix, bool AllowsHttp, string[] Endpoints);
+/// <param name="GetsChallenges">The cluster orders no certificate for this host, so the program may have its own ACME client.</param>
+public sealed record ProxyRoute(string Host, string Prefix, bool AllowsHttp, string[] Endpoints, bool GetsChallenges = false);
 
 /// <summary>A port on the loopback interface that leads to a service.</summary>
 /// <param name="Address">Null: both addresses of localhost.</param>

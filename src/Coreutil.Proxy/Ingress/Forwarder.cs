@@ -119,6 +119,13 @@ internal sealed class Forwarder : IDisposable
                 response.Headers.StrictTransportSecurity = policy.ToString();
             }
 
+            // Kestrel would turn this common mistake into the status 500.
+            if (response.StatusCode is StatusCodes.Status204NoContent or StatusCodes.Status205ResetContent)
+            {
+                response.ContentLength = null;
+                return false;
+            }
+
             if (response.ContentType?.StartsWith("text/event-stream", StringComparison.OrdinalIgnoreCase) == true)
             {
                 await response.Body.FlushAsync(cancellationToken);

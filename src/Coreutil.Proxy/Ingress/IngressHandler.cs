@@ -21,7 +21,7 @@ internal sealed class IngressHandler(Forwarder forwarder, int httpsPort, Action<
         string host = address.Host.TrimEnd('.');
         var route = index.Find(host, request.Path);
         var (client, isSecure) = ForwardedHeaders.Apply(request, ClientCounts.Unmap(http.Connection.RemoteIpAddress!), index);
-        if (FindKeyAuthorization(request, index) is { } authorization)
+        if (route is not { Rule.GetsChallenges: true } && FindKeyAuthorization(request, index) is { } authorization)
         {
             await WriteAsync(http, StatusCodes.Status200OK, authorization);
         }

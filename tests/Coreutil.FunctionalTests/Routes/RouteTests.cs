@@ -62,7 +62,7 @@ public sealed class RouteTests : IAsyncDisposable
         await using var browser = await Browser.StartAsync(_site.PathOf("profile"));
         await browser.TrustAllAsync();
         await browser.OpenAsync($"http://a.good.test:{_site.Ports[1].Http}/status");
-        await browser.UntilAsync("body", "servercount");
+        await browser.UntilAsync("body", "Hello World");
         Assert.Equal("h2", await browser.EvaluateAsync("performance.getEntriesByType('navigation')[0].nextHopProtocol"));
 
         await browser.OpenAsync($"http://127.0.0.1:{_site.Machines[^1].Port}/");

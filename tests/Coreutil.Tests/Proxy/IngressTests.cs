@@ -2,6 +2,8 @@ using System.Net;
 using System.Net.Sockets;
 using System.Net.WebSockets;
 using System.Security.Cryptography;
+using System.Text;
+using Coreutil.Proxy.Control;
 using Coreutil.Tests.Shared;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -45,11 +47,13 @@ public sealed class IngressTests : IAsyncDisposable
     [InlineData("b.test", "/x?y", @"(?s) 308 .*Location: https://b.test/x\?y\r")]
     [InlineData("b.test", "/.well-known/acme-challenge/t-1", @"(?s) 200 .*\nt-1\.print$")]
     [InlineData("b.test", "/.well-known/acme-challenge/<b>", " 308 ")]
+    [InlineData("a.test", "/.well-known/acme-challenge/t-1", " 503 ")]
     [InlineData("c.test", "/", " 404 ")]
     public async Task The_host_and_the_longest_prefix_choose_the_answer(string host, string target, string answer)
     {
         string api = await _bench.ServeAsync(http => http.Response.WriteAsync("api"));
-        await _bench.StartAsync(new([new("a.test", "", true, []), new("a.test", "/api", true, [api]), new("b.test", "", false, [api])], [])
+        ProxyRoute plain = new("a.test", "", true, [], GetsChallenges: true);
+        await _bench.StartAsync(new([plain, new("a.test", "/api", true, [api]), new("b.test", "", false, [api])], [])
         {
             Thumbprint = "print",
         });
@@ -88,6 +92,26 @@ public sealed class IngressTests : IAsyncDisposable
         using var answer = await client.PostAsync(client.BaseAddress, new ByteArrayContent(body), Cancel);
 
         Assert.Equal(SHA256.HashData(body), await answer.Content.ReadAsByteArrayAsync(Cancel));
+    }
+
+    [Theory]
+    [InlineData(413, 16 << 20)]
+    [InlineData(204, 0)]
+    public async Task An_answer_that_is_early_or_has_a_needless_body_keeps_its_status(int status, int uploaded)
+    {
+        using var instance = new TcpListener(IPAddress.Loopback, 0);
+        instance.Start();
+        await _bench.StartAsync(TableOf($"{instance.LocalEndpoint}"));
+        using var client = _bench.NewClient(1);
+
+        var answer = client.PostAsync(client.BaseAddress, new ByteArrayContent(new byte[uploaded]), Cancel);
+        using (var served = await instance.AcceptSocketAsync(Cancel))
+        {
+            await served.ReceiveAsync(new byte[4096], Cancel);
+            await served.SendAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 {status} X\r\nContent-Length: 2\r\n\r\nno"), Cancel);
+        }
+
+        Assert.Equal(status, (int)(await answer).StatusCode);
     }
 
     [Theory]
