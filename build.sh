@@ -254,7 +254,9 @@ bench() {
     dotnet build tests/Coreutil.FleetSimulation -c $configuration -nodeReuse:false -v quiet
   fi
   dotnet build tests/Coreutil.Benchmarks -c $configuration -nodeReuse:false -v quiet
-  with_peers env -u DOTNET_TieredPGO dotnet tests/Coreutil.Benchmarks/bin/$configuration/net10.0/Coreutil.Benchmarks.dll "$@"
+  # The host's openssl.cnf may choose a slow curve for thousands of handshakes.
+  with_peers env -u DOTNET_TieredPGO OPENSSL_CONF=/dev/null \
+    dotnet tests/Coreutil.Benchmarks/bin/$configuration/net10.0/Coreutil.Benchmarks.dll "$@"
 }
 
 # Runs N rounds with clusters of three members, and about half as many with clusters of five.
