@@ -47,8 +47,12 @@ public sealed class InspectionOnHostsTests
         await member.ShellAsync("fleetctl exec nameless true 2>&1 | grep -e --name && fleetctl top nameless 2>&1 | grep -e --name");
 
         await worker.ShellAsync("fleetctl top busy && fleetctl exec web true 2>&1 | grep 'run the command on a member'");
-        await member.ShellAsync("fleetctl unload busy && fleetctl undrain n1 && fleetctl start busy");
-        await checks.UntilAsync("fleetctl logs --since 1h busy | grep Started | cut -c14 | tr -d '\\n' | grep -x 21");
+        await member.ShellAsync("fleetctl unload busy && fleetctl undrain n1");
+
+        // A unit goes back to a machine that still reports it.
+        await member.UntilAsync("! fleetctl list-units | grep busy");
+        await member.ShellAsync("fleetctl start busy");
+        await checks.UntilAsync("fleetctl logs --since 1h busy | tee /dev/stderr | grep Started | cut -c14 | tr -d '\\n' | grep -x 21");
     }
 
     private static async Task CheckSandboxAsync(NspawnHost member, NspawnHost worker)

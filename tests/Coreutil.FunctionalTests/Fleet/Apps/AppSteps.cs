@@ -10,7 +10,7 @@ internal static class AppSteps
         await site.WriteAsync("text", Text);
         await site.WriteAsync("shop/web@.service", """
             [Service]
-            User=nobody
+            User=daemon
             Environment=GIVEN=@TEXT@
             ExecStart=/bin/sh -c 'printf %%s "$$1" "$$GIVEN" "$$ONE" "$$MANY" "$$FILED" | cksum; exec sleep 1000' - @TEXT@
             [X-Fleet]
@@ -45,6 +45,7 @@ internal static class AppSteps
         {
             var outcome = await site.TryAsync($"fleetctl deploy --wait 1m --app {app} shop 2>&1");
 
+            TestContext.Current.TestOutputHelper!.WriteLine(outcome.Output);
             Assert.Equal(1, outcome.ExitCode);
             Assert.Matches($@"{app}-web@1.service exited with code 7. Its last lines:\n(  Start.*\n)*  no table orders\n", outcome.Output);
         }

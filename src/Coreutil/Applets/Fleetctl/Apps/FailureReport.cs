@@ -34,6 +34,8 @@ internal static partial class FailureReport
     /// <param name="entries">The journal from the begin of the deployment to the failure.</param>
     internal static string Format(string unit, JournalEntry[] entries)
     {
+        entries = Array.FindAll(entries, entry => !Says(entry, $"{unit}: Consumed "));
+
         // Only a requested stop logs "Stopping", so that was the end of the old version.
         int stopping = Array.FindIndex(entries, entry => Says(entry, "Stopping "));
         var own = stopping < 0 ? entries : [.. entries[stopping..].SkipWhile(entry => !Says(entry, "Stopped ")).Skip(1)];
