@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Coreutil.Fleet.Certificates;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
@@ -33,7 +34,7 @@ internal sealed class RegistrySecrets(
         var snapshot = await read(cancel);
         var sealing = key ?? throw new FleetApiException(
             $"only a fleetd with a key can store a secret: run the command on a member if this is a worker, or else {SecretKey.Advice}");
-        FleetApiException.ThrowIfRefused(WhyBadName(name) ?? WhyTooLarge(value) ?? WhyOtherKey(snapshot, sealing));
+        FleetApiException.ThrowIfRefused(WhyUnfit(name, value, snapshot) ?? WhyOtherKey(snapshot, sealing));
         var current = snapshot.CurrentSecret(name);
         if (current is not null && await HasValueAsync(current, sealing, value, cancel))
         {
@@ -59,7 +60,7 @@ internal sealed class RegistrySecrets(
         FleetApiException.ThrowIfRefused(OperationRules.WhyBadPace(request.Pace));
         foreach (var (name, value) in request.Values)
         {
-            FleetApiException.ThrowIfRefused(value is null ? $"{name} has no value" : WhyBadName(name) ?? WhyTooLarge(new(value)));
+            FleetApiException.ThrowIfRefused(value is null ? $"{name} has no value" : WhyUnfit(name, new(value), snapshot));
         }
 
         if (request.Values.Keys.Any(name => snapshot.CurrentSecret(name) is not null))
@@ -116,6 +117,9 @@ internal sealed class RegistrySecrets(
             ? $"{user.Name} uses the secret {name}: first deploy it without that, or destroy it"
             : OperationRules.WhyBusy(ClusterState.Of(snapshot));
     }
+
+    private string? WhyUnfit(string name, SecretValue value, RegistrySnapshot snapshot) =>
+        WhyBadName(name) ?? WhyTooLarge(value) ?? CertificateRules.WhyUnusable(name, value.Value, snapshot, time.GetUtcNow());
 
     private async Task<bool> HasValueAsync(SecretVersion version, SecretKeys opening, SecretValue value, CancellationToken cancel) =>
         await RegistryCall.RunAsync(registry.ReadSecretAsync(version, cancel)) is { } stored

@@ -1,5 +1,8 @@
 using System.Security.Cryptography;
+using Coreutil.Core.Files;
+using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Routes;
+using Coreutil.Fleet.Routing;
 using Coreutil.Proxy.Ingress;
 
 namespace Coreutil.Fleet.Certificates;
@@ -30,6 +33,24 @@ internal static class CertificateRules
         int attempts = record.OrderedFrom == directory ? record.Attempts + 1 : 1;
         var pause = attempts > HourlyAttempts ? TimeSpan.FromDays(1) : TimeSpan.FromMinutes(Math.Min(60, Math.Pow(2, attempts)));
         return record with { OrderedFrom = directory, Attempts = attempts, RetryAt = now + pause };
+    }
+
+    /// <summary>Returns why a new value of a secret cannot serve the hosts that use it as their certificate, or null.</summary>
+    public static string? WhyUnusable(string secret, byte[] value, RegistrySnapshot snapshot, DateTimeOffset now)
+    {
+        try
+        {
+            foreach (var host in new RoutingTable(snapshot).FindSecureHosts().Where(host => host.Value == secret))
+            {
+                Judge(TextFile.Decode(value, secret).Text, host.Key, $"the new value of RouteCertificate={secret}", now);
+            }
+
+            return null;
+        }
+        catch (InvalidDataException unusable)
+        {
+            return $"{unusable.Message}: correct it, or set it under another name";
+        }
     }
 
     /// <summary>Returns a record without its secret.</summary>

@@ -46,7 +46,8 @@ internal sealed class IngressHandler(Forwarder forwarder, int httpsPort, Action<
         {
             // The query is left out, because it may have a token.
             string target = GoQuote.Quote($"{request.Method} {request.Scheme}://{host}{Forwarder.TargetOf(http).Split('?')[0]}");
-            log($"{client} {target} {http.Response.StatusCode} {(long)duration.TotalMilliseconds}ms");
+            string error = http.GetForwarderErrorFeature()?.Exception?.GetBaseException() is { } cause ? GoQuote.Quote(cause.Message) : "";
+            log($"{client} {target} {http.Response.StatusCode} {(long)duration.TotalMilliseconds}ms {error}".TrimEnd());
         }
     }
 
@@ -69,8 +70,14 @@ internal sealed class IngressHandler(Forwarder forwarder, int httpsPort, Action<
 
     private static Task TellFailureAsync(HttpContext http)
     {
-        if (http.Response.HasStarted || http.RequestAborted.IsCancellationRequested)
+        if (http.Response.HasStarted)
         {
+            return Task.CompletedTask;
+        }
+
+        if (http.RequestAborted.IsCancellationRequested)
+        {
+            http.Response.StatusCode = StatusCodes.Status499ClientClosedRequest;
             return Task.CompletedTask;
         }
 

@@ -78,11 +78,12 @@ public sealed class RouteTests : IAsyncDisposable
             cat own.pem >>roots.pem
             cat own.key own.pem | sed 's/$/\r/' | fleetctl secret set own
             """);
-        await DeployAsync("own", "Route=https://www.own.test\nRouteCertificate=own");
+        await DeployAsync("own", "Route=https://www.own.test https://other.test\nRouteCertificate=own");
 
-        await _site.RunAsync("cat server.pem server.key | fleetctl secret set own");
+        string refusal = await _site.RunAsync("! cat server.pem server.key | fleetctl secret set own 2>&1");
 
-        await _site.UntilAsync("fleetctl status | grep 'the secret own is not for www.own.test'");
+        Assert.Contains("RouteCertificate=own is not for ", refusal, StringComparison.Ordinal);
+        await _site.UntilAsync("fleetctl status | grep 'the secret own is not for other.test'");
         await UntilAllServeAsync("www.own.test");
     }
 
