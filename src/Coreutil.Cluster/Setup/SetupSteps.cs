@@ -65,10 +65,15 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
             throw new SetupException("--enable-v3 is for the built-in etcd, of which this machine is no member: leave it out here");
         }
 
-        bool wantsIngress = IngressConfig.Of(choices.Ingress).IsEnabled;
-        if (wantsIngress && _cluster.IsWorker)
+        bool hasIngress = WillHaveIngress(choices);
+        if (hasIngress && _cluster.IsWorker)
         {
             throw new SetupException(IngressConfig.NotOnWorker);
+        }
+
+        if (!hasIngress && IngressConfig.FindUnused(choices.Ingress) is { } unused)
+        {
+            report($"warning: {unused}");
         }
 
         bool isPackaged = CheckProgram(needsEtcd: external is null);
@@ -93,7 +98,7 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         var services = new StartedServices(member, _cluster, time);
         await services.RegisterAsync(cancel);
         await services.WaitUntilListedAsync(cancel);
-        if (wantsIngress)
+        if (hasIngress)
         {
             await services.WaitForIngressAsync(cancel);
         }
@@ -157,6 +162,15 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         {
             SetFleetVariable(FleetConfigReader.VariableOf(option), value);
         }
+    }
+
+    private static bool WillHaveIngress(MemberChoices choices)
+    {
+        const string Name = "ingress";
+        string? kept = VariableLines.Get(VariableLines.Read(InstalledServices.FleetVariables), FleetConfigReader.VariableOf(Name));
+        var options = new Dictionary<string, string>(choices.Ingress);
+        options.TryAdd(Name, kept ?? "false");
+        return IngressConfig.Of(options).IsEnabled;
     }
 
     /// <summary>The variable outlasts this run, so a later one needs no options.</summary>

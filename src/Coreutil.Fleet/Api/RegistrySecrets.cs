@@ -90,7 +90,10 @@ internal sealed class RegistrySecrets(
     {
         var snapshot = await read(cancel);
         FleetApiException.ThrowIfRefused(WhyBadName(name) ?? WhyNeeded(name, snapshot));
-        return await RegistryCall.RunAsync(registry.RemoveSecretAsync(name, cancel))
+        var removal = CertificateRules.FindFailedHost(name, snapshot) is { } host
+            ? registry.RemoveCertificateRecordAsync(host, cancel)
+            : registry.RemoveSecretAsync(name, cancel);
+        return await RegistryCall.RunAsync(removal)
             ? await ListSecretsAsync(cancel)
             : throw new FleetApiException($"the secret {name} is not set: see 'fleetctl secret list'");
     }

@@ -17,6 +17,11 @@ internal static class CertificateRules
 
     public static string SecretOf(string host) => $"acme-cert.{host}";
 
+    /// <summary>Returns the host for which a failed order has left only a pause in place of this secret, or null.</summary>
+    public static string? FindFailedHost(string secret, RegistrySnapshot snapshot) => snapshot.Secrets.ContainsKey(secret)
+        ? null
+        : snapshot.Certificates.FirstOrDefault(host => SecretOf(host.Key) == secret && host.Value.Error is not null).Key;
+
     /// <param name="isStored">False if the record's secret is gone, which is how an operator asks for a new key.</param>
     public static bool IsDue(CertificateRecord record, bool isStored, string directory, DateTimeOffset now)
     {

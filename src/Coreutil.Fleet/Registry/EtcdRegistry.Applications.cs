@@ -40,6 +40,9 @@ public sealed partial class EtcdRegistry
     public Task<bool> RemoveSecretAsync(string name, CancellationToken cancel) =>
         TryDeleteAsync(paths.Secret(name), new(IsRecursive: true), cancel);
 
+    public Task<bool> RemoveCertificateRecordAsync(string host, CancellationToken cancel) =>
+        TryDeleteAsync(paths.Certificate(host), new(), cancel);
+
     public async Task ReplaceFileAsync(Job job, StoredUnit file, CancellationToken cancel)
     {
         await StoreUnitAsync(file, cancel);

@@ -21,6 +21,9 @@ public interface IApplicationRegistry
     /// <summary>Removes all versions. Returns false if the secret did not exist.</summary>
     Task<bool> RemoveSecretAsync(string name, CancellationToken cancel);
 
+    /// <summary>Forgets the failed orders of a host. Returns false if it has no record.</summary>
+    Task<bool> RemoveCertificateRecordAsync(string host, CancellationToken cancel);
+
     /// <summary>Stores a file and gives it to a job, unless that job has got another one since it was read.</summary>
     Task ReplaceFileAsync(Job job, StoredUnit file, CancellationToken cancel);
 

@@ -40,6 +40,10 @@ public sealed record IngressConfig
     /// <exception cref="FleetStartException">A value is invalid.</exception>
     public static IngressConfig Of(IReadOnlyDictionary<string, string> flags) => FleetConfigReader.Read(null, "", _ => null, flags).Ingress;
 
+    /// <summary>Returns a warning about the flags that were given to a machine without an ingress, or null.</summary>
+    public static string? FindUnused(IReadOnlyDictionary<string, string> flags) =>
+        flags.Keys.Where(name => name != "ingress").Select(name => $"--{name.Replace('_', '-')} needs --ingress").FirstOrDefault();
+
     /// <summary>Returns this same configuration for an option that is none of <see cref="Options"/>.</summary>
     internal IngressConfig With(Setting setting) => setting.Option switch
     {

@@ -25,7 +25,7 @@ internal sealed class IngressHandler(Forwarder forwarder, int httpsPort, Action<
         {
             await WriteAsync(http, StatusCodes.Status200OK, authorization);
         }
-        else if (route is null)
+        else if (route is null || !BeginsWith(Forwarder.TargetOf(http), route.Rule.Prefix))
         {
             await WriteAsync(http, StatusCodes.Status404NotFound, "No route has this address.\n");
         }
@@ -67,6 +67,10 @@ internal sealed class IngressHandler(Forwarder forwarder, int httpsPort, Action<
         bool isToken = token.Length > 0 && token.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_');
         return isToken ? $"{token}.{thumbprint}" : null;
     }
+
+    /// <summary>The target passes unchanged, and a program that resolves no dots would take /admin/../api for a part of /admin.</summary>
+    private static bool BeginsWith(string target, string prefix) => prefix.Length == 0
+        || new PathString(Uri.UnescapeDataString(target.Split('?')[0])).StartsWithSegments(new(prefix), StringComparison.Ordinal);
 
     private static Task TellFailureAsync(HttpContext http)
     {

@@ -27,6 +27,9 @@ public sealed class ContainerRouteTests
     {
         await using var network = await HostNetwork.StartAsync();
         var (member, worker) = await DockerWorker.StartAsync(network, "--ingress");
+        var busy = await member.RunAsync("coreutil setup --ingress-ports 80,22", TimeSpan.FromMinutes(2));
+        Assert.Matches("the ingress does not .*:22: Address already in use", busy.Error);
+        await member.ShellAsync("coreutil setup --ingress-ports 80,443");
         await member.ShellAsync(Units);
 
         foreach (string app in (string[])["shop", "staging"])

@@ -32,6 +32,11 @@ public sealed class RouteTests : IAsyncDisposable
         Assert.Equal(2, CountOf("Issued certificate"));
         Assert.InRange(CountOf("Added order"), 3, 4);
         await OtherClientsAreServedAsync();
+
+        string record = $"etcdctl --endpoints {_site.Etcd} get /_coreos.com/fleet/x-certificates/unknown.test";
+        await _site.UntilAsync($"{record} | grep -i 'attempts\":[2-9]'");
+        await _site.RunAsync("fleetctl secret rm acme-cert.unknown.test");
+        await _site.UntilAsync($"{record} | grep -i 'attempts\":1'");
     }
 
     [Fact]

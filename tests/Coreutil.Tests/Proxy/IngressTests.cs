@@ -42,6 +42,7 @@ public sealed class IngressTests : IAsyncDisposable
 
     [Theory]
     [InlineData("A.test.", "/api/x", "(?s) 200 .*api$")]
+    [InlineData("a.test", "/admin/../api", " 404 ")]
     [InlineData("a.test", "/apix", " 503 ")]
     [InlineData("a.test", "/api/%2e%2e/x", " 503 ")]
     [InlineData("b.test", "/x?y", @"(?s) 308 .*Location: https://b.test/x\?y\r")]

@@ -97,6 +97,11 @@ internal static class NodeApplet
                 Metadata = choices.Metadata ?? "",
                 LeavesRunning = parsed.GetValue(leaves),
             };
+            if (!request.Ingress.IsEnabled && IngressConfig.FindUnused(choices.Ingress) is { } unused)
+            {
+                await context.Error.WriteLineAsync($"node: warning: {unused}");
+            }
+
             return await NodeCommand.RunAsync(context, request, cancel);
         });
         return root;
