@@ -8,8 +8,9 @@ public sealed class AppletTableTests
 
     // Only other applets start these. They need no manual page and no help.
     [Fact]
-    public void Two_applets_are_hidden() => Assert.Equal(
-        ["coreos-cloudinit-keys", "fleetctl-ssh-ask"], AppletTable.All.Where(applet => applet.IsHidden).Select(applet => applet.Name));
+    public void Three_applets_are_hidden() => Assert.Equal(
+        ["coreos-cloudinit-keys", "fleetctl-ssh-ask", "proxy"],
+        AppletTable.All.Where(applet => applet.IsHidden).Select(applet => applet.Name));
 
     [Fact]
     public void Names_are_unique() => Assert.Equal(AppletTable.All.Length, AppletTable.All.Select(applet => applet.Name).Distinct().Count());
