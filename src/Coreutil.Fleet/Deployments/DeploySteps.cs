@@ -157,7 +157,8 @@ public static class DeploySteps
     {
         if (job.Application.MissingSecret is { } secret)
         {
-            return SecretVersion.WhyMissing(secret);
+            var others = job.Application.Credentials.Except(job.Application.Secrets.Select(version => version.Name).Append(secret));
+            return SecretVersion.WhyMissing(secret) + string.Concat(others.Select(name => $", and the same for {name}"));
         }
 
         return job.Application.IsJob && triggered.Contains(job.Name) ? Ties.WhyNoTriggerStartsAJob : null;

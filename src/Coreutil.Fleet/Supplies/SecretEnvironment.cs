@@ -29,7 +29,7 @@ internal static class SecretEnvironment
     private static KeyValuePair<string, string>[] ReadFile(string secret, byte[] value)
     {
         var file = TextFile.Decode(value, $"the secret {secret}");
-        return file.IsDamaged ? throw NoText(secret) : [.. EnvironmentText.ParseFile(file.Text, Refuse)];
+        return file.IsDamaged ? throw NoText(secret) : [.. EnvironmentText.ParseFile(file.Text, Refuse, remarksOnBackslash: true)];
 
         void Refuse(int line, string reason) => throw new InvalidDataException($"line {line} of the secret {secret}: {reason}");
     }

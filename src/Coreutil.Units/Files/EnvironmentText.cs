@@ -15,9 +15,11 @@ public static class EnvironmentText
     /// <summary>Parses the assignments of an environment file, in order. Those without a valid name are left out. Nothing is expanded.</summary>
     /// <param name="text">The file.</param>
     /// <param name="remark">Gets each line that is ignored or misleading, with a reason that shows no secret value.</param>
-    public static IEnumerable<KeyValuePair<string, string>> ParseFile(string text, Action<int, string>? remark = null)
+    /// <param name="remarksOnBackslash">The values may be passwords, in which an unquoted backslash is hardly meant to vanish.</param>
+    public static IEnumerable<KeyValuePair<string, string>> ParseFile(
+        string text, Action<int, string>? remark = null, bool remarksOnBackslash = false)
     {
-        var reader = new EnvironmentFileReader(text, remark);
+        var reader = new EnvironmentFileReader(text, remark, remarksOnBackslash);
         while (reader.TryRead(out var assignment))
         {
             if (IsName(assignment.Key))
@@ -54,7 +56,7 @@ public static class EnvironmentText
 /// Reads an environment file like systemd 252. Comments start with # or ;, and a backslash at their end continues them. Quoted parts at the start of a value
 /// may span several lines. Quotes in the middle of an unquoted value are kept.
 /// </summary>
-internal sealed class EnvironmentFileReader(string text, Action<int, string>? remark)
+internal sealed class EnvironmentFileReader(string text, Action<int, string>? remark, bool remarksOnBackslash)
 {
     private const int MostRemarks = 100;
 
@@ -226,6 +228,11 @@ internal sealed class EnvironmentFileReader(string text, Action<int, string>? re
 
             if (_position < text.Length && text[_position++] is var escaped && !IsNewline(escaped))
             {
+                if (remarksOnBackslash)
+                {
+                    Remark("the backslash would be lost: put the value in single quotes");
+                }
+
                 value.Append(escaped);
             }
 

@@ -247,9 +247,7 @@ internal sealed class UnitLogs(IFleetApi api, AppletContext context, IReadOnlyLi
         {
             if (await api.OpenJournalAsync(source.Unit, source.MachineId, query, cancel) is not { } lines)
             {
-                return source.Left is { } left
-                    ? $"{await NameOfAsync(source.MachineId, cancel)} does not answer, so the lines until {left:u} from there are missing."
-                    : $"no fleetd of coreutil can be asked there. 'fleetctl journal {source.Unit}' can use ssh.";
+                return await ExplainSilenceAsync(source, cancel);
             }
 
             await foreach (string line in lines.WithCancellation(cancel))
@@ -266,10 +264,16 @@ internal sealed class UnitLogs(IFleetApi api, AppletContext context, IReadOnlyLi
         }
     }
 
-    private async Task<string> NameOfAsync(string id, CancellationToken cancel)
+    private async Task<string> ExplainSilenceAsync(Source source, CancellationToken cancel)
     {
+        if (source.Left is not { } left)
+        {
+            return $"no fleetd of coreutil can be asked there. Unless the machine is down, 'fleetctl journal {source.Unit}' can use ssh.";
+        }
+
         _directory ??= MachineDirectory.Of(await api.ListMachinesAsync(cancel), await api.FindAbsencesAsync(cancel));
-        return _directory.Find(id).Machine is { Name: { Length: > 0 } name } ? name : "the machine";
+        string host = _directory.Find(source.MachineId).Machine is { Name: { Length: > 0 } name } ? name : "the machine";
+        return $"{host} does not answer, so the lines until {left:u} from there are missing.";
     }
 
     private async Task WriteAsync(Source source, string line)

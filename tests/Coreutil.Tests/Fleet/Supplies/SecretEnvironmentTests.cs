@@ -19,6 +19,7 @@ public sealed class SecretEnvironmentTests
     [InlineData("A", "hidden\0", 1, "not UTF-8 text")]
     [InlineData("A", "hidden", 22_000, "128 KiB")]
     [InlineData(null, "A=1\nhidden", 1, "line 2 of the secret key")]
+    [InlineData(null, @"A=hidden\b", 1, "the backslash would be lost")]
     [InlineData(null, "export A=hidden", 1, "remove \"export\"")]
     public void A_refusal_names_the_cause_and_not_the_value(string? name, string part, int count, string reason)
     {

@@ -9,6 +9,7 @@ namespace Coreutil.Applets.Fleetctl.Apps;
 internal static partial class FailureReport
 {
     private const int LinesShown = 20;
+    private const string CannotExecute = "203";
 
     /// <summary>The restored version may have written lines since the failure.</summary>
     private const int LinesRead = 500;
@@ -48,8 +49,9 @@ internal static partial class FailureReport
         }
 
         var end = Exit().Match(own[exit].Text).Groups;
+        string advice = end["status"].Value == CannotExecute ? "Check the path, the mode, and that a script's #! line has no CRLF.\n" : "";
         string how = end["code"].Value == "exited" ? "exited with code" : "was killed by signal";
-        return $"{unit} {how} {end["status"].Value}. Its last lines:\n{lines}";
+        return $"{unit} {how} {end["status"].Value}. Its last lines:\n{lines}{advice}";
     }
 
     private static bool Says(JournalEntry entry, string begin) =>

@@ -67,7 +67,9 @@ internal sealed partial class Placeholders
         var file = TextFile.Read(path, LargestFile);
         return file.IsDamaged
             ? throw new FleetApiException($"{path} is not UTF-8 text: save it as that")
-            : EnvironmentText.ParseFile(file.Text, (line, reason) => throw new FleetApiException($"{path}:{line}: {reason}"));
+            : EnvironmentText.ParseFile(file.Text, Refuse, remarksOnBackslash: true);
+
+        void Refuse(int line, string reason) => throw new FleetApiException($"{path}:{line}: {reason}");
     }
 
     private string Fill(UnitOption option, string place)

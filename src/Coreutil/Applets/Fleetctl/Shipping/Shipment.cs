@@ -118,7 +118,8 @@ internal sealed class Shipment(IFleetApi api, AppletContext context) : IDisposab
             throw new UploadException("the member that has received it was lost before others had a copy: try it again");
         }
 
-        await context.Error.WriteLineAsync($"Uploaded {parcel.Label} ({Resources.Size(parcel.Length)})".AsMemory(), cancel);
+        string size = parcel.Length < 1024 ? $"{parcel.Length} bytes" : Resources.Size(parcel.Length);
+        await context.Error.WriteLineAsync($"Uploaded {parcel.Label} ({size})".AsMemory(), cancel);
     }
 
     private async Task<bool> ReplicateAsync(IFilesApi files, Parcel parcel, CancellationToken cancel)

@@ -1,5 +1,6 @@
 using System.Formats.Tar;
 using System.Text;
+using System.Text.RegularExpressions;
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Uploads;
@@ -11,7 +12,7 @@ namespace Coreutil.Applets.Fleetctl.Shipping;
 internal sealed record SourceEntry(string Name, TarEntryType Type, long Length = 0, bool IsExecutable = false, string? Target = null);
 
 /// <summary>What a directory ships, in a fixed order. It reads no content, so a refusal comes quickly.</summary>
-internal sealed class SourceTree
+internal sealed partial class SourceTree
 {
     private const string LeaveOut = $"name what the unit does not need in {IgnoreRule.FileName}";
 
@@ -47,8 +48,6 @@ internal sealed class SourceTree
             ? [.. RulesAbove(parent, top), .. IgnoreRule.ReadIn(parent)]
             : [];
 
-    private static bool IsPrivate(string name) => name == ".git" || name.StartsWith(".env", StringComparison.Ordinal);
-
     private static bool LeadsOut(string link, string target)
     {
         int depth = link.Count(letter => letter == '/');
@@ -63,6 +62,10 @@ internal sealed class SourceTree
 
         return false;
     }
+
+    // Editors keep their copies as #NAME#, .NAME.swp and NAME~.
+    [GeneratedRegex(@"^\.git$|^[.#]*\.env|\.env([#~]|\.sw.)?$")]
+    private static partial Regex PrivateName();
 
     private void AddDirectory(string prefix, IgnoreRule[] inherited)
     {
@@ -79,7 +82,7 @@ internal sealed class SourceTree
                 continue;
             }
 
-            if (rule is null && IsPrivate(found.Name))
+            if (rule is null && PrivateName().IsMatch(found.Name))
             {
                 Private.Add(name);
             }

@@ -98,7 +98,7 @@ public sealed class ShipmentTests : IDisposable
     [Fact]
     public async Task What_stays_behind_without_a_rule_is_named()
     {
-        Write("app/.env", "app/.env.local", "app/.env.public", "app/.git/HEAD", "app/.hidden");
+        Write("app/.env", "app/.env.local", "app/.env.public", "app/.git/HEAD", "app/.hidden", "app/#.env#", "app/prod.env");
         File.WriteAllText($"{_root}/app/.fleetignore", ".env.local\n!.env.public\n");
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         socket.Bind(new UnixDomainSocketEndPoint($"{_root}/app/socket"));
@@ -106,7 +106,7 @@ public sealed class ShipmentTests : IDisposable
         string tree = await ShipAsync("./app");
 
         Assert.Equal([".env.public", ".hidden"], Directory.GetFileSystemEntries(tree).Select(Path.GetFileName).Order());
-        Assert.Matches(@"^Left out of ./app: .env, .git\. .*\nLeft out of ./app: socket\.", _output.ToString());
+        Assert.Matches(@"^Left out of ./app: #.env#, .env, .git, prod.env\. .*\nLeft out of ./app: socket\.", _output.ToString());
     }
 
     [Theory]
