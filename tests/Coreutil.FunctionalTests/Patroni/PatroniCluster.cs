@@ -190,7 +190,8 @@ internal sealed class PatroniCluster : IAsyncDisposable
 
     private async Task<bool> HasSynchronousStandbyAsync(int primary)
     {
-        using var answer = await TestCluster.GetAsync($"{Etcd.Members[primary].ClientUrl}/v2/keys/service/main/sync");
+        // On a machine that has just thawed, both PostgreSQL and the local member still show the state before the failover.
+        using var answer = await TestCluster.GetAsync($"{Etcd.Members[primary].ClientUrl}/v2/keys/service/main/sync?quorum=true");
         if (answer is null)
         {
             return false;
