@@ -6,6 +6,7 @@ using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Health;
+using Coreutil.Fleet.Images;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Proxies;
@@ -59,6 +60,9 @@ internal sealed record MemberGround(IKeysApi Keys, IUnitManager Manager, Machine
 
     /// <summary>False in a simulation, because a proxy is a real process.</summary>
     public bool HasProxies { get; init; }
+
+    /// <summary>Null in a simulation.</summary>
+    public MachineEngine? Engine { get; init; }
 
     public IPassWitness? Witness { get; init; }
 
@@ -120,7 +124,8 @@ internal sealed class FleetMember
         var repairs = new UnitRepairs(_time);
         var retries = new UnitRetries(ground.Manager, Units, _time, _log);
         var secrets = ground.Members ?? new StoredSecrets(ground.SecretKeys, Registry);
-        var credentials = new CredentialFiles(Path.GetFullPath(Path.Combine(config.CredentialsDirectory, _id)), secrets)
+        string secretsDirectory = Path.GetFullPath(Path.Combine(config.CredentialsDirectory, _id));
+        var credentials = new CredentialFiles(secretsDirectory, secrets)
         {
             ManagerLimit = ground.Manager.CredentialsLimit,
         };
@@ -135,7 +140,18 @@ internal sealed class FleetMember
             Proxies = new(config, ground.Manager, secrets, NewView, Presence.OnChanged, _time, _log);
         }
 
-        var supplies = new UnitSupplies(credentials, cache, Registry, _id, _time, _log) { Fetch = ground.Fetch, Ports = Proxies?.Ports };
+        if (ground is { Engine: { } containerEngine, CopyUpload: { } copyUpload })
+        {
+            Images = new(containerEngine, new(config.FetchDirectory, copyUpload), new(_time), secretsDirectory, cache.ReadSecret);
+        }
+
+        var supplies = new UnitSupplies(credentials, cache, Registry, _id, _time, _log)
+        {
+            Fetch = ground.Fetch,
+            Ports = Proxies?.Ports,
+            Images = Images,
+            ReadAddress = () => UnitPorts.FindPublishable(Presence.PublicIp),
+        };
         var files = new UnitFiles(Registry, Units, supplies, new(Units, _id), open, _time);
         _publisher = new(
             Registry, Watch, ground.Manager, Units, ground.Containers, health, runs, repairs, retries, _id, config.AgentTtl, _time, _log)
@@ -154,6 +170,9 @@ internal sealed class FleetMember
 
     /// <summary>Null in a simulation.</summary>
     public MachineProxies? Proxies { get; }
+
+    /// <summary>Null in a simulation.</summary>
+    public MachineImages? Images { get; }
 
     public EngineMetrics Metrics { get; } = new();
 
@@ -184,6 +203,7 @@ internal sealed class FleetMember
         Agent.GuardAsync(cancel),
         _checks.RunAsync(cancel),
         .. Proxies?.Run(cancel) ?? [],
+        .. Images is null ? [] : (Task[])[new EngineCare(Images, _time, _log).RunAsync(cancel)],
         RunRegisteredAsync(Agent.RunAsync, cancel),
         RunRegisteredAsync(_publisher.RunAsync, cancel),
         RunRegisteredAsync(_engine.RunAsync, cancel),

@@ -9,6 +9,7 @@ using Coreutil.Fleet.Certificates;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Images;
 using Coreutil.Fleet.Inspection;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Metrics;
@@ -60,6 +61,7 @@ public sealed class FleetServer : IAsyncDisposable
         }
 
         var key = worker is null ? ReadSecretKey(config) : null;
+        var engine = new MachineEngine(config);
         _id = ReadMachine().Id;
         _http = new(StoreOf(config, log, roster) with { OnRequest = onRequest });
         var tls = TlsOf(config);
@@ -76,6 +78,7 @@ public sealed class FleetServer : IAsyncDisposable
         _member = new(config, ReadMachine, new(keys, manager, _containers, time, log)
         {
             HasProxies = true,
+            Engine = engine,
             SecretKeys = secretKeys,
             CopyUpload = _files.Cluster.DownloadAsync,
             Members = worker is null ? null : new MemberSecrets(roster!, tls),
@@ -125,7 +128,8 @@ public sealed class FleetServer : IAsyncDisposable
             secretKeys,
             new(registry, new StoredSecrets(secretKeys, registry), keys, paths),
             _files.Cluster,
-            new(_files.Cluster, _files.Own, ReadCurrentAsync));
+            new(_files.Cluster, _files.Own, ReadCurrentAsync),
+            new(registry, _member.Images!, _forwarder, _id, id => roster?.Current.Members.Any(member => member.Id == id) == true));
         _api = new(parts, cancel => IsAvailableAsync(config.EtcdRequestTimeout, cancel), log);
         var local = new LocalSources(config, _http) { ReadIngressAsync = _member.Proxies!.ReadMetricsAsync };
         _machineMetrics = new(Metrics, ReadCurrentAsync, etcd, local, time);
@@ -134,7 +138,13 @@ public sealed class FleetServer : IAsyncDisposable
         {
             var machine = LocalMachine.Read(config, instance);
             string? keyId = key?.Id ?? worker?.SecretKeyId;
-            return machine with { ApiAddress = AdvertisedAddress.Of(config, machine.PublicIp), SecretKeyId = keyId };
+            return machine with
+            {
+                ApiAddress = AdvertisedAddress.Of(config, machine.PublicIp),
+                SecretKeyId = keyId,
+                ContainerEngine = engine.Find()?.Engine,
+                Architecture = MachineEngine.Processor,
+            };
         }
     }
 

@@ -73,11 +73,17 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
         var file = new UnitFile(UnitText.Read(text));
         var requirements = XFleetRequirements.Read(name, file);
         var service = requirements.Service;
-        return new(UnitText.HashOf(text), IsLaunched: false, UnitContainer.Find(name, file, specifiers))
+        var withdrawal = service.IsWithdrawn ? UnitHealth.LongestRemoval + service.Delay : TimeSpan.Zero;
+
+        // Only the loaded text has the commands of a .container file.
+        var commands = requirements.Application.Container is null
+            ? file
+            : new([.. UnitFileReader.Read(loaded).Options.Select(placed => placed.Option)]);
+        return new(UnitText.HashOf(text), IsLaunched: false, UnitContainer.Find(name, commands, specifiers))
         {
             Text = text,
             IsGlobal = requirements.IsGlobal,
-            IsInContainer = UnitContainer.IsMain(file),
+            IsInContainer = UnitContainer.IsMain(commands),
             Service = service.EndpointPort is not null && LoadedText.PortOf(loaded) is { } port ? service.WithPort(port) : service,
             Application = requirements.Application,
             Triggered = requirements.Triggered,
@@ -85,7 +91,7 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
             Needs = requirements.Needs,
             Wants = Dependents.ReadWants(name, file),
             IsOneTime = requirements.IsOneTime,
-            LongestStop = StopTime.LongestOf(file) + (service.IsWithdrawn ? UnitHealth.LongestRemoval + service.Delay : TimeSpan.Zero),
+            LongestStop = StopTime.LongestOf(commands) + withdrawal,
         };
     }
 

@@ -99,7 +99,7 @@ public sealed class UnitFiles(
 
         if (needs is not null && orders.Finished.Contains(wanted.Name))
         {
-            needs = needs with { Fetches = [] };
+            needs = needs with { Fetches = [], Image = null };
         }
 
         if (needs is { HasSupplies: true })

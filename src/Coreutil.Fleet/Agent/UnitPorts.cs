@@ -18,15 +18,16 @@ public sealed class UnitPorts(LocalUnits units, string machineId)
     /// <exception cref="IOException">No port is free.</exception>
     public int? Choose(string name, string text)
     {
-        int? wanted = ServiceSettings.Read(new(name, new(UnitText.Read(text)))).EndpointPort;
-        if (wanted != ServiceSettings.OwnPort)
+        var unit = UnitText.ReadRequirements(name, UnitText.Read(text));
+        int? wanted = unit.Service.EndpointPort;
+        if (wanted != ServiceSettings.OwnPort && unit.Application.InnerPort is null)
         {
             return wanted;
         }
 
         // The search begins at a place of the unit's own, so an outdated endpoint hardly ever leads to another unit.
         int start = Convert.ToUInt16(UnitText.HashOf($"{machineId} {name}")[..4], 16);
-        var loaded = units.Current.Values.Select(unit => unit.Service.EndpointPort).OfType<int>();
+        var loaded = units.Current.Values.Select(other => other.Service.EndpointPort).OfType<int>();
         lock (_recent)
         {
             var candidates = Enumerable.Range(start, Count).Select(offset => First + (offset % Count)).Except(loaded.Concat(_recent));
@@ -41,12 +42,25 @@ public sealed class UnitPorts(LocalUnits units, string machineId)
         }
     }
 
-    private static bool IsFree(int port)
+    /// <summary>Returns the address as an engine takes it, or null if the machine has it only through a router.</summary>
+    internal static string? FindPublishable(string host)
+    {
+        if (!IPAddress.TryParse(host, out var address) || !CanBind(new(address, port: 0)))
+        {
+            return null;
+        }
+
+        return address.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{address}]" : $"{address}";
+    }
+
+    private static bool IsFree(int port) => CanBind(new(Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any, port));
+
+    private static bool CanBind(IPEndPoint endpoint)
     {
         try
         {
             using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-            socket.Bind(new IPEndPoint(Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any, port));
+            socket.Bind(endpoint);
             return true;
         }
         catch (SocketException)

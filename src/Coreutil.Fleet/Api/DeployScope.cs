@@ -43,6 +43,8 @@ internal sealed record DeployScope(string? App, Dictionary<string, StoredUnit> F
         string[] removed = request.IsPruning ? removable : [.. removable.Intersect(unwanted)];
         var after = planned.RemoveRange(removed).Values;
         ThrowIfRefused(RouteRules.WhyTaken(changed.Values, after) ?? RouteRules.WhyIncomplete(changed.Values, after, app, snapshot));
+        var containers = new ContainerRules(changed.Values.ExceptBy(removed, job => job.Name), after);
+        ThrowIfRefused(containers.WhyNameIsTaken() ?? containers.WhyApart());
         OperationStep[] notes =
         [
             .. adopted.Select(job => new OperationStep(StepAction.Adopt, [job.Name])),

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using Coreutil.Fleet.Images;
 using Coreutil.Fleet.Inspection;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Moves;
@@ -137,4 +138,6 @@ public sealed record MoveReport(
 [JsonSerializable(typeof(FormerMachine[]))]
 [JsonSerializable(typeof(MachineUsage[]))]
 [JsonSerializable(typeof(MachineUse))]
+[JsonSerializable(typeof(ImageRequest))]
+[JsonSerializable(typeof(ImageAnswer))]
 internal sealed partial class OperationsApiJson : JsonSerializerContext;

@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Apps;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
@@ -59,7 +60,8 @@ internal sealed record UnitChange(StoredUnit? Unit, TargetState Target)
 
             unit = SecretPins.Apply(name, unit, snapshot.CurrentSecret);
             var job = DeploySteps.NewJob(name, unit, TargetState.Inactive).With(unit);
-            if (RouteRules.WhyTaken([job], snapshot.Jobs.SetItem(name, job).Values) is { } taken)
+            var planned = snapshot.Jobs.SetItem(name, job).Values;
+            if ((RouteRules.WhyTaken([job], planned) ?? new ContainerRules([job], planned).WhyNameIsTaken()) is { } taken)
             {
                 refusal = new(StatusCodes.Status409Conflict, taken);
                 return null;

@@ -50,6 +50,11 @@ public static class AppRules
 
     internal static string? WhyDataIsLeft(Job adopted, Job changed)
     {
+        if (VolumesOf(adopted).Except(VolumesOf(changed)).FirstOrDefault() is { } volume)
+        {
+            return $"{adopted.Name} has its data in Volume={volume}, which the new file lacks: keep that until the unit is adopted";
+        }
+
         if (StateDirectoriesOf(adopted).Except(StateDirectoriesOf(changed)).FirstOrDefault() is not { } left)
         {
             return null;
@@ -61,9 +66,22 @@ public static class AppRules
 
     private static Claim[] ClaimsOf(Job job)
     {
-        var directories = StateDirectoriesOf(job).Select(path => new Claim("StateDirectory", path));
-        return job.Requirements.Service.Key is { } key ? [.. directories, new("Announce", key)] : [.. directories];
+        const string States = "/var/lib/";
+        Claim[] places =
+        [
+            .. StateDirectoriesOf(job).Select(path => new Claim("StateDirectory", path, Place: $"state:{path}")),
+            .. VolumesOf(job).Select(source => new Claim("Volume", source, Place: $"volume:{source.TrimEnd('/')}")),
+            .. VolumesOf(job).Where(source => source.StartsWith(States, StringComparison.Ordinal))
+                .Select(source => new Claim("Volume", source, Place: $"state:{source[States.Length..]}")),
+        ];
+        return job.Requirements.Service.Key is { } key ? [.. places, new("Announce", key, Place: key)] : places;
     }
+
+    /// <summary>Returns the names and paths that a container writes to.</summary>
+    private static IEnumerable<string> VolumesOf(Job job) =>
+        from volume in UnitName.IsTemplate(job.Name) ? [] : job.Application.Container?.Volumes ?? []
+        where volume.IsWritable
+        select volume.Source is ['/', ..] path ? Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)) : volume.Source;
 
     /// <summary>A word may name a link after a colon (systemd.exec(5)).</summary>
     private static IEnumerable<string> StateDirectoriesOf(Job job) =>
@@ -74,17 +92,20 @@ public static class AppRules
         select string.Join('/', path.Split('/').Where(part => part is not ("" or ".")));
 
     /// <summary>A directory or a key that only one application may use.</summary>
-    private sealed record Claim(string Setting, string Path)
+    /// <param name="Place">The same for all settings that can name it.</param>
+    private sealed record Claim(string Setting, string Path, string Place)
     {
         /// <summary>The same for claims that can overlap.</summary>
-        public string Root => Path.StartsWith('/') ? Path : Path.Split('/')[0];
+        public string Root => Place.StartsWith('/') ? Place : Place.Split('/')[0];
 
-        public string Example => Path.StartsWith('/') ? $"{Setting}=/@APP@{Path}" : $"{Setting}=@APP@-{Path}";
+        public string Example => Place.StartsWith('/') ? $"{Setting}=/@APP@{Path}" : $"{Setting}={Path.Insert(NameStart, "@APP@-")}";
+
+        private int NameStart => Setting == "Volume" ? Path.LastIndexOf('/') + 1 : 0;
 
         public bool Overlaps(Claim other) => Contains(other) || other.Contains(this);
 
         public override string ToString() => $"{Setting}={Path}";
 
-        private bool Contains(Claim other) => $"{other.Path}/".StartsWith($"{Path}/", StringComparison.Ordinal);
+        private bool Contains(Claim other) => $"{other.Place}/".StartsWith($"{Place}/", StringComparison.Ordinal);
     }
 }

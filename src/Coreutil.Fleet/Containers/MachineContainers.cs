@@ -53,8 +53,7 @@ public sealed class MachineContainers : IDisposable
         Of(container.Engine).FindRunningAsync(container.Name, cancel);
 
     /// <summary>Returns the beginning of a command line for the engine's client.</summary>
-    internal string[] ClientOf(ContainerEngine engine) =>
-        engine == ContainerEngine.Podman ? ["podman"] : ["docker", "-H", $"unix://{_dockerEndpoint.LocalPath}"];
+    internal ImmutableArray<string> ClientOf(ContainerEngine engine) => EngineClient.Of(engine, _dockerEndpoint).Command;
 
     private DockerContainers Of(ContainerEngine engine) => engine == ContainerEngine.Podman ? _podman : _docker;
 }

@@ -1,7 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Net.Sockets;
-using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Core.Net;
 
@@ -19,9 +18,6 @@ internal sealed class PodmanService(string program, TimeProvider time) : IDispos
     private const string IdleLimit = "--time=10";
 
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(50);
-
-    // Podman would take the sockets of fleet's own unit, and report itself as the main process of that unit.
-    private static readonly string[] _variablesOfUnit = ["LISTEN_FDS", "LISTEN_PID", "LISTEN_FDNAMES", "NOTIFY_SOCKET"];
 
     private readonly Lock _gate = new();
     private Run? _run;
@@ -83,15 +79,7 @@ internal sealed class PodmanService(string program, TimeProvider time) : IDispos
         string socket = Path.Combine(directory, "podman.sock");
         try
         {
-            var start = new ProcessStartInfo(ProgramPath.Find(program), ["system", "service", IdleLimit, $"unix://{socket}"])
-            {
-                RedirectStandardError = true,
-            };
-            foreach (string variable in _variablesOfUnit)
-            {
-                start.Environment.Remove(variable);
-            }
-
+            var start = EngineClient.StartInfoOf(program, ["system", "service", IdleLimit, $"unix://{socket}"]);
             var process = Process.Start(start)!;
             return new(process, socket, DescribeEndAsync(process));
         }

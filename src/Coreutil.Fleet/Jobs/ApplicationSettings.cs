@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Fleet.Quadlets;
 using Coreutil.Fleet.Routes;
 using Coreutil.Units.Files;
 
@@ -32,8 +33,27 @@ public sealed record ApplicationSettings
 
     public ImmutableArray<FetchItem> Fetches { get; internal init; } = [];
 
-    /// <summary>The secrets of <c>login=</c>. A download takes their present values, so a new one restarts no unit.</summary>
-    public IEnumerable<string> Logins => Fetches.Select(item => item.Login).OfType<string>();
+    /// <summary>Null unless the unit comes from a <c>.container</c> file.</summary>
+    public ContainerSection? Container { get; private init; }
+
+    public PinnedImage? Image { get; internal init; }
+
+    /// <summary>The secret with the login for the image's registry.</summary>
+    public string? ImageLogin { get; private init; }
+
+    /// <summary>The secrets that the container gets as files.</summary>
+    public ImmutableArray<ContainerSecret> MountedSecrets { get; private init; } = [];
+
+    /// <summary>The number of <c>Port=</c> if it lies in the container's own network, so that the machine publishes another one.</summary>
+    public int? InnerPort { get; private init; }
+
+    public bool HasDownloads => !Fetches.IsEmpty || Image is not null;
+
+    /// <summary>The files that the unit's machine gets from the members.</summary>
+    public IEnumerable<FetchItem> Uploads => Fetches.Where(item => item.IsUpload).Concat(FetchItem.UploadsOf(Image));
+
+    /// <summary>The secrets of logins. A download takes their present values, so a new one restarts no unit.</summary>
+    public IEnumerable<string> Logins => Fetches.Select(item => item.Login).Append(ImageLogin).OfType<string>();
 
     /// <summary>The names of all secrets that the unit, its downloads or its routes need.</summary>
     public IEnumerable<string> SecretNames => Credentials.Union(Logins).Union(RouteCertificate is null ? [] : [RouteCertificate]);
@@ -65,7 +85,7 @@ public sealed record ApplicationSettings
     public bool IsJob => OnceHash is not null;
 
     /// <summary>True if the machine must provide files or ports before the unit can be loaded.</summary>
-    public bool HasSupplies => !Credentials.IsEmpty || !Fetches.IsEmpty || !Connections.IsEmpty;
+    public bool HasSupplies => !Credentials.IsEmpty || HasDownloads || !Connections.IsEmpty;
 
     public string? MissingSecret => Credentials.FirstOrDefault(name => !Secrets.Any(secret => secret.Name == name));
 
@@ -85,8 +105,14 @@ public sealed record ApplicationSettings
         string type = UnitName.Suffix(section.Unit);
         var files = section.All(XFleetTable.Credential);
         var variables = section.All(XFleetTable.CredentialEnvironmentFile).AddRange(section.All(XFleetTable.CredentialEnvironment));
+        var container = ContainerSection.Of(section.Unit, file);
+        ContainerSecret[] given = container is null ? [] : [.. container.Secrets, .. files.Select(name => new ContainerSecret(name, name))];
+        ImmutableArray<ContainerSecret> mounted = [.. given.Where(secret => !secret.IsVariable).DistinctBy(secret => secret.File)];
+        variables = variables.AddRange(given.Where(one => one.IsVariable).Select(one => new SecretVariable(one.Target, one.Name)));
+        files = [.. files.Union(mounted.Select(secret => secret.Name))];
         ImmutableArray<string> credentials = [.. files.Union(variables.Select(variable => variable.Secret))];
         bool hasOwnNetwork = ContainerHosts.HasOwnNetwork(file);
+        int? port = section.One(XFleetTable.Port);
         var settings = new ApplicationSettings
         {
             Used = used,
@@ -96,6 +122,11 @@ public sealed record ApplicationSettings
             FileSecrets = [.. SecretPins.Read(file).Where(secret => files.Contains(secret.Name))],
             Variables = variables,
             Fetches = section.All(XFleetTable.Fetch),
+            Container = container,
+            Image = PinnedImage.Read(file),
+            ImageLogin = container is null ? null : section.One(XFleetTable.ImageLogin),
+            MountedSecrets = mounted,
+            InnerPort = container is { HasOwnNetwork: true } && port != ServiceSettings.OwnPort ? port : null,
             OnceHash = isOnce && type == "service" ? UnitText.HashOf(SecretPins.Remove(file).Serialise()) : null,
             HasAttempts = file.Value("Service", "Restart") is not (null or "" or "no"),
             Schedule = isOnce && type == "timer" ? TimerSchedule.Read(section.Unit, file) : null,
@@ -120,6 +151,12 @@ public sealed record ApplicationSettings
         if (type != "service" && settings.Used is { } used && !(type == "timer" && used == "Once"))
         {
             return $"{used}= has no effect in a {type} unit: write it into the service";
+        }
+
+        var problems = settings.Container is null ? [] : ContainerProblems.Find(section.Unit, section.File);
+        if (problems.FirstOrDefault(problem => problem.IsRefusal) is { } refused)
+        {
+            return refused.What;
         }
 
         if (settings.CheckRestart is not null && !section.Has(XFleetTable.Check))

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using Coreutil.Fleet.Quadlets;
 
 namespace Coreutil.Fleet.Jobs;
 
@@ -65,6 +66,10 @@ public sealed record FetchItem(Uri Url, string Sha256)
     /// <summary>Also works on a line with specifiers in its options.</summary>
     public static FetchItem? ParseWithoutOptions(string line) =>
         XFleetSyntax.Words(line) is [var address, var checksum, ..] ? ParseSource(address, checksum) : null;
+
+    /// <summary>Returns the files of an uploaded image, each once.</summary>
+    public static IEnumerable<FetchItem> UploadsOf(PinnedImage? image) =>
+        image?.Uploads.Distinct().Select(sum => new FetchItem(new($"{UploadPrefix}{image.Name.Path}.image"), sum)) ?? [];
 
     /// <summary>The URL for messages. It lacks the query, because that can hold a token.</summary>
     public override string ToString() =>

@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Quadlets;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Jobs;
@@ -21,7 +22,8 @@ public static class SecretPins
     /// <param name="find">Returns the version for the name of a secret, or null if that secret is not set.</param>
     public static StoredUnit Apply(string name, StoredUnit unit, Func<string, SecretVersion?> find)
     {
-        if (!unit.Text.Contains("Credential", StringComparison.Ordinal))
+        bool isContainer = unit.Text.Contains(ContainerSection.Stored, StringComparison.Ordinal);
+        if (!isContainer && !unit.Text.Contains("Credential", StringComparison.Ordinal))
         {
             return unit;
         }

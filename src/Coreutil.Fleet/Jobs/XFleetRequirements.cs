@@ -72,6 +72,7 @@ public sealed record XFleetRequirements
         var section = new XFleetSection(unitName, file);
         var (application, misuse) = ApplicationSettings.Read(section);
         bool isOneshot = file.Value("Service", "Type") == "oneshot" && !IsTruthy(file.Value("Service", "RemainAfterExit"));
+        bool hasData = application.Container?.Volumes.Any(volume => volume.IsWritable) == true;
 
         // An older fleetd copies its own view of a template into a new instance.
         var metadata = section.All(XFleetTable.MachineMetadata)
@@ -84,7 +85,7 @@ public sealed record XFleetRequirements
             Replaces = Words(section.All(XFleetTable.Replaces)),
             Metadata = ReadMetadata(metadata),
             IsGlobal = section.One(XFleetTable.Global),
-            IsSticky = section.One(XFleetTable.Sticky) == true,
+            IsSticky = section.One(XFleetTable.Sticky) ?? (hasData && !section.One(XFleetTable.Global)),
             IsOneTime = isOneshot || application.IsJob,
             Resources = Resources.Read(section.One(XFleetTable.Memory) ?? 0, file),
             Needs = Dependents.ReadNeeds(unitName, file),

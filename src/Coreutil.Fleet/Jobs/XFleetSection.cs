@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Fleet.Quadlets;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Jobs;
@@ -29,7 +30,8 @@ internal sealed class XFleetSection(string unit, UnitFile file)
     /// <summary>The result does not depend on the unit's name, because a template and its instances share one stored file.</summary>
     public (int Revision, string? Setting) FindNeededRevision()
     {
-        (int Revision, string? Setting) needed = (XFleetSetting.AnyRevision, null);
+        (int Revision, string? Setting) needed =
+            file.HasSection(ContainerSection.Stored) ? (ContainerSection.Revision, "Image") : (XFleetSetting.AnyRevision, null);
         foreach (var setting in XFleetTable.Rows)
         {
             foreach (int revision in LinesOf(setting).Select(setting.Revision))

@@ -149,6 +149,12 @@ internal static class XFleetTable
         Warn = line => line.FindInDownload(),
     });
 
+    public static XFleetSetting<string> ImageLogin { get; } = Add<string>(new("ImageLogin", SecretName)
+    {
+        Explain = _ => $"is not {SecretVersion.FormOfName}",
+        UselessOn = unit => unit.Application.Container is null ? "a unit that is no .container file" : null,
+    });
+
     public static XFleetSetting<bool?> Once { get; } = Add<bool?>(new("Once", Flag)
     {
         Expected = "true or false",

@@ -1,4 +1,5 @@
 using Coreutil.Core.CommandLine;
+using Coreutil.Fleet.Quadlets;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Jobs;
@@ -17,7 +18,8 @@ public static class XFleetWarnings
     {
         var options = ReadOptions(TypedUnitFile.Tidy(text));
         Rule[] rules = [.. options.Where(rule => rule.Option.Section == Section && rule.Setting is not null)];
-        var requirements = XFleetRequirements.Read(unit, new([.. options.Select(rule => LocalFetch.AsUploaded(rule.Option))]));
+        var file = new UnitFile([.. options.Select(rule => LocalFetch.AsUploaded(rule.Option))]);
+        var requirements = XFleetRequirements.Read(unit, file);
         string instance = UnitName.IsTemplate(unit) ? $"{UnitName.Prefix(unit)}@%i.{UnitName.Suffix(unit)}" : unit;
         var byKind = rules.ToLookup(rule => rule.Setting!.Name);
         var counting = byKind.ToDictionary(same => same.Key, FindCounting);
@@ -42,10 +44,16 @@ public static class XFleetWarnings
             }
         }
 
-        if (requirements.FindContradiction() is { } refusal)
+        ContainerProblem[] problems = requirements.Application.Container is null ? [] : [.. ContainerProblems.Find(unit, file)];
+        foreach (var problem in problems)
+        {
+            yield return (options[problem.Option].Line, problem.What, problem.IsRefusal);
+        }
+
+        if (requirements.FindContradiction() is { } refusal && !problems.Any(problem => problem.What == refusal))
         {
             // A refusal begins with the name of a setting, or else it concerns a peer.
-            var refused = byKind[refusal.Split(' ', '=')[0]].LastOrDefault() ?? byKind["MachineOf"].Last();
+            var refused = byKind[refusal.Split(' ', '=')[0]].LastOrDefault() ?? byKind["MachineOf"].LastOrDefault(options[0]);
             yield return (refused.Line, $"{refusal}: fleet refuses the unit", true);
         }
     }
@@ -62,6 +70,11 @@ public static class XFleetWarnings
         if (option.Section == Section)
         {
             return isKnown ? null : DescribeUnknown(option);
+        }
+
+        if (option.Section == ContainerSection.Stored)
+        {
+            return null;
         }
 
         bool isForeign = option.Section.StartsWith("X-", StringComparison.Ordinal);

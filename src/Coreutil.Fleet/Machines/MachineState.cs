@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Routes;
 
@@ -50,6 +51,12 @@ public sealed record MachineState
 
     /// <summary>The ID of the machine's key for secrets, or null if it has none.</summary>
     public string? SecretKeyId { get; init; }
+
+    /// <summary>The engine for <c>.container</c> units, or null.</summary>
+    public ContainerEngine? ContainerEngine { get; init; }
+
+    /// <summary>The processor, as images name it. Only a machine with an engine publishes it.</summary>
+    public string Architecture { get; init; } = "";
 
     /// <summary>Null if the machine has no ingress.</summary>
     public IngressState? Ingress { get; init; }

@@ -32,7 +32,7 @@ internal static class Repairs
                 && (published.Failures >= most || published.State.Activity == Activity.Failed);
         }
 
-        return !job.Application.Fetches.IsEmpty && state.NoteOf(job, machineId) is { HasFailed: true };
+        return job.Application.HasDownloads && state.NoteOf(job, machineId) is { HasFailed: true };
     }
 
     /// <summary>Returns for how long the unit must have kept failing. The first attempt is not held back.</summary>
@@ -79,6 +79,7 @@ internal static class Repairs
         // Only a unit that is not loaded has a reason to join its like.
         bool HasDownloads(string machineId) => state.StateOf(job, from) is null && planner.Board.UnitsOn(machineId)
             .Where(other => !other.HasRun && state.StateOf(other, machineId) is not null)
+            .Where(other => other.Application.Image?.OwnTag == job.Application.Image?.OwnTag)
             .Any(other => other.Application.Fetches.SequenceEqual(job.Application.Fetches));
     }
 

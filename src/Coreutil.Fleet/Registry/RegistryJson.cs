@@ -28,6 +28,8 @@ internal static class RegistryJson
     private const string StartMember = "x-start";
     private const string CrashLoopMember = "x-crash-loop";
     private const string IngressMember = "x-ingress";
+    private const string EngineMember = "x-container-engine";
+    private const string ArchitectureMember = "x-architecture";
     private const string EndpointMember = "x-endpoint";
     private const string FailuresMember = "x-failures";
     private const string HostNameMember = "x-hostname";
@@ -66,6 +68,12 @@ internal static class RegistryJson
             json.WriteString(KeyMember, keyId);
         }
 
+        if (machine.ContainerEngine is { } engine)
+        {
+            json.WriteString(EngineMember, $"{engine}");
+            json.WriteString(ArchitectureMember, machine.Architecture);
+        }
+
         if (machine.Ingress is { } ingress)
         {
             json.WritePropertyName(IngressMember);
@@ -101,6 +109,8 @@ internal static class RegistryJson
         Revision = root.TryGetProperty(RevisionMember, out var revision) ? revision.GetInt32() : 1,
         LeavesWith = ReadNames(root, LeavingMember),
         SecretKeyId = Text(root, KeyMember),
+        ContainerEngine = Enum.TryParse(Text(root, EngineMember), out ContainerEngine engine) ? engine : null,
+        Architecture = ForeignName.Clean(Text(root, ArchitectureMember)),
         Ingress = root.TryGetProperty(IngressMember, out var ingress) ? ingress.Deserialize(OperationJson.Default.IngressState) : null,
     });
 

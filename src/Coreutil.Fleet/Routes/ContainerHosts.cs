@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Coreutil.Fleet.Quadlets;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Routes;
@@ -9,6 +10,11 @@ public static partial class ContainerHosts
     /// <summary>True if the unit's program is a container that shares the network of neither its machine nor another container.</summary>
     public static bool HasOwnNetwork(UnitFile file)
     {
+        if (ContainerSection.Of("", file) is { } container)
+        {
+            return container.HasOwnNetwork;
+        }
+
         string[] main = [.. file.ListValues("Service", "ExecStart")];
         if (main.Any(Creation().IsMatch))
         {
@@ -29,13 +35,16 @@ public static partial class ContainerHosts
             return option;
         }
 
-        var flags =
-            from connection in connections
-            let host = connection.Alias ?? connection.Service
-            where connection.Address is not null && IsName(host)
-            select $" --add-host={host}:{connection.Address}";
-        return option with { Value = Creation().Replace(option.Value, command => command.Value + string.Concat(flags.Distinct())) };
+        string flags = string.Concat(EntriesOf(connections).Select(entry => $" --add-host={entry}"));
+        return option with { Value = Creation().Replace(option.Value, command => command.Value + flags) };
     }
+
+    /// <summary>Returns the values of <c>--add-host</c>.</summary>
+    internal static IEnumerable<string> EntriesOf(IEnumerable<Connection> connections) => (
+        from connection in connections
+        let host = connection.Alias ?? connection.Service
+        where connection.Address is not null && IsName(host)
+        select $"{host}:{connection.Address}").Distinct();
 
     private static bool MakesNetwork(string command) => Creation().IsMatch(command) && !SharedNetwork().IsMatch(command);
 

@@ -73,6 +73,11 @@ internal static class RouteRules
             yield return new($"port {connection.Port}", $"to {connection.Service}", job.Name, $"Connect={connection}", connection.Listener);
         }
 
+        foreach (int published in job.Application.Container?.PublishedPorts ?? [])
+        {
+            yield return new($"port {published}", job.Service, job.Name, $"PublishPort={published}");
+        }
+
         // The port of a container is its inner one.
         if (job.Requirements.Service.EndpointPort is { } port and not ServiceSettings.OwnPort && !job.Application.HasOwnNetwork)
         {

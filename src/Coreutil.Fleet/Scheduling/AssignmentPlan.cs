@@ -77,7 +77,7 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
     public static Assignment OrdersFor(string machineId, IReadOnlyCollection<Job> units, IEnumerable<string> published, string? epoch)
     {
         var names = units.Select(job => job.Name).ToHashSet(StringComparer.Ordinal);
-        var finished = units.Where(job => job.HasRun && !job.Application.Fetches.IsEmpty).Select(job => job.Name);
+        var finished = units.Where(job => job.HasRun && job.Application.HasDownloads).Select(job => job.Name);
         return new(IsStandby: false, [.. units.OrderBy(job => job.Name, StringComparer.Ordinal).Select(job => DesiredUnit.Of(job, machineId))])
         {
             Leaving = [.. published.Where(name => !names.Contains(name))],

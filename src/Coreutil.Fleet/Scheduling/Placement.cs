@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using Coreutil.Core.Go;
+using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Quadlets;
 
 namespace Coreutil.Fleet.Scheduling;
 
@@ -91,6 +93,21 @@ public static class Placement
     // Two units that replace each other stay where they are. As in upstream fleet, only a one-sided Replaces moves a unit.
     public static bool IsReplacedBy(Job job, Job other) => Matches(other.Requirements.Replaces, job) && !Matches(job.Requirements.Replaces, other);
 
+    internal static string? FindLackOfEngine(ContainerSection? container, MachineState machine)
+    {
+        if (container is null || machine.ContainerEngine == ContainerEngine.Podman)
+        {
+            return null;
+        }
+
+        if (machine.ContainerEngine is null)
+        {
+            return "it has no container engine: start Docker or install Podman there";
+        }
+
+        return container.KeyOfPodman is { } key ? $"its container engine is Docker, and this unit's {key}= needs Podman" : null;
+    }
+
     private static string? FindLack(ApplicationSettings settings, MachineState machine)
     {
         if (settings.Used is not { } used)
@@ -102,6 +119,16 @@ public static class Placement
         {
             bool knowsOtherForms = machine.Revision >= ApplicationSettings.Revision;
             return knowsOtherForms ? $"its fleetd is too old for {used}= as this unit has it" : $"its fleetd is too old for {used}=";
+        }
+
+        if (FindLackOfEngine(settings.Container, machine) is { } lack)
+        {
+            return lack;
+        }
+
+        if (settings.Image?.Architecture is { } built && built != machine.Architecture)
+        {
+            return $"the image is for {built}, and the machine has {machine.Architecture}";
         }
 
         if (machine.SecretKeyId is null && settings.Logins.FirstOrDefault() is { } login)

@@ -102,6 +102,9 @@ public sealed record FleetConfig
     /// <summary>Docker's socket, <c>unix:///path</c>. fleetd reads the state of the units' containers there.</summary>
     public Uri DockerEndpoint { get; init; } = new("unix:///var/run/docker.sock");
 
+    /// <summary>docker, podman or none, for <c>.container</c> units. Null: fleetd chooses.</summary>
+    public string? ContainerEngine { get; init; }
+
     /// <summary>The directory for data that must survive a restart of fleetd and unitd.</summary>
     public string StateDirectory { get; init; } = "/var/lib/fleet";
 

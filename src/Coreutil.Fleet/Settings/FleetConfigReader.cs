@@ -26,7 +26,7 @@ public static class FleetConfigReader
         "metrics_listen", "confd_metrics_file", .. IngressConfig.Options.Select(option => option.Name),
         "unit_manager", "state_dir", "machine_id", "leave_running", "engine_reschedule_grace", "fence", "fence_margin",
         "docker_endpoint", "memory", "etcd_peers", "secret_key_file", "credentials_dir", "fetch_dir", "fetch_limit", "roster_file",
-        "upload_limit",
+        "upload_limit", "container_engine",
     ];
 
     /// <param name="fileText">The text of fleet.conf; null for none.</param>
@@ -141,6 +141,9 @@ public static class FleetConfigReader
                 _ => throw setting.Refuse("auto, systemd or embedded"),
             },
         },
+        "container_engine" => setting.Value is "" or "docker" or "podman" or "none"
+            ? config with { ContainerEngine = setting.Optional() }
+            : throw setting.Refuse("docker, podman or none"),
         "docker_endpoint" => config with { DockerEndpoint = setting.UnixSocket() },
         "memory" => config with { Memory = setting.Optional() is { } size ? SizeText.Parse(size) ?? throw setting.Refuse("a size such as 6G") : null },
         "roster_file" => config with { RosterFile = setting.Optional() },

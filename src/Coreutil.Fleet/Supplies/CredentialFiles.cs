@@ -1,7 +1,11 @@
 using System.Text;
 using Coreutil.Core.Files;
+using Coreutil.Core.Linux;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Quadlets;
 using Coreutil.Units;
+using Coreutil.Units.Files;
+using Microsoft.Win32.SafeHandles;
 
 namespace Coreutil.Fleet.Supplies;
 
@@ -30,8 +34,25 @@ public sealed class CredentialFiles(string directory, ISecretSource source)
     public string? EnvironmentOf(ApplicationSettings needs)
     {
         var content = needs.Variables.Select(one => $"{one.Name}={one.Secret}").Concat(needs.Secrets.Select(version => $"{version}"));
-        return needs.Variables.IsEmpty ? null : Path.Combine(directory, $"_environment.{UnitText.HashOf(string.Join(' ', content))}");
+        string kind = needs.Container is null ? "_environment" : "_client";
+        return needs.Variables.IsEmpty ? null : Path.Combine(directory, $"{kind}.{UnitText.HashOf(string.Join(' ', content))}");
     }
+
+    /// <summary>Returns the provided variables of a container.</summary>
+    public ContainerVariables VariablesOf(ApplicationSettings needs)
+    {
+        if (EnvironmentOf(needs) is not { } ofClient || EngineFileOf(needs) is not { } ofEngine)
+        {
+            return new(OfClient: [], InFile: [], File: null);
+        }
+
+        var passed = EnvironmentText.ParseFile(File.ReadAllText(ofClient)).Select(variable => variable.Key);
+        return new([.. passed], [.. File.ReadLines(ofEngine).Select(line => line.Split('=')[0])], ofEngine);
+    }
+
+    /// <summary>Returns the files that a container gets, each with its path in there.</summary>
+    public IEnumerable<(string Source, string Target)> MountsOf(ApplicationSettings needs) =>
+        CopiesOf(needs).Select(copy => (copy.Path, copy.Secret.File));
 
     /// <exception cref="InvalidDataException">A value is missing, cannot be opened, or cannot be a variable.</exception>
     /// <exception cref="IOException">A file cannot be written.</exception>
@@ -42,18 +63,46 @@ public sealed class CredentialFiles(string directory, ISecretSource source)
             Write(PathOf(version), await source.ReadAsync(version, cancel), version.Name);
         }
 
+        foreach (var (path, version, secret) in CopiesOf(needs).Where(copy => !File.Exists(copy.Path)))
+        {
+            Write(path, await File.ReadAllBytesAsync(PathOf(version), cancel), version.Name, secret);
+        }
+
         ProvideEnvironment(needs);
     }
 
     /// <summary>Removes all files but those of these units.</summary>
     public void Keep(IEnumerable<ApplicationSettings> units)
     {
-        var needed = units.SelectMany(unit => unit.Secrets.Select(PathOf).Append(EnvironmentOf(unit))).OfType<string>();
+        var needed = units.SelectMany(unit => unit.Secrets.Select(PathOf).Append(EnvironmentOf(unit)).Append(EngineFileOf(unit)))
+            .OfType<string>().Concat(units.SelectMany(CopiesOf).Select(copy => copy.Path));
         foreach (string path in Directory.Exists(directory) ? Directory.GetFiles(directory).Except(needed) : [])
         {
             File.Delete(path);
         }
     }
+
+    private static void SetOwner(SafeFileHandle file, ContainerSecret? secret)
+    {
+        if (secret is null or { User: 0, Group: 0 })
+        {
+            return;
+        }
+
+        if (LibC.ChangeOwner((int)file.DangerousGetHandle(), "", secret.User, secret.Group, LibC.EmptyPath) < 0)
+        {
+            throw new InvalidDataException($"only a fleetd that is root can give the secret {secret.Name} to a user: remove uid= and gid=");
+        }
+    }
+
+    /// <summary>A mount shows the owner and the mode of its source, so each combination has a file.</summary>
+    private IEnumerable<(string Path, SecretVersion Version, ContainerSecret Secret)> CopiesOf(ApplicationSettings needs) =>
+        from secret in needs.MountedSecrets
+        join version in needs.Secrets on secret.Name equals version.Name
+        select ($"{PathOf(version)}@{secret.User}.{secret.Group}.{(int)secret.Mode}", version, secret);
+
+    private string? EngineFileOf(ApplicationSettings needs) =>
+        needs.Container is not null && EnvironmentOf(needs) is { } path ? $"{path}.engine" : null;
 
     private void ProvideEnvironment(ApplicationSettings needs)
     {
@@ -66,16 +115,23 @@ public sealed class CredentialFiles(string directory, ISecretSource source)
             from variable in needs.Variables
             let version = needs.Secrets.First(version => version.Name == variable.Secret)
             select SecretEnvironment.Format(variable, File.ReadAllBytes(PathOf(version)));
-        Write(path, Encoding.UTF8.GetBytes(string.Concat(lines)), needs.Variables[0].Secret);
+        string text = string.Concat(lines);
+        if (EngineFileOf(needs) is { } engineFile)
+        {
+            (text, string ofEngine) = SecretEnvironment.Divide(text);
+            Write(engineFile, Encoding.UTF8.GetBytes(ofEngine), needs.Variables[0].Secret);
+        }
+
+        Write(path, Encoding.UTF8.GetBytes(text), needs.Variables[0].Secret);
     }
 
-    private void Write(string path, byte[] content, string secret)
+    private void Write(string path, byte[] content, string secret, ContainerSecret? mount = null)
     {
         try
         {
             Directory.CreateDirectory(directory, OnlyOwner);
             File.SetUnixFileMode(directory, OnlyOwner);
-            AtomicFile.Write(path, content, AllRead, isDurable: false);
+            AtomicFile.Write(path, content, mount?.Mode ?? AllRead, isDurable: false, file => SetOwner(file, mount));
         }
         catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
         {

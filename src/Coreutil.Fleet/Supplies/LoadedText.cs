@@ -23,6 +23,9 @@ public sealed record UnitPaths(IEnumerable<(string Name, string Path)> Credentia
 
     /// <summary>The machine can give the unit a read-only mount of <see cref="FetchDirectory"/>.</summary>
     public bool CanProtectDownloads { get; init; }
+
+    /// <summary>Null unless the unit comes from a <c>.container</c> file.</summary>
+    public ContainerSupplies? Container { get; init; }
 }
 
 /// <summary>
@@ -46,9 +49,17 @@ public static partial class LoadedText
         }
 
         var options = UnitText.Read(text).Where(option => option.Section != XFleetRequirements.Section).ToList();
-        options = options.ConvertAll(option => settings.Credentials.IsEmpty ? option : WithBraces(option));
-        options = options.ConvertAll(option => ContainerHosts.AddTo(option, settings.Connections));
-        options.AddRange(CredentialSettings(paths));
+        if (paths.Container is { } container)
+        {
+            options = new ContainerCommands(new([.. options]), settings, paths, container).Apply();
+        }
+        else
+        {
+            options = options.ConvertAll(option => settings.Credentials.IsEmpty ? option : WithBraces(option));
+            options = options.ConvertAll(option => ContainerHosts.AddTo(option, settings.Connections));
+            options.AddRange(CredentialSettings(paths));
+        }
+
         if (paths.Environment is { } environment)
         {
             options.Add(Service("EnvironmentFile", Escape(environment)));
@@ -58,7 +69,7 @@ public static partial class LoadedText
         {
             // The unit manager replaces no variable in Environment=, where a program with its own name for the port needs it.
             options = options.ConvertAll(option =>
-                option.Name == "Environment" ? option with { Value = PortVariable().Replace(option.Value, $"{port}") } : option);
+                option.Name == "Environment" ? option with { Value = WithPort(option.Value, port) } : option);
             options.Add(Service("Environment", $"PORT={port}"));
         }
 
@@ -122,6 +133,8 @@ public static partial class LoadedText
     /// fleet replaces the variable itself, because the unit manager does that neither in the name of a program nor in paths.
     /// </summary>
     public static string WithFetchDirectory(string text, string directory) => FetchVariable().Replace(text, _ => directory);
+
+    internal static string WithPort(string text, int port) => PortVariable().Replace(text, $"{port}");
 
     /// <summary>True if the path means the same in each setting, without quotes.</summary>
     public static bool IsPlainPath(string path) => path.All(letter => char.IsLetterOrDigit(letter) || "/._-+@,".Contains(letter));
@@ -189,7 +202,7 @@ public static partial class LoadedText
         return $"\"{word.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
     }
 
-    [GeneratedRegex(@"\$(\{PORT\}|PORT\b)")]
+    [GeneratedRegex(@"(?<!\$)\$(\{PORT\}|PORT\b)")]
     private static partial Regex PortVariable();
 
     [GeneratedRegex("^Environment=PORT=(?<port>[0-9]+)$", RegexOptions.Multiline | RegexOptions.RightToLeft)]

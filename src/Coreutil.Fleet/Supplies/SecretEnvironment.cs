@@ -19,6 +19,20 @@ internal static class SecretEnvironment
         return string.Concat(assignments.Select(assignment => FormatLine(variable.Secret, assignment.Key, assignment.Value)));
     }
 
+    /// <summary>
+    /// Divides the lines of <see cref="Format"/> for a container. An engine's <c>--env-file</c> holds neither line breaks nor long values,
+    /// so those pass through the environment of its client. The others stay out of there, where <c>PATH</c> and its like have an effect.
+    /// </summary>
+    public static (string ForClient, string ForEngine) Divide(string lines)
+    {
+        const int LongestInFile = 16_000;
+        var fitsFile = EnvironmentText.ParseFile(lines).Reverse().DistinctBy(variable => variable.Key)
+            .ToLookup(variable => variable.Value.Length <= LongestInFile && !variable.Value.AsSpan().ContainsAny('\r', '\n'));
+        return (
+            string.Concat(fitsFile[false].Select(variable => Quote(variable.Key, variable.Value))),
+            string.Concat(fitsFile[true].Select(variable => $"{variable.Key}={variable.Value}\n")));
+    }
+
     /// <summary>A single line loses its line end, because echo and editors add one. A value with several lines stays whole.</summary>
     private static string ReadValue(string secret, byte[] value)
     {
@@ -46,6 +60,11 @@ internal static class SecretEnvironment
             throw new InvalidDataException($"{name} from the secret {secret} is past the limit of 128 KiB for a variable: use Credential=");
         }
 
+        return Quote(name, value);
+    }
+
+    private static string Quote(string name, string value)
+    {
         // The quotes after a CR keep it apart from a LF, because unitd takes that pair for one line end.
         string escaped = string.Concat(value.Select(letter => letter switch
         {

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Fetching;
+using Coreutil.Fleet.Images;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
@@ -34,12 +35,18 @@ public sealed partial class UnitSupplies(
     /// <summary>Opens the ports of <c>Connect=</c>. Null in a simulation.</summary>
     internal ILocalPorts? Ports { get; init; }
 
+    /// <summary>Null in a simulation.</summary>
+    internal MachineImages? Images { get; init; }
+
+    /// <summary>Returns the value of <see cref="ContainerSupplies.Address"/>.</summary>
+    internal Func<string?> ReadAddress { get; init; } = () => null;
+
     /// <summary>Returns true if this file of the unit has all that it needs. Otherwise the work begins or continues.</summary>
     /// <param name="onEnd">Called when work that has continued in the background ends, well or not.</param>
     public bool Request(string name, string hash, ApplicationSettings needs, Action onEnd, CancellationToken cancel)
     {
         if (_supplies.GetValueOrDefault(name) is not { } supply || supply.Hash != hash
-            || supply.Needs.Fetches.Length != needs.Fetches.Length)
+            || supply.Needs.HasDownloads != needs.HasDownloads)
         {
             Forget(name);
             _supplies[name] = supply = new(hash, needs, time.GetTimestamp(), CancellationTokenSource.CreateLinkedTokenSource(cancel));
@@ -97,6 +104,7 @@ public sealed partial class UnitSupplies(
     {
         ApplicationSettings[] needs = [.. loaded.Concat(_supplies.Values.Select(supply => supply.Needs)).Where(unit => unit.HasSupplies)];
         Ports?.Keep(needs.SelectMany(unit => unit.Connections));
+        Images?.Uses.Keep(needs);
         credentials.Keep(needs);
         cache.Clean(needs.Select(unit => unit.Fetches).Where(items => !items.IsEmpty));
     }
@@ -108,7 +116,10 @@ public sealed partial class UnitSupplies(
     {
         MountsCredentials = credentials.AreTooLarge(needs.FileSecrets),
         Environment = credentials.EnvironmentOf(needs),
-        CanProtectDownloads = !needs.Fetches.IsEmpty && DownloadProtection.CanMount(),
+        CanProtectDownloads = needs is { Fetches.IsEmpty: false, Container: null } && DownloadProtection.CanMount(),
+        Container = needs.Image is null || Images is null
+            ? null
+            : new(Images.Engine.Use(), [.. credentials.MountsOf(needs)], credentials.VariablesOf(needs), ReadAddress()),
     };
 
     /// <summary>Brings the notes in the registry up to date.</summary>
@@ -146,6 +157,7 @@ public sealed partial class UnitSupplies(
 
         string awaited = supply.Needs switch
         {
+            { Image: not null } => "image",
             { Fetches.IsEmpty: false } => "download",
             { Connections.IsEmpty: false } => "ports of Connect=",
             _ => "secrets",
@@ -199,6 +211,7 @@ public sealed partial class UnitSupplies(
             await (Ports?.OpenAsync(connection, cancel) ?? Task.CompletedTask);
         }
 
+        await (Images?.ProvideAsync(needs, cancel) ?? Task.CompletedTask);
         if (needs.Fetches.IsEmpty)
         {
             return;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Quadlets;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units.Files;
 
@@ -38,7 +39,8 @@ public sealed record FileUses(ImmutableArray<string> Current, ImmutableArray<str
     public static IEnumerable<FetchItem> ItemsOf(UnitFile file) => file.ListValues(XFleetRequirements.Section, XFleetTable.Fetch.Name)
         .Select(line => FetchItem.ParseWithoutOptions(XFleetSyntax.Joined(line)))
         .OfType<FetchItem>()
-        .Where(item => item.IsUpload);
+        .Where(item => item.IsUpload)
+        .Concat(FetchItem.UploadsOf(PinnedImage.Read(file)));
 
     internal static IEnumerable<FetchItem> ItemsOf(string text) => MayNameUpload(text) ? ItemsOf(new UnitFile(UnitText.Read(text))) : [];
 
@@ -53,5 +55,6 @@ public sealed record FileUses(ImmutableArray<string> Current, ImmutableArray<str
         .OrderBy(file => Earlier.Contains(file.Sum))
         .ThenByDescending(file => Earlier.IndexOf(file.Sum));
 
-    private static bool MayNameUpload(string text) => text.Contains(FetchItem.UploadPrefix, StringComparison.OrdinalIgnoreCase);
+    private static bool MayNameUpload(string text) => text.Contains(FetchItem.UploadPrefix, StringComparison.OrdinalIgnoreCase)
+        || text.Contains(PinnedImage.Section, StringComparison.Ordinal);
 }

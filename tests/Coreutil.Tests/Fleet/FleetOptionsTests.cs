@@ -60,6 +60,7 @@ public sealed class FleetOptionsTests
         { "credentials_dir=/a", "CredentialsDirectory", "/a" },
         { "fetch_dir=/a", "FetchDirectory", "/a" },
         { "fetch_limit=2K", "FetchLimit", "2048" },
+        { "container_engine=podman", "ContainerEngine", "podman" },
         { "upload_limit=2K", "UploadLimit", "2048" },
     };
 

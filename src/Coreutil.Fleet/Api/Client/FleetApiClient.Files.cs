@@ -1,8 +1,9 @@
+using Coreutil.Fleet.Images;
 using Coreutil.Fleet.Uploads;
 
 namespace Coreutil.Fleet.Api.Client;
 
-public sealed partial class FleetApiClient : IFilesApi
+public sealed partial class FleetApiClient : IFilesApi, IImagesApi
 {
     public IFilesApi Files => this;
 
@@ -25,6 +26,10 @@ public sealed partial class FleetApiClient : IFilesApi
         using var reply = await SendAsync(HttpMethod.Post, $"x-files/{sum}/replicate", null, cancel);
         return await FileRequests.IsFoundAsync(reply, cancel);
     }
+
+    public async Task<ImageAnswer> ResolveImageAsync(ImageRequest request, CancellationToken cancel) =>
+        await TryCallAsync<ImageAnswer>(HttpMethod.Post, "x-images", request, cancel)
+        ?? throw new FleetApiException("this fleetd is too old for containers: upgrade it, or use a newer one");
 
     /// <inheritdoc cref="IFileHolder.KeepAsync"/>
     public async Task KeepFileAsync(string sum, CancellationToken cancel)

@@ -119,7 +119,7 @@ internal sealed class FilesHandler(IFilesApi cluster, IFileHolder? own, Func<Tas
             return "this member cannot read from etcd which units the worker has";
         }
 
-        var items = MachineNeeds.Of(worker.Id, snapshot).SelectMany(needs => needs.Fetches);
-        return items.Any(item => item.IsUpload && item.Sha256 == sum) ? null : "a worker gets only the files of its own units";
+        var items = MachineNeeds.Of(worker.Id, snapshot).SelectMany(needs => needs.Uploads);
+        return items.Any(item => item.Sha256 == sum) ? null : "a worker gets only the files of its own units";
     }
 }

@@ -15,7 +15,7 @@ internal sealed record FleetApiParts(
     IRegistry Registry, ReadHandlers Reads, UnitsHandler Units, LocalUnitHandler Local, PlacementHandler Placement,
     ExecHandler Exec, UsageHandler Usage,
     OverviewHandler Overview, EngineMetrics Metrics, ChangeRecorder Changes, SecretKeys? Key, GivenSecretsHandler Given,
-    IFilesApi Uploads, FilesHandler Files);
+    IFilesApi Uploads, FilesHandler Files, ImagesHandler Images);
 
 /// <summary>
 /// fleet's HTTP API. It selects the handler, refuses requests while the registry is unavailable, and writes failures in the format of upstream fleet.
@@ -119,6 +119,7 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
             ["x-units", { Length: > 0 } name, "departure"] => parts.Local.AnswerDepartureAsync(http, name),
             ["x-units", { Length: > 0 } name, "exec"] => parts.Exec.AnswerAsync(http, name),
             ["x-former-machines"] => parts.Local.AnswerFormerMachinesAsync(http),
+            ["x-images"] => parts.Images.AnswerAsync(http),
             ["x-usage"] => parts.Usage.AnswerAsync(http),
             ["x-units", { Length: > 0 } name, "why"] => PlanAsync(http, () => parts.Placement.ExplainAsync(http, name)),
             ["x-absences"] => PlanAsync(http, () => parts.Placement.ListAbsencesAsync(http)),

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text.Json;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Machines;
@@ -48,6 +49,26 @@ internal sealed class MachineForwarder : IDisposable
 
         await reply.Content.LoadIntoBufferAsync(LargestBody, cancel);
         return await reply.Content.ReadAsByteArrayAsync(cancel);
+    }
+
+    /// <summary>Sends JSON to another machine, and returns its answer.</summary>
+    /// <exception cref="HttpRequestException">The machine does not answer, or refuses.</exception>
+    public async Task<JsonDocument> PostAsync(MachineState machine, string path, byte[] json, CancellationToken cancel)
+    {
+        using var content = new ByteArrayContent(json) { Headers = { ContentType = new("application/json") } };
+        using var request = new HttpRequestMessage { Method = HttpMethod.Post, Content = content };
+        using var reply = await SendAsync(machine, path, request, cancel);
+        await reply.Content.LoadIntoBufferAsync(LargestBody, cancel);
+        var answer = JsonDocument.Parse(await reply.Content.ReadAsByteArrayAsync(cancel));
+        if (reply.IsSuccessStatusCode)
+        {
+            return answer;
+        }
+
+        using (answer)
+        {
+            throw new HttpRequestException(FleetJson.Text(FleetJson.Member(answer.RootElement, "error") ?? default, "message"));
+        }
     }
 
     /// <param name="machine">Null if the machine is not registered.</param>

@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
+using Coreutil.Applets.Fleetctl.Containers;
 using Coreutil.Applets.Fleetctl.Shipping;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Quadlets;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl;
@@ -26,7 +28,13 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
     public bool OffersReplace { get; init; }
 
     /// <summary>The text of a unit and the path of its local file. The path is empty for a template in the registry.</summary>
-    internal sealed record Source(UnitFile File, string Path = "", TextFile? Text = null);
+    internal sealed record Source(UnitFile File, string Path = "", TextFile? Text = null)
+    {
+        public bool IsContainer => ContainerPaths.IsContainer(Path);
+
+        /// <summary>The unit or template that the local file stands for.</summary>
+        public string Name => ContainerPaths.AsService(System.IO.Path.GetFileName(Path));
+    }
 
     /// <summary>Makes sure that each unit exists. Returns the names of all units, and of those that were created or replaced.</summary>
     /// <param name="arguments">The names or paths of the units.</param>
@@ -39,6 +47,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
     {
         var names = ImmutableArray.CreateBuilder<string>();
         var created = ImmutableArray.CreateBuilder<string>();
+        await PrepareContainersAsync(arguments, isReplacing, cancel);
         foreach (string argument in arguments)
         {
             string name = UnitName.Mangle(argument);
@@ -78,7 +87,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
             await _warnings.TellAsync(name, source, cancel);
             if (source.Path.Length > 0)
             {
-                files.Add(new(Path.GetFileName(source.Path), (await ShipAsync(source, cancel)).Serialise()));
+                files.Add(new(source.Name, (await ShipAsync(source, cancel)).Serialise()));
             }
         }
 
@@ -105,20 +114,45 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
                 $"failed getting Unit({name}) from template: unable to find template Unit({template}) in Registry or on filesystem{cause}");
     }
 
-    /// <summary>Returns the file as the registry would have it, with checksums for its local paths.</summary>
-    /// <exception cref="FleetApiException">A path cannot be packed.</exception>
-    public UnitFile Pack(Source source, CancellationToken cancel) =>
-        source.Path.Length == 0 ? source.File : _shipment.Pack(source.File, Shipment.DirectoryOf(source.Path), cancel);
+    /// <summary>Returns the file as the registry would have it, with checksums for its local paths and its image.</summary>
+    /// <exception cref="FleetApiException">A path or the image cannot be packed.</exception>
+    public async Task<UnitFile> PackAsync(Source source, CancellationToken cancel) =>
+        source.Path.Length == 0 ? source.File : await _shipment.PinAsync(source.Name, PackPaths(source, cancel), cancel);
 
-    /// <summary>Like <see cref="Pack"/>, and uploads what the members lack.</summary>
+    /// <summary>Like <see cref="PackAsync"/>, and uploads what the members lack.</summary>
     public async Task<UnitFile> ShipAsync(Source source, CancellationToken cancel)
     {
-        var file = Pack(source, cancel);
+        var file = await PackAsync(source, cancel);
         await _shipment.UploadAsync(file, cancel);
         return file;
     }
 
     public void Dispose() => _shipment.Dispose();
+
+    private UnitFile PackPaths(Source local, CancellationToken cancel)
+    {
+        var file = local.IsContainer ? ContainerFile.Convert(local.Path, local.Text!.Text) : local.File;
+        return _shipment.Pack(file, Shipment.DirectoryOf(local.Path), cancel);
+    }
+
+    /// <summary>Refuses a faulty container before any unit is created.</summary>
+    private async Task PrepareContainersAsync(IEnumerable<string> arguments, bool isReplacing, CancellationToken cancel)
+    {
+        foreach (string argument in arguments)
+        {
+            string name = UnitName.Mangle(argument);
+            string? path = ((string[])[name, Instance.ServiceOf(name)])
+                .Select(unit => ContainerPaths.FileOf(Path.Combine(Path.GetDirectoryName(argument) ?? "", unit)))
+                .FirstOrDefault(File.Exists);
+            var local = path is not null && ContainerPaths.IsContainer(path) ? ReadLocal(name, path) : null;
+            if (local is not null && (isReplacing || !(await IsStoredAsync(name) || await IsStoredAsync(local.Name))))
+            {
+                await PackAsync(local, cancel);
+            }
+        }
+
+        async Task<bool> IsStoredAsync(string unit) => await api.FindUnitAsync(unit, cancel) is not null;
+    }
 
     private async Task CreateOneAsync(string name, Source source, CancellationToken cancel)
     {
@@ -130,7 +164,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
 
         try
         {
-            var requirements = XFleetRequirements.Read(name, Pack(source, cancel));
+            var requirements = XFleetRequirements.Read(name, await PackAsync(source, cancel));
             if (requirements.FindContradiction() is { } contradiction)
             {
                 throw new UnitCreationException(contradiction);
@@ -157,7 +191,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
             return false;
         }
 
-        bool isSame = IsSame(local, present, cancel);
+        bool isSame = await IsSameAsync(local, present, withImage: isReplacing, cancel);
         if (isSame)
         {
             await _warnings.TellAsync(present.Name, local, cancel);
@@ -192,11 +226,14 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
 
     private static string ComparedTextOf(UnitFile file) => InstanceCount.Remove(SecretPins.Remove(file)).Serialise();
 
-    private bool IsSame(Source local, UnitEntry present, CancellationToken cancel)
+    /// <param name="withImage">Also looks whether the tag has moved, which takes too long for a mere warning.</param>
+    private async Task<bool> IsSameAsync(Source local, UnitEntry present, bool withImage, CancellationToken cancel)
     {
         try
         {
-            return ComparedTextOf(Pack(local, cancel)) == ComparedTextOf(present.File);
+            return withImage
+                ? ComparedTextOf(await PackAsync(local, cancel)) == ComparedTextOf(present.File)
+                : ComparedTextOf(PinnedImage.Remove(PackPaths(local, cancel))) == ComparedTextOf(PinnedImage.Remove(present.File));
         }
         catch (FleetApiException)
         {
@@ -240,6 +277,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
     /// <summary>Reads a local file and follows links. Returns null if it does not exist.</summary>
     internal static Source? ReadLocal(string name, string path)
     {
+        path = ContainerPaths.FileOf(path);
         if (!File.Exists(path))
         {
             return null;
@@ -248,7 +286,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
         try
         {
             var text = TypedUnitFile.Read(path);
-            return TypedUnitFile.Parse(text.WithOwnLineEnds) switch
+            return TypedUnitFile.Parse(ContainerPaths.IsContainer(path) ? TypedUnitFile.Tidy(text.Text) : text.WithOwnLineEnds) switch
             {
                 UnitFileResult.Parsed parsed => new(parsed.File, path, text),
                 UnitFileResult.Refused { Failure: var failure } => throw new UnitCreationException(

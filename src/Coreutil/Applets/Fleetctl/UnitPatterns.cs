@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Applets.Fleetctl.Containers;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Units.Files;
@@ -15,6 +16,7 @@ internal static class UnitPatterns
     /// <exception cref="FleetApiException">A pattern matches no unit.</exception>
     public static async Task<ImmutableArray<string>> ExpandAsync(IFleetApi api, IReadOnlyList<string> arguments, CancellationToken cancel)
     {
+        arguments = await ContainerPaths.ResolveAsync(api, arguments, cancel);
         string[] names = arguments.Any(IsPattern) ? [.. (await api.ListUnitsAsync(cancel)).Select(unit => unit.Name).Order(StringComparer.Ordinal)] : [];
         if (arguments.Where(IsPattern).FirstOrDefault(pattern => !names.Any(name => IsMatch(pattern, name))) is { } unmatched)
         {
@@ -42,6 +44,7 @@ internal static class UnitPatterns
     /// <param name="app">An application whose name the word may leave out.</param>
     public static bool Means(string word, string unit, string? app = null) =>
         word == UnitName.Prefix(unit) || UnitName.Mangle(word) == Instance.ServiceOf(unit) || IsMatch(word, unit)
+        || (ContainerPaths.IsContainer(word) && Means(ContainerPaths.AsService(word), unit))
         || (app is not null && Means($"{app}-{word}", unit));
 
     /// <summary>

@@ -77,6 +77,7 @@ internal sealed class FleetdFlags
         "fence" => "Stop the units of this machine when it is cut off from etcd (default: false)",
         "memory" => "The memory that units can reserve with Memory=, such as 6G (default: all memory)",
         "fence_margin" => "The additional time before a fenced machine stops its units (default: 10s)",
+        "container_engine" => "Runs .container units: docker, podman or none (default: Docker if it runs, else Podman)",
         "docker_endpoint" => "The socket of Docker (default: unix:///var/run/docker.sock)",
         "roster_file" => "The file of coreutil setup with which TLS accepts only the keys of present machines",
         "secret_key_file" => "The key for secrets, which all machines share (default: /etc/fleet/secret.key)",

@@ -1,17 +1,27 @@
 using System.Collections.Immutable;
+using System.Text.RegularExpressions;
+using Coreutil.Fleet.Apps;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Quadlets;
 using Coreutil.Fleet.Supplies;
 using Coreutil.Supervisor.Loading;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Unitctl;
 
 /// <summary>The problems that systemd and fleet have with a unit file. fleetctl and <c>unitctl verify</c> both report them.</summary>
-internal static class UnitFileProblems
+internal static partial class UnitFileProblems
 {
     private const int MostProblems = 100;
 
     public static ImmutableArray<UnitProblem> Find(UnitVerifier verifier, string name, string path, string text)
     {
+        if (Path.GetExtension(path) == ".container")
+        {
+            name = Path.ChangeExtension(name, ".service");
+            text = AsService(text);
+        }
+
         var verified = verifier.Verify(name, path, AsLoaded(text));
         var faultyLines = verified.Select(problem => problem.Line).ToHashSet();
         UnitProblem[] ofFleet =
@@ -40,7 +50,34 @@ internal static class UnitFileProblems
         return [.. all.Take(MostProblems), summary];
     }
 
-    /// <summary>The unit manager never sees $FETCH_DIRECTORY in a unit with <c>Fetch=</c>.</summary>
-    private static string AsLoaded(string text) =>
-        text.Contains("Fetch", StringComparison.Ordinal) ? LoadedText.WithFetchDirectory(text, UnitVerifier.FetchDirectory) : text;
+    /// <summary>Gives a container's section and its references to Quadlet's files their stored names. All lines stay.</summary>
+    private static string AsService(string container)
+    {
+        string text = TypedUnitFile.Tidy(container);
+        string[] lines = text.Split('\n');
+        if (UnitFileParser.Parse(text) is UnitFileResult.Parsed parsed)
+        {
+            var references = parsed.File.Options.Zip(parsed.Lines).Where(placed => UnitReferences.AreIn(placed.First));
+            foreach (int index in references.SelectMany(placed => Enumerable.Range(placed.Second - 1, placed.First.Value.Count('\n') + 1)))
+            {
+                lines[index] = QuadletType().Replace(lines[index], ".service");
+            }
+        }
+
+        return string.Join('\n', lines).Replace($"[{ContainerSection.Typed}]", $"[{ContainerSection.Stored}]", StringComparison.Ordinal);
+    }
+
+    /// <summary>The unit manager never sees $FETCH_DIRECTORY in a unit with <c>Fetch=</c>, and gets a command for a container.</summary>
+    private static string AsLoaded(string text)
+    {
+        if (text.Contains($"[{ContainerSection.Stored}]", StringComparison.Ordinal))
+        {
+            text += "\n\n[Service]\nExecStart=/bin/sh\n";
+        }
+
+        return text.Contains("Fetch", StringComparison.Ordinal) ? LoadedText.WithFetchDirectory(text, UnitVerifier.FetchDirectory) : text;
+    }
+
+    [GeneratedRegex(@"\.(container|network|volume)(?![\w.@-])")]
+    private static partial Regex QuadletType();
 }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet;
+using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Settings;
 using Coreutil.Fleet.Supplies;
@@ -106,6 +107,8 @@ internal sealed class SimulatedMachine
             PublicIp = Id,
             Memory = 1 << 30,
             Cpus = 2,
+            ContainerEngine = ContainerEngine.Docker,
+            Architecture = "amd64",
             IsNative = true,
             Instance = boot,
             Version = FleetVersion.Current,

@@ -1,30 +1,15 @@
-using System.Text.RegularExpressions;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Apps;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Quadlets;
 using Coreutil.Fleet.Routes;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Apps;
 
 /// <summary>Gives the files of an application their names in the cluster, and lets the references among them follow.</summary>
-internal sealed partial class AppNames
+internal sealed class AppNames
 {
-    /// <summary>The settings whose words are units, by section.</summary>
-    private static readonly Dictionary<string, string[]> _references = new()
-    {
-        ["Unit"] =
-        [
-            "After", "Before", "Requires", "Requisite", "Wants", "BindsTo", "BindTo", "PartOf", "Upholds", "Conflicts", "OnFailure",
-            "OnSuccess", "PropagatesReloadTo", "ReloadPropagatedFrom", "PropagatesStopTo", "StopPropagatedFrom", "JoinsNamespaceOf",
-        ],
-        ["Service"] = ["Sockets"],
-        ["Socket"] = ["Service"],
-        ["Timer"] = ["Unit"],
-        ["Path"] = ["Unit"],
-        ["Install"] = ["Also", "WantedBy", "RequiredBy", "UpheldBy"],
-        [XFleetRequirements.Section] = ["MachineOf", "X-ConditionMachineOf", "Conflicts", "X-Conflicts", "Replaces"],
-    };
-
     private readonly string _prefix;
 
     // Adopted units keep their names. This has the parts before the @ or the type, so a new timer still finds its service.
@@ -40,6 +25,9 @@ internal sealed partial class AppNames
         _adopted = [.. owned.Select(UnitName.Prefix)];
         _services = [.. files.Concat(owned.Select(name => HasPrefix(name) ? name[_prefix.Length..] : name)).Select(Instance.ServiceOf)];
     }
+
+    /// <summary>The containers, volumes and networks of the stored units. An adopted unit keeps these names, and so its data.</summary>
+    private HashSet<string> NamesInUse { get; init; } = [];
 
     /// <exception cref="FleetApiException">A file runs already without an application, and would get a twin.</exception>
     public static async Task<AppNames> ReadAsync(IFleetApi api, string app, string[] files, bool isAdopting, CancellationToken cancel)
@@ -61,7 +49,14 @@ internal sealed partial class AppNames
             };
         }
 
-        return new(app, files, [.. owned, .. twins]);
+        var services = existing.Concat(twins).Concat(files.Select(Instance.ServiceOf).Where(names.HasPrefix)).ToHashSet();
+        var inUse =
+            from unit in present
+            where services.Contains(Instance.ServiceOf(unit.Name))
+            from option in unit.Options
+            where option is { Section: ContainerSection.Stored, Name: "ContainerName" or "Volume" or "Network" }
+            select option.Value.Split(':')[0];
+        return new(app, files, [.. owned, .. twins]) { NamesInUse = [.. inUse] };
     }
 
     public string Of(string file)
@@ -76,11 +71,34 @@ internal sealed partial class AppNames
     {
         if (option is { Section: XFleetRequirements.Section, Name: "Connect" })
         {
-            return option with { Value = Word().Replace(option.Value, word => FollowConnection(word.Value, file)) };
+            return option with { Value = UnitReferences.Replace(option.Value, word => FollowConnection(word, file)) };
         }
 
-        bool hasUnits = _references.GetValueOrDefault(option.Section, []).Contains(option.Name);
-        return hasUnits ? option with { Value = Word().Replace(option.Value, word => Follow(word.Value)) } : option;
+        if (option is { Section: ContainerSection.Stored, Value.Length: > 0 })
+        {
+            return option with { Value = FollowInContainer(option) };
+        }
+
+        return UnitReferences.AreIn(option) ? option with { Value = UnitReferences.Replace(option.Value, Follow) } : option;
+    }
+
+    private string FollowInContainer(UnitOption option) => option.Name switch
+    {
+        "ContainerName" => InEngine(option.Value.Trim('"')),
+        "Volume" when ContainerVolume.Parse(option.Value) is { IsNamed: true } one => $"{one with { Source = InEngine(one.Source) }}",
+        "Network" when ContainerNetwork.Parse(option.Value) is { IsNamed: true } one => $"{one with { Name = InEngine(one.Name) }}",
+        _ => option.Value,
+    };
+
+    private string InEngine(string name)
+    {
+        if (NamesInUse.Contains(name) || name is ['%', 'n' or 'N' or 'p', ..])
+        {
+            return name;
+        }
+
+        string bare = name.StartsWith(LocalName.DerivedPrefix, StringComparison.Ordinal) ? name[LocalName.DerivedPrefix.Length..] : name;
+        return HasPrefix(bare) ? bare : _prefix + bare;
     }
 
     /// <summary>A container goes on using the short name as its host.</summary>
@@ -114,7 +132,4 @@ internal sealed partial class AppNames
     }
 
     private bool HasPrefix(string name) => name.StartsWith(_prefix, StringComparison.Ordinal);
-
-    [GeneratedRegex("""([^\s"'\\]|\\x)+""")]
-    private static partial Regex Word();
 }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Coreutil.Applets.Fleetctl.Containers;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Api;
@@ -36,8 +37,9 @@ internal sealed class DeployInput
         List<LocalUnit> units;
         try
         {
-            await WarnOfSkippedAsync([.. paths.Where(Directory.Exists)]);
-            units = await ReadFilesAsync(paths.SelectMany(UnitDirectory.Expand), ReadPlaceholders(parsed, app), cancel);
+            var directories = new UnitDirectory(readsContainers: app is not null);
+            await WarnOfSkippedAsync(directories, paths);
+            units = await ReadFilesAsync(paths.SelectMany(directories.Expand), ReadPlaceholders(parsed, app), cancel);
         }
         catch (Exception unreadable) when (unreadable is UnitCreationException or IOException or UnauthorizedAccessException)
         {
@@ -60,10 +62,11 @@ internal sealed class DeployInput
         return app is null && files.Length + values.Length == 0 ? null : new(app, files, values);
     }
 
-    private async Task WarnOfSkippedAsync(string[] directories)
+    private async Task WarnOfSkippedAsync(UnitDirectory directories, string[] paths)
     {
-        var named = directories.Select(FullPathOf);
-        foreach (var (path, reason) in directories.SelectMany(UnitDirectory.FindSkipped).ExceptBy(named, one => FullPathOf(one.Path)))
+        var named = paths.Where(Path.Exists).Select(FullPathOf);
+        var skipped = paths.Where(Directory.Exists).SelectMany(directories.FindSkipped);
+        foreach (var (path, reason) in skipped.ExceptBy(named, one => FullPathOf(one.Path)))
         {
             await _context.Error.WriteLineAsync($"WARNING: {path} is skipped, because {reason}");
         }
@@ -77,18 +80,19 @@ internal sealed class DeployInput
         var units = new List<LocalUnit>();
         foreach (string path in paths)
         {
-            string name = Path.GetFileName(path);
+            string name = ContainerPaths.AsService(Path.GetFileName(path));
             var source = UnitArguments.ReadLocal(name, path)
                 ?? throw new FleetApiException($"{path}: {(Permission.Hides(path) ? Permission.Denied : "no such file")}");
-            string typed = source.Text!.WithOwnLineEnds;
-            var (file, text) = placeholders?.Fill(path, typed) ?? (source.File, typed);
+            string typed = source.IsContainer ? TypedUnitFile.Tidy(source.Text!.Text) : source.Text!.WithOwnLineEnds;
+            var (file, text) = placeholders?.Fill(source.Path, typed) ?? (source.File, typed);
             if (placeholders is null && file.Serialise().Contains($"@{Placeholders.App}@", StringComparison.Ordinal))
             {
                 await _context.Error.WriteLineAsync($"WARNING: {path} has @{Placeholders.App}@, which only --app replaces");
             }
 
+            file = source.IsContainer ? ContainerFile.Convert(source.Path, text) : file;
             await warnings.TellAsync(name, source, cancel, text);
-            units.Add(new(name, path, file));
+            units.Add(new(name, source.Path, file));
         }
 
         foreach (string name in placeholders?.Unused ?? [])

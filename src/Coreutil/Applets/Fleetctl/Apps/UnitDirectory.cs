@@ -1,36 +1,41 @@
 using System.Text.RegularExpressions;
+using Coreutil.Applets.Fleetctl.Containers;
 using Coreutil.Fleet.Api;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Apps;
 
 /// <summary>Finds the unit files of a directory, and the files that only look like units.</summary>
-internal static partial class UnitDirectory
+/// <param name="readsContainers">False without --app, where scripts rely on it that such files are skipped.</param>
+internal sealed partial class UnitDirectory(bool readsContainers)
 {
     private const int HeadLength = 4096;
 
     /// <summary>Returns the unit files of a directory, or the one file that another path means.</summary>
     /// <exception cref="FleetApiException">The directory has none.</exception>
-    public static string[] Expand(string path)
+    public string[] Expand(string path)
     {
         if (!Directory.Exists(path))
         {
-            return [Path.Combine(Path.GetDirectoryName(path) ?? "", UnitName.Mangle(path))];
+            string unit = Path.Combine(Path.GetDirectoryName(path) ?? "", UnitName.Mangle(path));
+            return [ContainerPaths.IsContainer(path) && !File.Exists(unit) ? path : unit];
         }
 
         string[] units = [.. Directory.GetFiles(path).Where(IsUnit).Order(StringComparer.Ordinal)];
         return units.Length > 0 ? units : throw new FleetApiException($"the directory {path} has no unit files");
     }
 
-    public static IEnumerable<(string Path, string Reason)> FindSkipped(string directory) =>
+    public IEnumerable<(string Path, string Reason)> FindSkipped(string directory) =>
         from path in Directory.GetFileSystemEntries(directory).Order(StringComparer.Ordinal)
         let reason = Directory.Exists(path) ? WhyDirectoryIsSkipped(path) : WhyFileIsSkipped(path)
         where reason is not null
         select (path, reason);
 
-    private static bool IsUnit(string path) => UnitName.HasType(path) && !Path.GetFileName(path).StartsWith('.');
+    private bool HasType(string path) => UnitName.HasType(path) || (readsContainers && ContainerPaths.IsContainer(path));
 
-    private static string? WhyDirectoryIsSkipped(string path)
+    private bool IsUnit(string path) => HasType(path) && !Path.GetFileName(path).StartsWith('.');
+
+    private string? WhyDirectoryIsSkipped(string path)
     {
         if (Path.GetExtension(path) == ".d" && IsUnit(Path.ChangeExtension(path, null)))
         {
@@ -42,16 +47,21 @@ internal static partial class UnitDirectory
             : null;
     }
 
-    private static string? WhyFileIsSkipped(string path)
+    private string? WhyFileIsSkipped(string path)
     {
-        if (IsUnit(path))
+        if (IsUnit(path) || (readsContainers && QuadletFiles.IsResource(path)))
         {
             return null;
         }
 
-        if (Path.GetExtension(path) is ".container" or ".pod" or ".kube" or ".volume" or ".network")
+        if (!readsContainers && (ContainerPaths.IsContainer(path) || QuadletFiles.IsResource(path)))
         {
-            return "fleet does not read this type: write a .service file";
+            return "only an application's directory has containers: add --app NAME, or name each .container file";
+        }
+
+        if (Path.GetExtension(path) is ".pod" or ".kube")
+        {
+            return "fleet does not read this type: write .container files";
         }
 
         if (!BeginsLikeUnit(path))
@@ -59,7 +69,7 @@ internal static partial class UnitDirectory
             return null;
         }
 
-        return UnitName.HasType(path) ? "its name begins with a dot" : "its name does not end with a unit type such as .service";
+        return HasType(path) ? "its name begins with a dot" : "its name does not end with a unit type such as .service";
     }
 
     private static bool BeginsLikeUnit(string path)

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Coreutil.Applets.Fleetctl.Apps;
+using Coreutil.Applets.Fleetctl.Containers;
 using Coreutil.Applets.Fleetctl.Shipping;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
@@ -20,6 +21,8 @@ internal static class DeployCommand
         options.AddTo(command);
         var release = new ReleaseOptions(command, "the application's units whose files are gone");
         var input = new DeployInput(command, session.Context);
+        var pushesImages = new Option<bool>("--push-images") { Description = "Take all images from the local engine, and upload them" };
+        command.Add(pushesImages);
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed,
             api => RunAsync(api, parsed, parsed.GetRequiredValue(paths), cancel),
@@ -37,7 +40,8 @@ internal static class DeployCommand
 
             var request = release.Apply(options.Read(parsed), parsed) with { IsWhole = given.Any(Directory.Exists) };
             var units = await input.ReadAsync(api, parsed, given, request.App, cancel);
-            int code = await DeployAsync(api, session.Context, units, request, cancel);
+            using var shipment = new Shipment(api, session.Context, parsed.GetValue(pushesImages));
+            int code = await DeployAsync(api, session.Context, units, shipment, request, cancel);
             if (code == ExitCode.Success && !request.IsDryRun)
             {
                 await RouteReport.TellAsync(api, session.Context, units, cancel);
@@ -48,7 +52,7 @@ internal static class DeployCommand
     }
 
     private static async Task<int> DeployAsync(
-        IFleetApi api, AppletContext context, List<LocalUnit> units, DeployRequest request, CancellationToken cancel)
+        IFleetApi api, AppletContext context, List<LocalUnit> units, Shipment shipment, DeployRequest request, CancellationToken cancel)
     {
         if (request.IsPruning || units.Exists(unit => InstanceCount.Read(unit.File) is not null))
         {
@@ -60,9 +64,14 @@ internal static class DeployCommand
             await WarnOfIdleTemplatesAsync(api, context, units, cancel);
         }
 
-        using var shipment = new Shipment(api, context);
-        var packed = units.ConvertAll(unit => unit with { File = shipment.Pack(unit.File, Shipment.DirectoryOf(unit.Path), cancel) });
-        var files = packed.ConvertAll(unit => new DeployFile(unit.Name, unit.File.Serialise()));
+        await WarnOfMissingRestartAsync(context, units);
+        var files = new List<DeployFile>();
+        foreach (var unit in units)
+        {
+            var packed = shipment.Pack(unit.File, Shipment.DirectoryOf(unit.Path), cancel);
+            files.Add(new(unit.Name, (await shipment.PinAsync(unit.Name, packed, cancel)).Serialise()));
+        }
+
         await CheckFilesAsync(api, context, files, cancel);
         if (!request.IsDryRun)
         {
@@ -81,6 +90,21 @@ internal static class DeployCommand
         foreach (var template in uncounted.ExceptBy(used, unit => unit.Name))
         {
             await context.Error.WriteLineAsync($"WARNING: {template.Path} has no instance, so nothing runs: add Instances=1 to [X-Fleet]");
+        }
+    }
+
+    private static async Task WarnOfMissingRestartAsync(AppletContext context, List<LocalUnit> units)
+    {
+        var unsettled =
+            from unit in units
+            where ContainerPaths.IsContainer(unit.Path) && unit.File.Value("Service", "Restart") is null
+            where unit.File.Value("Service", "Type") != "oneshot" && !XFleetRequirements.Read(unit.Name, unit.File).IsOneTime
+            select unit;
+        var triggered = units.Select(unit => XFleetRequirements.Read(unit.Name, unit.File).Triggered);
+        foreach (var unit in unsettled.Any() ? unsettled.ExceptBy(triggered, unit => unit.Name) : [])
+        {
+            await context.Error.WriteLineAsync(
+                $"WARNING: {unit.Path} stays down after a crash, or a restart of the engine: add Restart=always to [Service]");
         }
     }
 

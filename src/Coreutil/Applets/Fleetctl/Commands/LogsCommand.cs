@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Coreutil.Applets.Fleetctl.Apps;
+using Coreutil.Applets.Fleetctl.Containers;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Units.Files;
@@ -44,7 +45,7 @@ internal static class LogsCommand
 
             async Task<int> PrintAsync(IFleetApi api)
             {
-                string[] words = parsed.GetRequiredValue(units);
+                string[] words = await ContainerPaths.ResolveAsync(api, parsed.GetRequiredValue(units), cancel);
                 var own = await app.FindAsync(api, parsed, cancel);
                 var logs = new UnitLogs(api, session.Context, own is null ? words : NamedIn(own, words), parsed.GetValue(machine) ?? "")
                 {

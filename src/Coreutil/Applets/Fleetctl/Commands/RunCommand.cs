@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Security.Cryptography;
+using Coreutil.Applets.Fleetctl.Containers;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
@@ -26,6 +27,7 @@ internal static class RunCommand
 
     private static async Task<int> RunAsync(IFleetApi api, AppletContext context, string[] paths, CancellationToken cancel)
     {
+        paths = await ContainerPaths.ResolveAsync(api, paths, cancel);
         string name = UnitName.Mangle(paths.FirstOrDefault() ?? "");
         if (paths.Length != 1 || UnitName.Suffix(name) != "service" || UnitName.IsTemplate(name))
         {
@@ -34,7 +36,8 @@ internal static class RunCommand
         }
 
         var file = await ReadAsync(api, context, name, Path.Combine(Path.GetDirectoryName(paths[0]) ?? "", name), cancel);
-        var options = file.Options.Select(option => option with { Value = WithPrefix(option.Value, UnitName.Prefix(name)) });
+        var options = ContainerFile.ForRun(file).Options
+            .Select(option => option with { Value = WithPrefix(option.Value, UnitName.Prefix(name)) });
         var job = new UnitFile([.. options, .. JobOutput.Settings, new(XFleetRequirements.Section, "Once", "true")]);
         string nameOfRun = NameOfRun(name);
         var requirements = XFleetRequirements.Read(nameOfRun, job);

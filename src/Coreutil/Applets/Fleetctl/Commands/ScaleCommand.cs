@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Coreutil.Applets.Fleetctl.Containers;
 using Coreutil.Applets.Fleetctl.Older;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
@@ -34,7 +35,8 @@ internal static class ScaleCommand
 
     internal static async Task<int> RunAsync(IFleetApi api, AppletContext context, Request request, CancellationToken cancel)
     {
-        if (request.Words is not [var path, var number] || TemplateOf(UnitName.Mangle(path)) is not { } template
+        string[] words = await ContainerPaths.ResolveAsync(api, request.Words, cancel);
+        if (words is not [var path, var number] || TemplateOf(UnitName.Mangle(path)) is not { } template
             || !int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out int count) || count > MostInstances)
         {
             await context.Error.WriteLineAsync($"Give one template and a number from 0 to {MostInstances}, as in 'fleetctl scale web 5'".AsMemory(), cancel);
@@ -68,7 +70,7 @@ internal static class ScaleCommand
         {
             Units = [template],
             Count = count,
-            Files = local is null ? [] : [new(template, arguments.Pack(local, cancel).Serialise())],
+            Files = local is null ? [] : [new(template, (await arguments.PackAsync(local, cancel)).Serialise())],
             IsImmediate = request.Policy.IsNotWaiting,
         };
         bool hasEngine = await OperationFollower.IsOfferedAsync(api, cancel);

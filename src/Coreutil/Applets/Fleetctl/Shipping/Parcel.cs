@@ -8,8 +8,8 @@ using Coreutil.Fleet.Uploads;
 
 namespace Coreutil.Applets.Fleetctl.Shipping;
 
-/// <summary>The bytes to upload for one path: a file as it is, or the archive of a directory.</summary>
-/// <param name="label">The path as the unit file has it.</param>
+/// <summary>The bytes to upload for one file, for the archive of a directory, or for one layer of an image.</summary>
+/// <param name="label">The path or the image, as the unit file has it.</param>
 internal sealed class Parcel(string label, FileStream content) : IDisposable
 {
     private const int MostNamed = 5;
@@ -49,17 +49,22 @@ internal sealed class Parcel(string label, FileStream content) : IDisposable
 
         var packer = new Packer(tree, cancel);
         using var step = context.Progress?.Begin(() => Describe($"Packing {label}", packer.BytesRead, tree.Bytes));
+        return OfWritten(label, packer.WriteTo, context);
+    }
+
+    public static Parcel OfWritten(string label, Action<Stream> write, AppletContext context)
+    {
         var archive = CreateTemporary(context);
         try
         {
-            packer.WriteTo(archive);
+            write(archive);
             archive.Position = 0;
             return new(label, archive);
         }
         catch (IOException failure) when (failure.Message.Contains(archive.Name, StringComparison.Ordinal))
         {
             archive.Dispose();
-            throw CannotWrite(archive.Name, failure);
+            throw CannotWrite(Path.GetDirectoryName(archive.Name), failure);
         }
         catch
         {
@@ -82,30 +87,21 @@ internal sealed class Parcel(string label, FileStream content) : IDisposable
         }
     }
 
-    /// <summary>The file has no name, so even a killed process leaves nothing. It avoids /tmp, which is often in memory.</summary>
+    /// <summary>It avoids /tmp, which is often in memory.</summary>
     private static FileStream CreateTemporary(AppletContext context)
     {
         string usual = Directory.Exists("/var/tmp") ? "/var/tmp" : "/tmp";
-        string path = Path.Join(context.Variable("TMPDIR") is { Length: > 0 } chosen ? chosen : usual, $"fleetctl-{Guid.NewGuid():N}");
+        string directory = context.Variable("TMPDIR") is { Length: > 0 } chosen ? chosen : usual;
         try
         {
-            var file = new FileStream(path, new FileStreamOptions
-            {
-                Mode = FileMode.CreateNew,
-                Access = FileAccess.ReadWrite,
-                BufferSize = 0,
-                UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
-            });
-            File.Delete(path);
-            return file;
+            return NamelessFile.Create(directory);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            throw CannotWrite(path, failure);
+            throw CannotWrite(directory, failure);
         }
     }
 
-    private static IOException CannotWrite(string archive, Exception failure) => new(
-        $"cannot write the archive to {Path.GetDirectoryName(archive)} ({SystemError.TextOf(failure)}): name another place in TMPDIR",
-        failure);
+    private static IOException CannotWrite(string? directory, Exception failure) =>
+        new($"cannot write the archive to {directory} ({SystemError.TextOf(failure)}): name another place in TMPDIR", failure);
 }

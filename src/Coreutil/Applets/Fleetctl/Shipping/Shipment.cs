@@ -8,11 +8,15 @@ using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Shipping;
 
-/// <summary>The paths of <c>Fetch=./PATH</c> in one command. Each is packed once, and uploaded only if the members lack it.</summary>
-internal sealed class Shipment(IFleetApi api, AppletContext context) : IDisposable
+/// <summary>The local paths and images of one command. Each is packed once, and uploaded only if the members lack it.</summary>
+/// <param name="pushesImages">The images of registries come from the local engine too.</param>
+internal sealed class Shipment(IFleetApi api, AppletContext context, bool pushesImages = false) : IDisposable
 {
+    private readonly ImagePins _images = new(api, context, pushesImages);
     private readonly OrderedDictionary<(string Directory, string Path), Parcel> _parcels = [];
     private readonly HashSet<string> _delivered = new(StringComparer.Ordinal);
+
+    private IEnumerable<Parcel> Parcels => _parcels.Values.Concat(_images.Parcels);
 
     /// <summary>Returns the directory where a unit file's paths begin. An instance that links to its template has that one's.</summary>
     public static string DirectoryOf(string unitPath)
@@ -32,16 +36,20 @@ internal sealed class Shipment(IFleetApi api, AppletContext context) : IDisposab
             LocalFetch.Of(option) is { } local ? option with { Value = Pack(local, directory, cancel) } : option;
     }
 
+    /// <inheritdoc cref="ImagePins.PinAsync"/>
+    public Task<UnitFile> PinAsync(string unit, UnitFile file, CancellationToken cancel) => _images.PinAsync(unit, file, cancel);
+
     /// <summary>Completes when a majority of the members has all that was packed.</summary>
     /// <exception cref="FleetApiException">It has not.</exception>
-    public Task UploadAsync(CancellationToken cancel) => UploadAsync(_parcels.Values, cancel);
+    public Task UploadAsync(CancellationToken cancel) => UploadAsync(Parcels, cancel);
 
     /// <summary>Like <see cref="UploadAsync(CancellationToken)"/>, for the paths of one packed file.</summary>
     public Task UploadAsync(UnitFile packed, CancellationToken cancel) =>
-        UploadAsync(_parcels.Values.IntersectBy(FileUses.ItemsOf(packed).Select(item => item.Sha256), parcel => parcel.Sum), cancel);
+        UploadAsync(Parcels.IntersectBy(FileUses.ItemsOf(packed).Select(item => item.Sha256), parcel => parcel.Sum), cancel);
 
     public void Dispose()
     {
+        _images.Dispose();
         foreach (var parcel in _parcels.Values)
         {
             parcel.Dispose();
@@ -86,25 +94,41 @@ internal sealed class Shipment(IFleetApi api, AppletContext context) : IDisposab
 
     private async Task UploadAsync(IEnumerable<Parcel> parcels, CancellationToken cancel)
     {
-        foreach (var parcel in parcels.Where(parcel => !_delivered.Contains(parcel.Sum)))
+        // The layers of an image share their label.
+        foreach (var parts in parcels.GroupBy(parcel => parcel.Label))
         {
+            var sent = new List<long>();
             try
             {
-                await DeliverAsync(api.Files ?? throw new UploadException(UploadRule.NeedsFleetd), parcel, cancel);
-                _delivered.Add(parcel.Sum);
+                foreach (var parcel in parts.Where(parcel => !_delivered.Contains(parcel.Sum)))
+                {
+                    if (await DeliverAsync(api.Files ?? throw new UploadException(UploadRule.NeedsFleetd), parcel, cancel))
+                    {
+                        sent.Add(parcel.Length);
+                    }
+
+                    _delivered.Add(parcel.Sum);
+                }
             }
             catch (UploadException failure)
             {
-                throw Refusal(parcel.Label, failure.Message, failure);
+                throw Refusal(parts.Key, failure.Message, failure);
+            }
+
+            if (sent.Count > 0)
+            {
+                string size = sent.Sum() < 1024 ? $"{sent.Sum()} bytes" : Resources.Size(sent.Sum());
+                await context.Error.WriteLineAsync($"Uploaded {parts.Key} ({size})".AsMemory(), cancel);
             }
         }
     }
 
-    private async Task DeliverAsync(IFilesApi files, Parcel parcel, CancellationToken cancel)
+    /// <summary>Returns false if the members had it already.</summary>
+    private async Task<bool> DeliverAsync(IFilesApi files, Parcel parcel, CancellationToken cancel)
     {
         if (await ReplicateAsync(files, parcel, cancel))
         {
-            return;
+            return false;
         }
 
         parcel.Content.Position = 0;
@@ -118,8 +142,7 @@ internal sealed class Shipment(IFleetApi api, AppletContext context) : IDisposab
             throw new UploadException("the member that has received it was lost before others had a copy: try it again");
         }
 
-        string size = parcel.Length < 1024 ? $"{parcel.Length} bytes" : Resources.Size(parcel.Length);
-        await context.Error.WriteLineAsync($"Uploaded {parcel.Label} ({size})".AsMemory(), cancel);
+        return true;
     }
 
     private async Task<bool> ReplicateAsync(IFilesApi files, Parcel parcel, CancellationToken cancel)

@@ -607,7 +607,8 @@ public sealed partial class FleetApiTests : IAsyncLifetime
             Key: null,
             new(_machine.Registry, new StoredSecrets(keys: null, _machine.Registry), _machine.Keys, _machine.Layout),
             NoFiles(),
-            new(NoFiles(), own: null, () => Task.FromResult<RegistrySnapshot?>(null))),
+            new(NoFiles(), own: null, () => Task.FromResult<RegistrySnapshot?>(null)),
+            new(_machine.Registry, images: null!, _forwarder, machineId, _ => true)),
         _ => Task.FromResult(_isAvailable),
         _machine.Log);
 

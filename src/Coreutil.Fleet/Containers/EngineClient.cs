@@ -1,0 +1,113 @@
+using System.Collections.Immutable;
+using System.ComponentModel;
+using System.Diagnostics;
+using Coreutil.Core.Files;
+using Coreutil.Core.Tasks;
+using Coreutil.Core.Terminals;
+
+namespace Coreutil.Fleet.Containers;
+
+/// <summary>The client of an engine has failed. The message has its last line of errors.</summary>
+public sealed class EngineException(string message, Exception? inner = null) : IOException(message, inner);
+
+/// <summary>Runs docker or podman. Unlike their APIs, the programs know the machine's logins and the user's chosen engine.</summary>
+/// <param name="Command">The program, and its flags before the subcommand.</param>
+public sealed record EngineClient(ContainerEngine Engine, ImmutableArray<string> Command)
+{
+    private const int LongestReason = 500;
+
+    // Podman would take the sockets of fleet's own unit, and report itself as the main process of that unit.
+    private static readonly string[] _variablesOfUnit = ["LISTEN_FDS", "LISTEN_PID", "LISTEN_FDNAMES", "NOTIFY_SOCKET"];
+
+    public IReadOnlyDictionary<string, string> Environment { get; init; } = ImmutableDictionary<string, string>.Empty;
+
+    public TimeSpan Timeout { get; private init; } = TimeSpan.FromMinutes(2);
+
+    /// <summary>Returns the client with time for a whole image.</summary>
+    public EngineClient ForTransfer() => this with { Timeout = TimeSpan.FromHours(1) };
+
+    public static EngineClient Of(ContainerEngine engine, Uri dockerEndpoint) =>
+        new(engine, engine == ContainerEngine.Podman ? ["podman"] : ["docker", "-H", $"unix://{dockerEndpoint.LocalPath}"]);
+
+    /// <summary>Returns the client with the full path of its program, or null if that is not installed.</summary>
+    public EngineClient? Locate()
+    {
+        try
+        {
+            return this with { Command = Command.SetItem(0, ProgramPath.Find(Command[0])) };
+        }
+        catch (Win32Exception)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Returns the lines of the output.</summary>
+    /// <exception cref="EngineException">The command has failed.</exception>
+    public async Task<string[]> RunAsync(string[] arguments, CancellationToken cancel)
+    {
+        string output = "";
+        await RunAsync(arguments, async (process, stop) => output = await process.StandardOutput.ReadToEndAsync(stop), cancel);
+        return output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+    }
+
+    /// <param name="exchange">Writes the input, or reads the output. A failure of the command goes before one of this function.</param>
+    /// <exception cref="EngineException">The command has failed.</exception>
+    public async Task RunAsync(string[] arguments, Func<Process, CancellationToken, Task> exchange, CancellationToken cancel)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        limit.CancelAfter(Timeout);
+        using var process = Start(arguments);
+        using var ending = limit.Token.Register(process.Kill);
+        using var errors = process.StandardError;
+        using var output = process.StandardOutput;
+        var reason = errors.ReadToEndAsync(limit.Token);
+        var exchanged = exchange(process, limit.Token);
+        await exchanged.EndAsync();
+        await process.StandardInput.BaseStream.DisposeAsync();
+        await Task.WhenAll(output.BaseStream.CopyToAsync(Stream.Null, limit.Token), reason).EndAsync();
+        await process.WaitForExitAsync(CancellationToken.None);
+        cancel.ThrowIfCancellationRequested();
+        if (limit.IsCancellationRequested)
+        {
+            throw new EngineException($"{Engine} has not answered for {Timeout.TotalMinutes} minutes");
+        }
+
+        if (process.ExitCode != 0)
+        {
+            string last = (await reason).Split('\n').LastOrDefault(line => line.Any(char.IsLetter), $"exit code {process.ExitCode}");
+            string shown = PlainText.Of(string.Concat(last.Trim().TrimEnd('.').Take(LongestReason)));
+            throw new EngineException($"{Engine} says \"{shown}\"", exchanged.Exception?.InnerException);
+        }
+
+        await exchanged;
+    }
+
+    /// <exception cref="Win32Exception">The program is missing.</exception>
+    internal static ProcessStartInfo StartInfoOf(string program, IEnumerable<string> arguments)
+    {
+        var start = new ProcessStartInfo(ProgramPath.Find(program), arguments) { RedirectStandardError = true };
+        Array.ForEach(_variablesOfUnit, variable => start.Environment.Remove(variable));
+        return start;
+    }
+
+    private Process Start(string[] arguments)
+    {
+        try
+        {
+            var start = StartInfoOf(Command[0], [.. Command[1..], .. arguments]);
+            start.RedirectStandardInput = true;
+            start.RedirectStandardOutput = true;
+            foreach (var (name, value) in Environment)
+            {
+                start.Environment[name] = value;
+            }
+
+            return Process.Start(start)!;
+        }
+        catch (Win32Exception failure)
+        {
+            throw new EngineException($"cannot run {Command[0]}: {failure.Message}", failure);
+        }
+    }
+}

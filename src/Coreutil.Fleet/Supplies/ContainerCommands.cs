@@ -1,0 +1,183 @@
+using System.Globalization;
+using Coreutil.Fleet.Containers;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Quadlets;
+using Coreutil.Fleet.Routes;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Fleet.Supplies;
+
+/// <summary>The names of a container's secret variables. No value is in a command: see <see cref="SecretEnvironment.Divide"/>.</summary>
+public sealed record ContainerVariables(string[] OfClient, string[] InFile, string? File);
+
+/// <summary>What one machine gives to the container of a unit.</summary>
+/// <param name="SecretFiles">The path of each secret on the machine, and in the container.</param>
+/// <param name="Address">Where <c>Port=</c> is published, with brackets for IPv6. Null: on all addresses.</param>
+public sealed record ContainerSupplies(
+    EngineClient Client, (string Source, string Target)[] SecretFiles, ContainerVariables SecretVariables, string? Address);
+
+/// <summary>
+/// Replaces the container of a unit by commands for the machine's engine. The client stays in the foreground, so the unit has the
+/// container's output and exit code. No command has <c>--rm</c>, because that would delete the volumes that the image declares.
+/// </summary>
+internal sealed class ContainerCommands(UnitFile file, ApplicationSettings settings, UnitPaths paths, ContainerSupplies supplies)
+{
+    private const int UsualStopSeconds = 10;
+    private const int EngineSeconds = 20;
+
+    // The scripts get the container's name as $0, and the client as their arguments. A missing container is not worth a line in the log.
+    private const string Stop = "exec >/dev/null 2>&1; \"$$@\" stop \"$$0\"";
+    private const string Remove = $"{Stop}; \"$$@\" rm --force \"$$0\"";
+
+    private readonly ContainerSection _container = settings.Container!;
+
+    private bool IsDocker => supplies.Client.Engine == ContainerEngine.Docker;
+
+    private int? InnerPort => settings.InnerPort ?? paths.Port;
+
+    public List<UnitOption> Apply() =>
+    [
+        .. Defaults(),
+        .. file.Options.Where(IsKept),
+        Command("ExecStartPre", Script(Remove)),
+        .. StartCommands(),
+        Command("ExecStop", Script(Stop)),
+        Command("ExecStopPost", Script(Remove)),
+    ];
+
+    private static bool IsKept(UnitOption option) => option is not (
+        { Section: ContainerSection.Stored or PinnedImage.Section } or { Section: "Service", Name: "Type", Value: not "oneshot" });
+
+    private static UnitOption Command(string setting, IEnumerable<string> words) =>
+        new("Service", setting, string.Concat(words.Select(word => SeparatorBefore(word) + CommandWords.Quote(word))).TrimStart());
+
+    private static string SeparatorBefore(string word) => word is ['-', '-', ..] ? " \\\n  " : " ";
+
+    private string[] Script(string script) => ["-/bin/sh", "-c", script, _container.Name, .. supplies.Client.Command];
+
+    /// <summary>The unit's own settings follow, and prevail.</summary>
+    private IEnumerable<UnitOption> Defaults()
+    {
+        int stop = int.TryParse(_container.One("StopTimeout"), CultureInfo.InvariantCulture, out int seconds) ? seconds : UsualStopSeconds;
+        yield return new("Service", "TimeoutStopSec", $"{stop + EngineSeconds}");
+        yield return new("Service", "KillMode", "mixed");
+        yield return new("Service", "SyslogIdentifier", "%N");
+
+        // With this pause, an absent engine does not exhaust the start limit.
+        yield return new("Service", "RestartSec", "2");
+        if (file.Value("Service", "Restart") == "always")
+        {
+            // The client reports the signals of a stop as exit codes. With another Restart=, they must count as failures.
+            yield return new("Service", "SuccessExitStatus", "137 143");
+        }
+
+        if (_container.Notification is not null)
+        {
+            yield return new("Service", "Type", "notify");
+            yield return new("Service", "NotifyAccess", "all");
+        }
+
+        if (IsDocker)
+        {
+            yield return new("Unit", "After", "docker.service");
+        }
+    }
+
+    private UnitOption[] StartCommands()
+    {
+        var run = RunArguments.Of(_container, Variables());
+        run = run with { Flags = run.Flags.InsertRange(0, FlagsOfFleet()) };
+        if (supplies.SecretVariables is { File: { } secrets, InFile: var names })
+        {
+            // --env would prevail over the file.
+            var others = run.Flags.RemoveAll(flag => flag is ("--env", { } value) && names.Contains(value.Split('=')[0]));
+            run = run with { Flags = others.Add(new("--env-file", secrets)) };
+        }
+
+        run = IsDocker ? DockerArguments.Of(run) : run;
+        string[] later = IsDocker ? [.. run.ValuesOf("--network").Skip(1)] : [];
+        var flags = run.Flags.RemoveAll(flag => flag.Name == "--network" && later.Contains(flag.Value));
+        string[] arguments = [.. flags.SelectMany(flag => flag.Words), settings.Image!.OwnTag, .. run.Command];
+        if (later.Length == 0)
+        {
+            return [Call("ExecStart", ["run", .. arguments])];
+        }
+
+        // Before version 25, Docker creates a container with only one network.
+        string[] aliases = [.. run.ValuesOf("--network-alias").Select(alias => $"--alias={alias}")];
+        return
+        [
+            Call("ExecStartPre", ["create", .. arguments]),
+            .. later.Select(network => Call("ExecStartPre", ["network", "connect", .. aliases, network, _container.Name])),
+            Call("ExecStart", ["start", "--attach", _container.Name]),
+        ];
+    }
+
+    private UnitOption Call(string setting, string[] arguments)
+    {
+        var filled = arguments.Select(word => InnerPort is { } port ? LoadedText.WithPort(word, port) : word)
+            .Select(word => paths.FetchDirectory is { } directory ? LoadedText.WithFetchDirectory(word, directory) : word)
+            .Select(word => CommandWords.KeepVariables(word, IsVariableOfService));
+        return Command(setting, [.. supplies.Client.Command, .. filled]);
+    }
+
+    /// <summary>As in Quadlet, a value may use the variables of [Service]. A secret stays out, because all can read a command.</summary>
+    private bool IsVariableOfService(string name)
+    {
+        if (supplies.SecretVariables.OfClient.Concat(supplies.SecretVariables.InFile).Contains(name) || name == "CREDENTIALS_DIRECTORY")
+        {
+            return false;
+        }
+
+        // StateDirectory= sets $STATE_DIRECTORY, and its like do the same.
+        string asSetting = name.Replace("_DIRECTORY", "Directory", StringComparison.Ordinal);
+        return file.Options.Where(option => option.Section == "Service").Any(option => option.Name switch
+        {
+            "EnvironmentFile" => true,
+            "Environment" => EnvironmentText.ParseAssignments(option.Value, text => text).Any(variable => variable.Key == name),
+            var setting => asSetting != name && setting.Equals(asSetting, StringComparison.OrdinalIgnoreCase),
+        });
+    }
+
+    private List<string> Variables()
+    {
+        var variables = new List<string>();
+        if (InnerPort is { } port)
+        {
+            variables.Add($"PORT={port}");
+        }
+
+        if (paths.FetchDirectory is { } directory)
+        {
+            variables.Add($"FETCH_DIRECTORY={directory}");
+        }
+
+        if (supplies.SecretFiles.Length > 0)
+        {
+            variables.Add($"CREDENTIALS_DIRECTORY={ContainerSecret.Directory}");
+        }
+
+        return [.. variables, .. supplies.SecretVariables.OfClient];
+    }
+
+    private List<RunFlag> FlagsOfFleet()
+    {
+        List<RunFlag> flags = [new("--pull", "never")];
+        if (!IsDocker && !_container.All("LogDriver").Concat(_container.All("LogOpt")).Any())
+        {
+            // Podman would write each line to the journal a second time.
+            flags.Add(new("--log-driver", "none"));
+        }
+
+        if (paths.Port is { } port && _container.HasOwnNetwork)
+        {
+            flags.Add(new("--publish", $"{supplies.Address}:{port}:{InnerPort}".TrimStart(':')));
+        }
+
+        // The option z gives a file the label that SELinux demands.
+        var mounts = paths.FetchDirectory is { } fetched ? [.. supplies.SecretFiles, (fetched, fetched)] : supplies.SecretFiles;
+        flags.AddRange(mounts.Select(mount => new RunFlag("--volume", $"{mount.Source}:{mount.Target}:ro,z")));
+        flags.AddRange(ContainerHosts.EntriesOf(settings.Connections).Select(entry => new RunFlag("--add-host", entry)));
+        return flags;
+    }
+}

@@ -1,0 +1,89 @@
+using Coreutil.Applets.Fleetctl.Apps;
+using Coreutil.Fleet.Containers;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Quadlets;
+using Coreutil.Fleet.Supplies;
+using static Coreutil.Tests.Fleet.Quadlets.EngineCommands;
+
+namespace Coreutil.Tests.Fleet.Quadlets;
+
+// docs/containers.md
+public sealed class ContainerCommandsTests
+{
+    [Theory]
+    [InlineData("Entrypoint=[\"a b\", \"c\"]\nExec=d", "--entrypoint|a b|IMAGE|c|d")]
+    [InlineData("Entrypoint=[]", "--entrypoint||IMAGE")]
+    [InlineData("HealthCmd=[\"CMD\", \"a\", \"it's\"]", @"--health-cmd|'a' 'it'\''s'|IMAGE")]
+    [InlineData("HealthCmd=CMD-SHELL test \"${USER}\"", "--health-cmd|test \"${USER}\"|IMAGE")]
+    [InlineData("HealthCmd=none\nHealthRetries=1", "--no-healthcheck|IMAGE")]
+    [InlineData("ReadOnly=yes\nTmpfs=/run\nVolume=/a:/tmp/", "--read-only|--tmpfs|/var/tmp:exec,mode=1777|--tmpfs|/run|")]
+    [InlineData("Exec=a ; $B \"\" #c", "IMAGE|a|;|$B||#c")]
+    public void Docker_gets_what_the_key_means_to_Podman(string lines, string expected) =>
+        Assert.Contains(expected, Show(Load(Stored(lines), ContainerEngine.Docker)), StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("[X-Fleet]\nPort=80", "--publish|10.0.0.1:20001:80|--name|systemd-web_1|--env|PORT=80|IMAGE|80")]
+    [InlineData("[X-Fleet]\nPort=auto", "--publish|10.0.0.1:20001:20001|--name|systemd-web_1|--env|PORT=20001|IMAGE|20001")]
+    [InlineData("Network=host\n[X-Fleet]\nPort=auto", "--name|systemd-web_1|--network|host|--env|PORT=20001|IMAGE|20001")]
+    public void The_port_is_published_on_the_machines_address(string lines, string expected)
+    {
+        string loaded = Load(Stored($"Exec=$PORT\n{lines}"), ContainerEngine.Docker, port: 20001);
+
+        Assert.Equal($"run|--pull|never|{expected}", Show(loaded));
+        Assert.Equal(20001, LoadedText.PortOf(loaded));
+    }
+
+    [Fact]
+    public void A_secret_variable_prevails_and_stays_out_of_the_command()
+    {
+        var file = Stored("Environment=KEY=plain PATH=/plain\nExec=${KEY}\n[Service]\nEnvironmentFile=/etc/environment");
+        string loaded = Load(file, ContainerEngine.Docker, secrets: new(["KEY"], ["PATH"], "/secrets"));
+
+        Assert.EndsWith("web_1|--env|KEY|--env-file|/secrets|IMAGE|${KEY}", Show(loaded), StringComparison.Ordinal);
+        Assert.Equal(("KEY=\"a\nb\"\n", "PATH= $c \n"), SecretEnvironment.Divide("KEY=old\nKEY=\"a\nb\"\nPATH=\" \\$c \"\n"));
+    }
+
+    [Fact]
+    public void Any_value_of_set_arrives_as_it_is()
+    {
+        string[] pieces = [" ", "\"", "'", "\\", "$", "${PORT}", "$PORT", "%i", "%", ";", "#", "é", "a", "--rm", "`", "${A}"];
+        var random = new Random(1);
+        for (int round = 0; round < 300; round++)
+        {
+            string value = string.Concat(random.GetItems(pieces, random.Next(1, 6)));
+            const string Text = "[Container]\nImage=web\nEnvironment=V=@V@\nExec=x @V@\n[Service]\nEnvironment=A=1\n[X-Fleet]\nPort=80\n";
+            var file = ContainerSection.AsStored(new Placeholders(null, [], [$"V={value}"]).Fill("web.container", Text).File);
+
+            string[] words = ArgumentsOf(Load(file, ContainerEngine.Podman, port: 20001));
+            Assert.Contains($"V={value}", words);
+            Assert.Equal(["x", value], words[^2..]);
+        }
+    }
+
+    [Theory]
+    [InlineData("Volume=data:/a", true)]
+    [InlineData("Volume=/srv:/a:Z", true)]
+    [InlineData("Volume=/srv:/a:Z,ro\nTmpfs=/b", false)]
+    [InlineData("Volume=data:/a\n[X-Fleet]\nSticky=false", false)]
+    public void A_writable_volume_makes_the_unit_sticky(string lines, bool isSticky) =>
+        Assert.Equal(isSticky, XFleetRequirements.Read(Unit, Stored(lines)).IsSticky);
+
+    [Fact]
+    public void A_service_that_Quadlet_has_made_stays_as_it_is()
+    {
+        const string Text = "[X-Container]\nImage=web\nPod=a.pod\nVolume=a:/b\n[Service]\nExecStart=/usr/bin/podman run web\n";
+
+        Assert.Same(ApplicationSettings.None, UnitText.ReadRequirements(Unit, UnitText.Read(Text)).Application);
+    }
+
+    [Fact]
+    public void The_page_names_every_key()
+    {
+        string page = File.ReadAllText($"{Repository.Root}/docs/containers.md");
+
+        Assert.All(ContainerKeys.Rows, key => Assert.Contains($"`{key.Name}`", page, StringComparison.Ordinal));
+    }
+
+    private static string Show(string loaded) => string.Join(
+        '|', ArgumentsOf(loaded).Select(word => word.StartsWith(PinnedImage.OwnPrefix, StringComparison.Ordinal) ? "IMAGE" : word));
+}

@@ -1,0 +1,127 @@
+using Coreutil.Tests.Fleet.Simulation;
+using Coreutil.Tests.Fleet.Simulation.Applications;
+using Coreutil.Tests.Fleet.Simulation.Apps;
+using Coreutil.Tests.Shared;
+
+namespace Coreutil.Tests.Fleet.Quadlets;
+
+/// <summary>Gives <c>.container</c> files to fleetctl, for simulated machines with Docker.</summary>
+public sealed class ContainerFilesTests : IDisposable
+{
+    private static readonly string _head = $"[Container]\nImage=web@sha256:{new string('a', 64)}\n";
+
+    private readonly ScriptedFleet _fleet = new();
+    private readonly string _folder;
+
+    public ContainerFilesTests() => _folder = _fleet.Folder();
+
+    private string Plan => $"deploy --dry-run --diff --app shop {_folder}";
+
+    public void Dispose() => _fleet.Dispose();
+
+    [Theory]
+    [InlineData("Pod=a.pod", "3: Pod= is not a key of [Container] that fleet supports: there are no pods")]
+    [InlineData("\nVolumes=a:/b", "4: Volumes= is not a key of [Container] that fleet supports: did you mean Volume=?")]
+    [InlineData("Volume=./data:/a", "3: Volume= would write to shipped files")]
+    [InlineData("Volume=/data", "3: Volume= has no name")]
+    [InlineData("Volume=data:/a:ro # why", "3: Volume= has the unknown option")]
+    [InlineData("Image=--privileged", "3: Image= is not")]
+    [InlineData("ContainerName=web", "3: ContainerName= is the same for all instances")]
+    [InlineData("Environment=A=two words", "3: Environment= has a word that is not NAME=VALUE")]
+    [InlineData("Environment=A=a%2Fb", "3: Environment= has a %")]
+    [InlineData("Exec=\"a", "3: Exec= has a quote")]
+    [InlineData("ReadOnly=ture", "3: ReadOnly= is not true or false")]
+    [InlineData("Secret=a-b,type=env", "3: Secret= is not")]
+    [InlineData("PodmanArgs=-v /a:/b", "3: PodmanArgs= has -v")]
+    [InlineData("[Service]\nUser=app", "4: User= in [Service]")]
+    public void A_faulty_line_is_named_before_anything_changes(string lines, string message)
+    {
+        string good = _fleet.Write("a.service", ScriptedFleet.Text("a"));
+        string bad = Write("web@", lines);
+
+        _fleet.Expect(1, $"submit {good} {bad}").Says($"{bad}:{message}");
+        _fleet.Expect(1, $"deploy --app shop {_folder}").Says($"{bad}:{message}");
+        Assert.Empty(_fleet.Registry.Jobs);
+    }
+
+    [Fact]
+    public void Commands_take_the_name_of_the_file_and_why_names_the_engine()
+    {
+        _fleet.Type($"scale --no-block {Write("web@", "Timezone=local")} 1");
+        _fleet.Type($"start --no-block {_folder}/web@2.container");
+        _fleet.Pass(5);
+
+        _fleet.Fleetctl("why web@1.container").Text.Says("its container engine is Docker, and this unit's Timezone= needs Podman");
+        _fleet.Type("cat web@2").Says("Timezone=local");
+        _fleet.Type("destroy web@1.container web@2.container");
+        Assert.DoesNotContain(_fleet.Registry.Jobs.Keys, name => name != "web@.service");
+    }
+
+    [Fact]
+    public void A_service_whose_name_ends_with_container_keeps_its_short_name()
+    {
+        _fleet.Write("web.container.service", ScriptedFleet.Text("a"));
+        _fleet.Type($"submit {_folder}/web.container {_fleet.Write("web.service", ScriptedFleet.Text("b"))}");
+        _fleet.Type("destroy web.container");
+
+        Assert.Equal(["web.service"], _fleet.Registry.Jobs.Keys);
+    }
+
+    [Fact]
+    public void Names_get_the_prefix_however_the_file_was_saved()
+    {
+        Write("db", "ContainerName=base\nNetwork=back.network\nVolume=data.volume:/a");
+        _fleet.Write("data.volume", "[Volume]\nVolumeName=files\n");
+        string web = Write("web", "Network=back\nExec=a \\\n  b\n[Unit]\nRequires=back.network\n[X-Fleet]\nMachineOf=db.container");
+        string plan = _fleet.Type(Plan);
+
+        plan.Says("+ContainerName=shop-base\n+Network=shop-back\n+Volume=shop-files:/a\n+NetworkAlias=db\n+NetworkAlias=base\n");
+        plan.Says("+MachineOf=shop-db.service");
+        Assert.DoesNotMatch(@"Requires|\.container:\d", plan);
+        foreach (var (_, bytes) in SavedText.VariantsOf(File.ReadAllText(web)))
+        {
+            File.WriteAllBytes(web, bytes);
+            _fleet.Type(Plan).Says(plan[plan.IndexOf("---", StringComparison.Ordinal)..]);
+        }
+    }
+
+    [Fact]
+    public void An_adopted_unit_keeps_its_volume()
+    {
+        _fleet.Type($"submit {Write("db", "Volume=data:/a")}");
+        Write("db", "Volume=data:/a\nVolume=more:/b");
+
+        string plan = _fleet.Type($"{Plan} --adopt");
+        plan.Says("+Volume=shop-more:/b");
+        Assert.DoesNotContain("data:/a", plan, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("Volume=/srv/data:/a", "Volume=/srv/x/../data/sub/:/a", true)]
+    [InlineData("Volume=shop-data:/a", "Volume=data:/a", true)]
+    [InlineData("[Service]\nStateDirectory=db", "Volume=/var/lib/db:/a", true)]
+    [InlineData("Volume=/srv/data:/a", "Volume=/srv/data2:/a\nVolume=/srv:/b:ro", false)]
+    public void The_writable_path_of_another_is_refused(string other, string own, bool isRefused)
+    {
+        _fleet.Type($"submit {Write("other", other)}");
+        File.Delete($"{_folder}/other.container");
+        Write("db", own);
+
+        _fleet.Expect(isRefused ? 1 : 0, Plan).Says(isRefused ? "is in use by other.service" : "shop-db.service");
+    }
+
+    [Theory]
+    [InlineData("Network=back", "shares Network=shop-back")]
+    [InlineData("Volume=data:/a", "shares Volume=shop-data")]
+    [InlineData("ContainerName=same", "would replace each other's container")]
+    [InlineData("PublishPort=81:80", "PublishPort=81 collides")]
+    public void Units_may_not_depend_on_the_chance_of_meeting(string line, string message)
+    {
+        Write("one", line);
+        Write("two", line);
+
+        _fleet.Expect(1, Plan).Says(message);
+    }
+
+    private string Write(string name, string lines) => _fleet.Write($"{name}.container", $"{_head}{lines}\n");
+}

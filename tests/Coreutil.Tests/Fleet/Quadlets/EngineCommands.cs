@@ -1,0 +1,33 @@
+using Coreutil.Fleet.Containers;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Quadlets;
+using Coreutil.Fleet.Supplies;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Tests.Fleet.Quadlets;
+
+internal static class EngineCommands
+{
+    public const string Unit = "web@1.service";
+
+    public static UnitFile Stored(string lines) => ContainerSection.AsStored(new(UnitText.Read($"[Container]\nImage=web\n{lines}\n")));
+
+    public static string Load(UnitFile stored, ContainerEngine engine, int? port = null, ContainerVariables? secrets = null)
+    {
+        var (settings, mistake) = ApplicationSettings.Read(Unit, stored);
+        Assert.Null(mistake);
+        var supplies = new ContainerSupplies(new(engine, ["/bin/engine"]), [], secrets ?? new([], [], null), "10.0.0.1");
+        return LoadedText.Of(stored.Serialise(), settings, new([], null, "/permit") { Container = supplies, Port = port });
+    }
+
+    /// <summary>Returns the arguments that the unit manager would give to the main command.</summary>
+    public static string[] ArgumentsOf(string service)
+    {
+        var file = new UnitFile([.. UnitFileReader.Read(service).Options.Select(placed => placed.Option)]);
+        var variables = file.Values("Service", "Environment").SelectMany(line => EnvironmentText.ParseAssignments(line, Expand));
+        var line = Assert.IsType<ExecLineResult.Parsed>(ExecLine.Parse(file.Values("Service", "ExecStart").Single(), Expand));
+        return [.. ExecLine.Substitute(Assert.Single(line.Commands).Words.Skip(1), variables.ToDictionary())];
+
+        static string Expand(string word) => Specifiers.Expand(word, Unit, new() { HostName = "n1" });
+    }
+}

@@ -1,0 +1,104 @@
+using System.Formats.Tar;
+using System.Text;
+using Coreutil.Applets.Fleetctl.Shipping;
+using Coreutil.Fleet.Containers;
+using Coreutil.Fleet.Fetching;
+using Coreutil.Fleet.Images;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Quadlets;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Uploads;
+using static Coreutil.Tests.Fleet.Quadlets.EngineCommands;
+
+namespace Coreutil.Tests.Fleet.Quadlets;
+
+public sealed class ImagesTests
+{
+    private static readonly PinnedImage _uploaded = new(ImageName.Parse("web")!) { Uploads = [new('c', 64), new('1', 64), new('1', 64)] };
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Theory]
+    [InlineData("web", $"{ImageName.DefaultRegistry}/library/web:latest", false)]
+    [InlineData("team/web:1.2", $"{ImageName.DefaultRegistry}/team/web:1.2", false)]
+    [InlineData("localhost/a/b", "localhost/a/b:latest", true)]
+    [InlineData("localhost:5000/web:1", "localhost:5000/web:1", false)]
+    public void A_name_means_the_same_on_both_engines(string typed, string full, bool isLocal) =>
+        Assert.Equal((full, isLocal), ($"{ImageName.Parse(typed)}", ImageName.Parse(typed)!.IsLocal));
+
+    [Fact]
+    public void The_members_keep_the_layers_of_a_stored_unit_and_older_machines_do_not_get_it()
+    {
+        string stored = RegistryJson.WriteUnit(new("", _uploaded.AddTo(Stored("")).Serialise()));
+
+        Assert.Equal(_uploaded.Uploads.Distinct(), FileUses.SumsIn(stored));
+        Assert.Contains("fleetd=revision-5", stored, StringComparison.Ordinal);
+        Assert.True(PinnedImage.IsIn(_uploaded.AddTo(Stored(""))));
+        Assert.False(PinnedImage.IsIn(_uploaded.AddTo(Stored("Image=web:2"))));
+    }
+
+    [Fact]
+    public void The_last_two_unused_versions_stay_for_a_week()
+    {
+        var time = new SteppedTime();
+        var uses = new EngineUses(time);
+        ApplicationSettings[] versions =
+            [.. "1234".Select(number => ApplicationSettings.Read(Unit, Stored($"Image=web:{number}\nNetwork=n{number}")).Settings)];
+        string[] tags = [.. versions.Select(version => version.Image!.OwnTag)];
+        foreach (int next in (int[])[1, 0, 2, 3])
+        {
+            uses.Keep([versions[next]]);
+            time.Advance(TimeSpan.FromSeconds(1));
+        }
+
+        Assert.Equal([tags[1]], uses.FindSurplus(tags, ["n1", "n4"]).Images);
+        time.Advance(TimeSpan.FromDays(7));
+        var (images, networks) = uses.FindSurplus(tags, ["n1", "n4"]);
+        Assert.Equal([tags[2], tags[0], tags[1], "n1"], images.Concat(networks));
+    }
+
+    [Theory]
+    [InlineData("\"a/layer\", \"b/layer\"", null)]
+    [InlineData("\"a/layer\", \"c/layer\"", "without c/layer")]
+    [InlineData("\"a/layer\"", "without all layers")]
+    public async Task A_saved_image_must_be_complete(string layers, string? refusal)
+    {
+        using var archive = new MemoryStream();
+        using (var tar = new TarWriter(archive, leaveOpen: true))
+        {
+            tar.WriteEntry(new PaxTarEntry(TarEntryType.SymbolicLink, "b/layer") { LinkName = "../a/layer" });
+            tar.WriteEntry(Entry("./a/layer", "content"));
+            tar.WriteEntry(Entry("config", """{ "rootfs": { "diff_ids": ["1", "1"] } }"""));
+            tar.WriteEntry(Entry("manifest.json", $$"""[{ "Config": "config", "Layers": [{{layers}}] }]"""));
+        }
+
+        archive.Position = 0;
+        using var saved = new SavedImage("web", new()
+        {
+            Out = TextWriter.Null,
+            Error = TextWriter.Null,
+            In = TextReader.Null,
+            InvokedAs = "",
+            ExecutablePath = "",
+            Environment = [],
+        });
+        var failure = await Record.ExceptionAsync(() => saved.ReadAsync(archive, Cancel));
+        Assert.Contains(refusal ?? "3 parts", failure?.Message ?? $"{saved.Parts.Length} parts", StringComparison.Ordinal);
+
+        static PaxTarEntry Entry(string name, string text) =>
+            new(TarEntryType.RegularFile, name) { DataStream = new MemoryStream(Encoding.UTF8.GetBytes(text)) };
+    }
+
+    [Theory]
+    [InlineData("echo no space left >&2; exit 1", true, "Docker says \"no space left\"")]
+    [InlineData("cat >/dev/null; echo unexpected EOF >&2; exit 1", false, "no member has it")]
+    public async Task A_failed_load_names_its_first_cause(string engine, bool hasLayers, string cause)
+    {
+        var load = new ImageLoad(Path.GetTempPath(), (_, file, cancel) =>
+            hasLayers ? file.WriteAsync(new byte[1 << 20], cancel).AsTask() : throw new FetchException("no member has it", isFinal: false));
+
+        var client = new EngineClient(ContainerEngine.Docker, ["sh", "-c", engine]);
+        var failure = await Assert.ThrowsAsync<FetchException>(() => load.RunAsync(client, _uploaded, Cancel));
+        Assert.Contains(cause, failure.Message, StringComparison.Ordinal);
+    }
+}
