@@ -25,6 +25,7 @@ OrderedDictionary<string, Action<Bench>> groups = new()
     ["fleetctl"] = Fleetctl.Measure,
     ["deploy"] = Deploy.Measure,
     ["shipping"] = Shipping.Measure,
+    ["images"] = ImageShipping.Measure,
     ["units"] = Units.Measure,
 };
 string[]? targets = args.Where(argument => argument != "--quick").ToArray() switch

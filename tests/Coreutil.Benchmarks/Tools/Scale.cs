@@ -27,6 +27,7 @@ internal sealed record Scale
         Machines = [2, 4],
         Units = [2, 10],
         DeployedUnits = [2, 20],
+        ImageMegabytes = 10,
         ShippedFiles = 300,
         ShippedMegabytes = [2, 20],
         NodeServices = 3,
@@ -74,6 +75,8 @@ internal sealed record Scale
     public int[] Units { get; init; } = [10, 100, 1_000];
 
     public int[] DeployedUnits { get; init; } = [200, 2_000];
+
+    public int ImageMegabytes { get; init; } = 300;
 
     public int ShippedFiles { get; init; } = 30_000;
 

@@ -1,0 +1,92 @@
+using System.Diagnostics;
+using System.Globalization;
+using Coreutil.Benchmarks.Report;
+using Coreutil.Benchmarks.Tools;
+
+namespace Coreutil.Benchmarks.Groups;
+
+/// <summary>Brings an image with a changed last layer from one dockerd to another, beside docker save and docker load.</summary>
+internal sealed class ImageShipping(Bench bench, string root)
+{
+    private static readonly Contender _ours = new("coreutil", Role.Ours, Bench.Binary);
+    private static readonly Contender _pipe = new("docker save, docker load", Role.Peer, "docker");
+
+    private string Row => $"1 MB changed in {bench.Scale.ImageMegabytes} MB";
+
+    private string Builder => $"DOCKER_HOST=unix://{root}/builder.sock";
+
+    private long UploadedBytes => new DirectoryInfo($"{root}/0/uploads").GetFiles().Sum(file => file.Length);
+
+    public static void Measure(Bench bench)
+    {
+        ThreeMembers.SkipUnlessPossible();
+        if (!File.Exists("/usr/sbin/dockerd"))
+        {
+            throw new SkippedException("dockerd is missing: install docker.io");
+        }
+
+        new ImageShipping(bench, Directory.CreateDirectory(bench.NewPath("image")).FullName).Measure();
+    }
+
+    private void Measure()
+    {
+        using var builder = StartDocker("builder");
+        using var machine = StartDocker("docker");
+        using var members = new ThreeMembers(bench, root);
+        members.Start();
+        Shell($"head -c {bench.Scale.ImageMegabytes}MB /dev/urandom >large; tar -c large | docker import - base; mkdir app");
+        File.WriteAllText($"{root}/app/Dockerfile", "FROM base\nCOPY code /\n");
+        File.WriteAllText($"{root}/web.container", "[Container]\nImage=localhost/web\n");
+        Build();
+        double peak = members.Upload(["env", Builder, .. members.Fleetctl, "load", $"{root}/web.container"]);
+        foreach (var program in bench.Turns([_ours, _pipe]))
+        {
+            members.WaitForCopies();
+            Build();
+            var watch = Stopwatch.StartNew();
+            long sent = program == _ours ? Deploy(members) : Pipe();
+            bench.Record(program, $"{Row}: until the engine has it", watch.Elapsed.TotalSeconds, "s");
+            bench.Record(program, $"{Row}: uploaded", sent / 1e6, "MB");
+            Shell("docker -H unix://$PWD/docker.sock image inspect $(docker images -q web)");
+        }
+
+        bench.Record(_ours, "peak memory of fleetctl in the first upload", peak / 1e6, "MB");
+        bench.Record(_ours, "most growth of a member's memory", members.Growth / 1e6, "MB");
+    }
+
+    private long Deploy(ThreeMembers members)
+    {
+        long before = UploadedBytes;
+        members.Upload(["env", Builder, .. members.Fleetctl, "deploy", "--wait=0s", $"{root}/web.container"]);
+        return UploadedBytes - before;
+    }
+
+    private long Pipe()
+    {
+        string count = Shell("{ docker save web | tee /dev/fd/3 | docker -H unix://$PWD/docker.sock load >/dev/null; } 3>&1 | wc -c");
+        return long.Parse(count, CultureInfo.InvariantCulture);
+    }
+
+    private void Build() => Shell("head -c 1MB /dev/urandom >app/code; DOCKER_BUILDKIT=0 docker build --quiet --tag web app");
+
+    private string Shell(string script) => bench.Run("env", "-C", root, Builder, "bash", "-eo", "pipefail", "-c", script);
+
+    private Child StartDocker(string name)
+    {
+        string socket = $"unix://{root}/{name}.sock";
+        var daemon = new Child(
+            bench,
+            "unshare", "--net", "--pid", "--mount-proc", "--kill-child", "sh", "-ec", "mount -t tmpfs run /run; exec \"$0\" \"$@\"",
+            "/usr/sbin/dockerd", $"--data-root={root}/{name}", $"--host={socket}", "--bridge=none", "--iptables=false");
+        try
+        {
+            bench.Until("dockerd", daemon, () => bench.Succeeds("docker", "-H", socket, "version"), pauseMilliseconds: 200);
+            return daemon;
+        }
+        catch
+        {
+            daemon.Dispose();
+            throw;
+        }
+    }
+}
