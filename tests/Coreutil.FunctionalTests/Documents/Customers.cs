@@ -13,6 +13,14 @@ internal sealed class Customers(HostNetwork network, string url, string host) : 
     private readonly Process _process = Published.Start(
         "nsenter", [$"--net=/run/netns/{network.Name}", "node", "tests/Coreutil.FunctionalTests/Documents/customers.js", url, host]);
 
+    public static async Task ReportAsync(Tally[] tallies, string application)
+    {
+        string[] lines =
+            [.. tallies.Select(step => $"{step.Step}: lost {step.Lost} of {step.Sent}, the slowest took {step.SlowestMilliseconds} ms")];
+        Array.ForEach(lines, TestContext.Current.TestOutputHelper!.WriteLine);
+        await File.WriteAllLinesAsync(Path.Combine(Published.Root, "out", $"{application}-requests.txt"), lines);
+    }
+
     /// <summary>The next requests count for this step.</summary>
     public Task BeginAsync(string step) => _process.StandardInput.WriteLineAsync(step);
 

@@ -18,8 +18,8 @@ public sealed partial class PageTests
     public void A_test_runs_every_command_of_a_page(string path)
     {
         var lines = Page.CodeLines(Page.Read(path)).ToArray();
-        string[] classes = ["GuideTests", "ExampleTests", "ShopTests"];
-        string tests = string.Concat(classes.Select(name => Page.Read($"tests/Coreutil.FunctionalTests/Documents/{name}.cs")));
+        string[] classes = ["Documents/GuideTests", "Documents/ExampleTests", "Documents/ShopTests", "Containers/FeedsTests"];
+        string tests = string.Concat(classes.Select(name => Page.Read($"tests/Coreutil.FunctionalTests/{name}.cs")));
 
         Assert.All(
             lines.Where(line => line.Language is not ("console" or "ini" or "yaml" or "mermaid")),

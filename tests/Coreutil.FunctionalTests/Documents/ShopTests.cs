@@ -50,7 +50,7 @@ public sealed class ShopTests
         using var afterBoot = new Reader(network);
         await afterBoot.FollowAsync(Guide, LosePower);
         var tallies = await customers.EndAsync();
-        await ReportAsync(tallies);
+        await Customers.ReportAsync(tallies, "shop");
         await UntilNextReportAsync(hosts[0]);
         await afterBoot.FollowAsync(Guide, "Back up");
 
@@ -93,22 +93,14 @@ public sealed class ShopTests
     /// <summary>Provides what the guide requires, and shortens the nights.</summary>
     private static async Task<NspawnHost[]> FormClusterAsync(HostNetwork network)
     {
-        string[] binds = [.. HostNetwork.Installed, $"{Published.Root}/examples:/examples", $"{Pebble.Program}:/usr/local/bin/pebble"];
+        string[] binds = [.. HostNetwork.Installed, $"{Published.Root}/examples:/examples", Pebble.Bind];
         var hosts = await Task.WhenAll(Enumerable.Range(1, 3).Select(number => network.BootAsync(number, binds: binds)));
         await Task.WhenAll(hosts.Select(host => host.ShellAsync("coreutil --install /usr/bin")));
         await hosts[0].ShellAsync("coreutil setup");
         await SetupTests.JoinAsync(hosts[0], hosts[1..]);
-        string pebble = Pebble.Config("/root", (14000, 15000, 80), TimeSpan.FromDays(90));
-        await File.WriteAllTextAsync(hosts[0].Inside("/root/pebble.json"), pebble);
+        await Pebble.StartAsync(hosts[0], "shop.example.com");
         await hosts[0].ShellAsync($"""
             set -e
-            openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=ca -addext subjectAltName=IP:127.0.0.1 -keyout /root/server.key \
-              -out /root/server.pem
-            echo 10.0.0.1 shop.example.com >>/etc/hosts
-            systemd-run -E PEBBLE_VA_NOSLEEP=1 pebble -strict -config /root/pebble.json
-            mkdir -p /etc/ssl/certs
-            curl -sk --retry 30 --retry-connrefused https://127.0.0.1:15000/roots/0 >>/etc/ssl/certs/ca-certificates.crt
-            printf '%s\n' SSL_CERT_FILE=/root/server.pem FLEET_ACME_URL=https://127.0.0.1:14000/dir >>/etc/default/fleet
             cp -R /examples/shop /root/
             sed -i 's|^OnCalendar=.*|OnCalendar=*:*:0/{NightSeconds}|' /root/shop/nightly.timer
             """);
@@ -141,14 +133,6 @@ public sealed class ShopTests
     {
         int before = await CountAsync(host, "* FROM reports");
         await host.UntilAsync($"sleep 1; {Query($"SELECT 1 FROM reports OFFSET {before}")} | grep -q 1");
-    }
-
-    private static async Task ReportAsync(Tally[] tallies)
-    {
-        string[] lines =
-            [.. tallies.Select(step => $"{step.Step}: lost {step.Lost} of {step.Sent}, the slowest took {step.SlowestMilliseconds} ms")];
-        Array.ForEach(lines, TestContext.Current.TestOutputHelper!.WriteLine);
-        await File.WriteAllLinesAsync(Path.Combine(Published.Root, "out", "shop-requests.txt"), lines);
     }
 
     /// <summary>A machine takes its open requests with it, and the ingress repeats no request that it has sent.</summary>

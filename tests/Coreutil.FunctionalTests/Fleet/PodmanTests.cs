@@ -1,3 +1,4 @@
+using Coreutil.FunctionalTests.Containers;
 using Coreutil.FunctionalTests.Inspection;
 using Coreutil.FunctionalTests.Units;
 
@@ -9,12 +10,8 @@ namespace Coreutil.FunctionalTests.Fleet;
 /// </summary>
 public sealed class PodmanTests
 {
-    // The test host has no cgroup controllers, and may not raise limits. Its root is an overlay, so it can hold no other one.
-    private const string Install = """
-        set -e
-        cp -a /podman/etc /podman/usr /; cp -a /podman/lib /usr/
-        printf '[containers]\npids_limit=0\ndefault_ulimits=[]\n' >/etc/containers/containers.conf
-        printf '[storage]\ndriver="vfs"\ngraphroot="/var/lib/podman"\nrunroot="/run/containers"\n' >/etc/containers/storage.conf
+    private const string Install = $"""
+        {EngineSetup.Podman}
         mkdir /image/bin; for name in $(/image/busybox --list); do ln -s /busybox /image/bin/$name; done
         echo hello >/image/index.html; tar -C /image -c . | podman import --quiet - box
         coreutil --install /usr/bin; systemctl start fleet
@@ -36,15 +33,11 @@ public sealed class PodmanTests
         fleetctl start web.service kept.service shim.service
         """;
 
-    private static string Packages => Path.Combine(Path.GetDirectoryName(NspawnHost.Root)!, "podman-4");
-
     [Fact]
     public async Task Units_show_the_state_health_and_ports_of_their_containers()
     {
-        Assert.SkipUnless(Directory.Exists(Packages), $"Podman is missing: {Packages} (./build.sh test-system makes it)");
-        Assert.SkipUnless(File.Exists("/bin/busybox"), "busybox is missing: install busybox-static");
         await using var network = await HostNetwork.StartAsync();
-        var host = await network.BootAsync(1, binds: [.. HostNetwork.Installed, $"{Packages}:/podman", "/bin/busybox:/image/busybox"]);
+        var host = await network.BootAsync(1, binds: EngineSetup.FindBinds());
         await host.ShellAsync(Install);
         await host.ShellAsync(Units);
 
