@@ -29,7 +29,7 @@ internal static class SecretEnvironment
         var fitsFile = EnvironmentText.ParseFile(lines).Reverse().DistinctBy(variable => variable.Key)
             .ToLookup(variable => variable.Value.Length <= LongestInFile && !variable.Value.AsSpan().ContainsAny('\r', '\n'));
         return (
-            string.Concat(fitsFile[false].Select(variable => Quote(variable.Key, variable.Value))),
+            string.Concat(fitsFile[false].Select(variable => EnvironmentText.FormatLine(variable.Key, variable.Value))),
             string.Concat(fitsFile[true].Select(variable => $"{variable.Key}={variable.Value}\n")));
     }
 
@@ -60,19 +60,7 @@ internal static class SecretEnvironment
             throw new InvalidDataException($"{name} from the secret {secret} is past the limit of 128 KiB for a variable: use Credential=");
         }
 
-        return Quote(name, value);
-    }
-
-    private static string Quote(string name, string value)
-    {
-        // The quotes after a CR keep it apart from a LF, because unitd takes that pair for one line end.
-        string escaped = string.Concat(value.Select(letter => letter switch
-        {
-            '"' or '\\' or '`' or '$' => $"\\{letter}",
-            '\r' => "\r\"\"",
-            _ => $"{letter}",
-        }));
-        return $"{name}=\"{escaped}\"\n";
+        return EnvironmentText.FormatLine(name, value);
     }
 
     /// <summary>NUL and Unicode's noncharacters. systemd would log a value that has one of the latter.</summary>

@@ -40,6 +40,19 @@ public static class EnvironmentText
         reader.RemarkOnRest();
     }
 
+    /// <summary>Writes an assignment of an environment file, with its line end.</summary>
+    public static string FormatLine(string name, string value)
+    {
+        // The quotes after a CR keep it apart from a LF, because unitd takes that pair for one line end.
+        string escaped = string.Concat(value.Select(letter => letter switch
+        {
+            '"' or '\\' or '`' or '$' => $"\\{letter}",
+            '\r' => "\r\"\"",
+            _ => $"{letter}",
+        }));
+        return $"{name}=\"{escaped}\"\n";
+    }
+
     /// <summary>True for a valid variable name: letters, digits and underscores, not starting with a digit.</summary>
     public static bool IsName(ReadOnlySpan<char> name) =>
         !name.IsEmpty && !char.IsAsciiDigit(name[0]) && !name.ContainsAnyExcept("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_");
