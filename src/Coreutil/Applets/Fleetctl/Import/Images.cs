@@ -1,0 +1,36 @@
+namespace Coreutil.Applets.Fleetctl.Import;
+
+/// <summary>Names the images of a project so that Docker and Podman find the same ones.</summary>
+internal static class Images
+{
+    /// <summary>Comes before <see cref="AddTo"/>, because a service may use the image that another one builds.</summary>
+    public static void DeclareBuilds(ComposeValue project, ImportPlan plan)
+    {
+        foreach (var service in project["services"].Entries.Where(service => service["build"].IsSet))
+        {
+            // Compose goes on building the image, so it still reads these keys.
+            service["build"].Skip();
+            plan.BuiltImages.TryAdd(NameOf(project, service), $"localhost/{plan.App}-{service.Name.ToLowerInvariant()}");
+        }
+    }
+
+    public static void AddTo(ContainerText unit, ComposeValue project, ComposeValue service, ImportPlan plan)
+    {
+        string? built = plan.BuiltImages.GetValueOrDefault(NameOf(project, service));
+        unit.Add(service["image"], "Image", built ?? WithRegistry(service["image"].RequiredText));
+    }
+
+    private static string NameOf(ComposeValue project, ComposeValue service)
+    {
+        const string DefaultTag = ":latest";
+        string name = service["image"].Text ?? $"{project["name"].Text}-{service.Name}";
+        return name.EndsWith(DefaultTag, StringComparison.Ordinal) ? name[..^DefaultTag.Length] : name;
+    }
+
+    /// <summary>Podman has no default registry.</summary>
+    private static string WithRegistry(string image)
+    {
+        bool hasRegistry = image.Split('/') is [var host, _, ..] && (host == "localhost" || host.AsSpan().ContainsAny('.', ':'));
+        return hasRegistry ? image : $"docker.io/{image}";
+    }
+}

@@ -1,0 +1,204 @@
+using System.Text;
+using System.Text.Json;
+using Coreutil.Applets.Fleetctl.Apps;
+using Coreutil.Applets.Fleetctl.Import;
+using Coreutil.Core.CommandLine;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Tests.Applets.Fleetctl.Import;
+
+// docs/compose.md has the rules. The inputs have the forms that Docker Compose 5.5 prints, with ` for " and ~ for the project's directory.
+public sealed class ImportTests : IDisposable
+{
+    private const string Shop = """
+        {`name`:`shop`, `networks`:{`default`:{`name`:`shop_default`,`ipam`:{}}}, `volumes`:{`data`:{`name`:`shop_data`}}, `x-own`:1,
+         `secrets`:{`key`:{`name`:`shop_key`,`file`:`~/my key`}},
+         `services`:{
+          `db`:{`image`:`postgres:17`, `command`:null, `restart`:`always`, `networks`:{`default`:null},
+            `environment`:{`POSTGRES_DB`:`shop`,`POSTGRES_PASSWORD`:`hunter2`},
+            `volumes`:[{`type`:`volume`,`source`:`data`,`target`:`/data`,`volume`:{}}]},
+          `migrate`:{`image`:`shop:latest`, `command`:[`migrate`], `depends_on`:{`db`:{`condition`:`service_healthy`,`required`:true}}},
+          `web`:{`image`:`shop`, `build`:{`context`:`~`}, `deploy`:{`replicas`:2,`resources`:{},`placement`:{}}, `links`:[`db:sql`],
+            `networks`:{`default`:null}, `secrets`:[{`source`:`key`,`mode`:256}],
+            `depends_on`:{`migrate`:{`condition`:`service_completed_successfully`}}}}}
+        """;
+
+    private readonly string _home = Directory.CreateTempSubdirectory("coreutil-").FullName;
+
+    public ImportTests()
+    {
+        Directory.CreateDirectory($"{_home}/conf");
+        File.WriteAllText($"{_home}/conf/site", "");
+    }
+
+    public void Dispose() => Directory.Delete(_home, recursive: true);
+
+    [Fact]
+    public async Task A_project_becomes_units_on_one_machine_and_the_next_commands()
+    {
+        var run = await ImportAsync(Shop);
+
+        Assert.EndsWith(
+            """
+              fleetctl secret set shop-key 'my key'
+              fleetctl secret set shop-db.env out/fleet-secrets/db.env
+              docker compose build
+              docker tag shop localhost/shop-web
+              fleetctl deploy --app shop out
+
+            """,
+            run.Output, StringComparison.Ordinal);
+        Assert.Equal(
+            "[Container]\nImage=docker.io/postgres:17\nNetwork=default-net\nNetworkAlias=sql\nVolume=data:/data\n"
+            + "Environment=POSTGRES_DB=shop\n\n[X-Fleet]\nCredentialEnvironmentFile=@APP@-db.env\n",
+            Read("db.container"));
+        Assert.Equal(
+            "[Unit]\nAfter=db.service\n\n[Container]\nImage=localhost/shop-web\nExec=migrate\n\n"
+            + "[X-Fleet]\nOnce=true\nMachineOf=db.service\n",
+            Read("migrate.container"));
+        Assert.EndsWith(
+            "Secret=@APP@-key,target=/run/secrets/key,mode=0400\n\n[Service]\nRestart=on-failure\n\n"
+            + "[X-Fleet]\nInstances=2\nMachineOf=db.service\n",
+            Read("web@.container"), StringComparison.Ordinal);
+        Assert.Contains("services.migrate.depends_on.db\n  After= does not wait", run.Error, StringComparison.Ordinal);
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode($"{_home}/out/fleet-secrets/db.env"));
+    }
+
+    [Theory]
+    [InlineData("`ports`:[{`host_ip`:`::1`,`target`:53,`published`:`54`,`protocol`:`udp`}]", "PublishPort=[::1]:54:53/udp")]
+    [InlineData("`ports`:[{`target`:80},{`host_ip`:`127.0.0.1`,`target`:81}]", "PublishPort=80\nPublishPort=127.0.0.1::81")]
+    [InlineData("`entrypoint`:[`sh`,`-c`],`command`:[`a b`]", "Entrypoint=sh\nExec=-c \"a b\"")]
+    [InlineData("`entrypoint`:[],`command`:[`a`,`b`]", "Entrypoint=a\nExec=b")]
+    [InlineData("`command`:[`sh`,`-c`,`redis-server --requirepass $$P`]", "Exec=sh -c \"redis-server --requirepass $$P\"")]
+    [InlineData("`ulimits`:{`core`:{},`nproc`:5}", "Ulimit=core=0:0\nUlimit=nproc=5")]
+    [InlineData("`user`:`1:2`,`mem_limit`:`1073741824`,`cpus`:0.5", "User=1\nGroup=2\nMemory=1024m\nPodmanArgs=--cpus=0.5")]
+    [InlineData("`stop_grace_period`:`1m30s`", "StopTimeout=90")]
+    [InlineData("`environment`:{`discovery.type`:`single-node`}", "Environment=discovery.type=single-node")]
+    [InlineData("`healthcheck`:{`test`:[`CMD-SHELL`,`[ -e $$F ]`]}", "HealthCmd=[\"/bin/sh\", \"-c\", \"[ -e $$F ]\"]")]
+    [InlineData("`volumes`:[{`type`:`bind`,`source`:`~/conf`,`target`:`/c`,`read_only`:true}]", "Volume=../conf:/c:ro")]
+    [InlineData("`volumes`:[{`type`:`bind`,`source`:`~/conf/site`,`target`:`/c`}]", "Volume=../conf/site:/c:ro")]
+    [InlineData("`volumes`:[{`type`:`bind`,`source`:`~/new`,`target`:`/c`}]", "Volume=dir-new:/c")]
+    [InlineData("`volumes`:[{`type`:`bind`,`source`:`/srv`,`target`:`/c`}]", "Volume=/srv:/c")]
+    [InlineData("`volumes`:[{`type`:`volume`,`target`:`/c`}]", "Volume=web-c:/c")]
+    public async Task A_key_becomes_its_setting(string keys, string lines)
+    {
+        await ImportAsync(Web(keys));
+
+        Assert.Equal($"[Container]\nImage=example.com/app\n{lines}\n", Read("web.container"));
+    }
+
+    [Theory]
+    [InlineData("`volumes_from`:[`db`],`gpus`:[{`count`:-1}]", "volumes_from, services.web.gpus")]
+    [InlineData("`networks`:{`n`:{`ipv4_address`:`10.0.0.2`}}", "networks.n.ipv4_address")]
+    [InlineData("`network_mode`:`service:vpn`", "network_mode")]
+    [InlineData("`hostname`:`a\\nImage=b`", "hostname")]
+    [InlineData("`volumes`:[{`type`:`bind`,`source`:`~/conf`,`target`:`/c`}]", "volumes[0]")]
+    [InlineData("`volumes`:[{`type`:`volume`,`target`:`/a/b`},{`type`:`volume`,`target`:`/a-b`}]", "volumes[1]")]
+    [InlineData("`command`:[`redis-server`,`--requirepass`,`hunter2`]", "command")]
+    [InlineData("`command`:[`--accessAuthCode=hunter2`]", "command")]
+    [InlineData("`command`:[`login`,`hunter2`],`environment`:{`DB_PASS`:`hunter2`}", "command")]
+    [InlineData("`entrypoint`:[`app`,`redis://:hunter2@cache`]", "entrypoint")]
+    [InlineData("`labels`:{`a.basicauth.users`:`ann:hunter2`}", "labels.a.basicauth.users")]
+    [InlineData("`labels`:{`widget.key`:`hunter2`}", "labels.widget.key")]
+    [InlineData("`logging`:{`options`:{`splunk-token`:`hunter2`}}", "logging.options.splunk-token")]
+    [InlineData("`environment`:{`db.password`:`hunter2`}", "environment.db.password")]
+    public async Task A_key_that_cannot_be_carried_over_is_named_and_nothing_is_written(string keys, string named)
+    {
+        var run = await ImportAsync(Web(keys));
+
+        Assert.Equal((1, ""), (run.Code, run.Output));
+        Assert.StartsWith($"Cannot import: services.web.{named}\n", run.Error, StringComparison.Ordinal);
+        Assert.DoesNotContain("hunter2", run.Error, StringComparison.Ordinal);
+        Assert.False(Path.Exists($"{_home}/out"));
+    }
+
+    [Theory]
+    [InlineData("`environment`:{`ANYTHING`:`hunter2`}")]
+    [InlineData("`environment`:{`DB`:`postgres://ann:hunter2@db/`,`DB_NAME`:`hunter2`}")]
+    [InlineData("`healthcheck`:{`test`:[`CMD`,`mysqladmin`,`ping`,`-phunter2`]}")]
+    [InlineData("`healthcheck`:{`test`:[`CMD-SHELL`,`curl -su ann:hunter2 localhost`]}")]
+    public async Task A_password_goes_only_into_the_private_file(string keys)
+    {
+        var run = await ImportAsync(Web(keys));
+
+        Assert.DoesNotContain("hunter2", Read("web.container") + run.Output + run.Error, StringComparison.Ordinal);
+        Assert.Contains("hunter2", Read("fleet-secrets/web.env"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_password_that_is_the_name_of_the_image_gets_a_note()
+    {
+        var run = await ImportAsync(Web("`environment`:{`PASSWORD`:`app`},`command`:[`app`]"));
+
+        Assert.StartsWith("Note: services.web.environment.PASSWORD\n  the password is a name", run.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Odd_values_are_read_back_unchanged()
+    {
+        string[] words = ["", ";", "it's", "\"a\" \\", "a\r\n[Service]", "@APP@", "@@A@@", "ä", new('x', 130), "#b"];
+        string value = string.Concat(words);
+
+        await ImportAsync(Web($"`command`:{JsonSerializer.Serialize(words)},`environment`:{{`A`:{JsonSerializer.Serialize(value)}}}"));
+
+        var (file, _) = new Placeholders("shop", [], []).Fill("web.container", Read("web.container"));
+        Assert.Equal(words, UnitWords.Split(file.Options.Single(option => option.Name == "Exec").Value)!.Value.Select(word => word.Text));
+        Assert.Equal(value, EnvironmentText.ParseFile(Read("fleet-secrets/web.env")).Single().Value);
+    }
+
+    [Theory]
+    [InlineData("web@.container")]
+    [InlineData("db.service")]
+    [InlineData("fleet-secrets")]
+    public async Task A_file_in_the_way_stays_and_a_second_attempt_succeeds_without_it(string name)
+    {
+        Directory.CreateDirectory($"{_home}/out");
+        await File.WriteAllTextAsync($"{_home}/out/{name}", "mine");
+
+        var run = await ImportAsync(Shop);
+
+        Assert.Equal((1, "mine"), (run.Code, Read(name)));
+        Assert.Contains(name, run.Error, StringComparison.Ordinal);
+        File.Delete(Assert.Single(Directory.GetFileSystemEntries($"{_home}/out")));
+        Assert.Equal(0, (await ImportAsync($"\uFEFF{Shop.ReplaceLineEndings("\r\n")}")).Code);
+    }
+
+    [Theory]
+    [InlineData("", "standard input is empty")]
+    [InlineData("services:\n  web:", "line 1 of standard input is not JSON")]
+    [InlineData("[]", "the input should be a map")]
+    [InlineData("{}", "the input has no services")]
+    [InlineData("{`name`:`a`,`services`:{`b`:{`image`:`c`,`ports`:[`80:80`]}}}", "services.b.ports[0] should be a map")]
+    [InlineData("{`name`:`a`,`services`:{`../b`:{`image`:`c`}}}", "Cannot import: services.../b")]
+    public async Task Input_that_Compose_has_not_written_is_refused(string input, string message)
+    {
+        var run = await ImportAsync(input);
+
+        Assert.Equal(1, run.Code);
+        Assert.Contains(message, run.Error, StringComparison.Ordinal);
+    }
+
+    private static string Web(string keys) =>
+        "{`name`:`shop`,`services`:{`web`:{`image`:`example.com/app`,`restart`:`always`," + keys + "}}}";
+
+    private string Read(string name) => File.ReadAllText($"{_home}/out/{name}");
+
+    private async Task<ProgramRun> ImportAsync(string json)
+    {
+        using var input = new MemoryStream(Encoding.UTF8.GetBytes(json.Replace('`', '"').Replace("~", _home, StringComparison.Ordinal)));
+        using var output = new StringWriter();
+        using var error = new StringWriter();
+        var context = new AppletContext
+        {
+            Out = output,
+            Error = error,
+            In = TextReader.Null,
+            InvokedAs = "fleetctl",
+            ExecutablePath = "/proc/self/exe",
+            Environment = [],
+            OpenBytes = () => (input, Stream.Null),
+        };
+        int code = await ImportCommand.RunAsync(context, ["out"], _home, TestContext.Current.CancellationToken);
+        return new(code, output.ToString(), error.ToString());
+    }
+}
