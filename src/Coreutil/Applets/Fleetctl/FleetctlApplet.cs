@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Coreutil.Applets.Fleetctl.Commands;
+using Coreutil.Applets.Fleetctl.Import;
 using Coreutil.Applets.Fleetctl.Inspection;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Settings;
@@ -41,6 +42,7 @@ internal static class FleetctlApplet
             TopCommand.Create(session),
             ScaleCommand.Create(session),
             DeployCommand.Create(session),
+            ImportCommand.Create(session),
             HistoryCommand.Create(session),
             RollbackCommand.Create(session),
             SecretCommand.Create(session),
