@@ -34,6 +34,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly MemberLog _log;
     private readonly SocketLoops _clientLoops;
+    private readonly BridgePorts _bridges;
     private readonly Listeners _clients;
     private readonly Listeners _peers;
     private DataDirectory? _data;
@@ -54,6 +55,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
         (_config, _time) = (config, time);
         _log = new MemberLog(logger);
         var limit = ConnectionLimit.OfProcess(_log);
+        _bridges = new BridgePorts(config, limit, _log, time);
         _clientLoops = new SocketLoops(SocketLoops.OfMachine);
         _clients = new Listeners(_log, time, limit, PortKind.Client, _clientLoops);
         _peers = new Listeners(_log, time, limit, PortKind.Peer);
@@ -131,6 +133,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
                 LogExposed(server._log, warning);
             }
 
+            await server._bridges.StartAsync(ports.Clients);
             return server;
         }
         catch (Exception failure)
@@ -163,6 +166,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
             await Task.Delay(2 * _config.HeartbeatInterval);
         }
 
+        await _bridges.DisposeAsync();
         using (var patience = new CancellationTokenSource(_longestRequest))
         {
             await _clients.StopAsync(patience.Token);

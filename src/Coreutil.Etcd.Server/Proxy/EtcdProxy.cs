@@ -24,6 +24,7 @@ public sealed partial class EtcdProxy : IAsyncDisposable
     private readonly ILogger _log;
     private readonly TimeProvider _time;
     private readonly Listeners _listeners;
+    private readonly BridgePorts _bridges;
     private readonly ProxyEndpoints _endpoints;
     private readonly HttpMessageInvoker _http;
     private readonly StuckEndpoints _stuck;
@@ -34,7 +35,9 @@ public sealed partial class EtcdProxy : IAsyncDisposable
     private EtcdProxy(EtcdConfig config, ImmutableArray<string> peerUrls, ILogger logger, TimeProvider time)
     {
         (_config, _peerUrls, _log, _time) = (config, peerUrls, logger, time);
-        _listeners = new Listeners(logger, time, ConnectionLimit.OfProcess(logger, descriptorsEach: 2), PortKind.Client);
+        var limit = ConnectionLimit.OfProcess(logger, descriptorsEach: 2);
+        _listeners = new Listeners(logger, time, limit, PortKind.Client);
+        _bridges = new BridgePorts(config, limit, logger, time);
         _endpoints = new ProxyEndpoints(config.Proxy.FailureWait, time, new Random());
         _http = new HttpMessageInvoker(PeerHttp.CreateHandler(config.PeerTls, config.Proxy.DialTimeout));
         _stuck = new StuckEndpoints(_http, time, logger);
@@ -92,6 +95,7 @@ public sealed partial class EtcdProxy : IAsyncDisposable
     {
         await _stopping.CancelAsync();
         await _refreshing;
+        await _bridges.DisposeAsync();
         await _listeners.DisposeAsync();
         _http.Dispose();
         _remote.Dispose();
@@ -113,6 +117,7 @@ public sealed partial class EtcdProxy : IAsyncDisposable
             await _listeners.ListenAsync(
                 _config.ListenClientUrls, _config.InheritedClientSockets, _config.ClientTls, "client requests (proxy)", handler.HandleAsync,
                 cancel);
+            await _bridges.StartAsync(handler.HandleAsync);
         }
         catch
         {

@@ -17,6 +17,9 @@ public sealed record EtcdConfig
     /// <summary>A <c>unix:///path</c> is a socket that only root on this machine can use.</summary>
     public ImmutableArray<Uri> ListenClientUrls { get; init; } = [new("http://localhost:2379"), new("http://localhost:4001")];
 
+    /// <summary>Names or patterns of the bridges whose containers are served as clients.</summary>
+    public ImmutableArray<string> ListenBridges { get; init; } = [];
+
     public ImmutableArray<Uri> ListenPeerUrls { get; init; } = [new("http://localhost:2380"), new("http://localhost:7001")];
 
     public ImmutableArray<Uri> AdvertiseClientUrls { get; init; } = [new("http://localhost:2379"), new("http://localhost:4001")];

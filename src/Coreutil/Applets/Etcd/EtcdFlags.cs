@@ -48,6 +48,7 @@ internal static class EtcdFlags
         new("proxy", "proxy-dial-timeout", "1000", "time (in milliseconds) for a dial to timeout.", Number),
         new("proxy", "proxy-write-timeout", "5000", "time (in milliseconds) for a write to timeout.", Number),
         new("proxy", "proxy-read-timeout", "0", "time (in milliseconds) for a read to timeout.", Number),
+        new("security", "listen-bridges", "", "comma-separated bridges whose containers may use port 4001 (not in upstream etcd)."),
         new("security", "host-whitelist", "", "comma-separated names for this machine that clients on the loopback interface may use (not in upstream etcd)."),
         new("security", "protected-keys", "", "comma-separated keys that, with all below them, only root and users with a right to them may write (not in upstream etcd).", EtcdFlagKind.List),
         new("security", "root-socket", "", "path to a socket over which root of this machine writes the protected keys (not in upstream etcd)."),

@@ -192,6 +192,9 @@ internal sealed record EtcdSettings(EtcdConfig Config, Joining Joining, bool IsD
             MaximumWatches = Count(given, "max-watches"),
             QuotaBytes = Size(given, "quota-backend-bytes") ?? usual.QuotaBytes,
             CorruptionCheckInterval = Milliseconds(given, "corruption-check-interval"),
+            ListenBridges = List(given, "listen-bridges").All(Bridge.IsPattern)
+                ? List(given, "listen-bridges")
+                : throw new FormatException($"-listen-bridges takes {Bridge.FormOfNames}"),
             HostWhitelist = List(given, "host-whitelist"),
             ProtectedKeys = List(given, "protected-keys"),
             HeartbeatInterval = TimeSpan.FromMilliseconds(heartbeat),
