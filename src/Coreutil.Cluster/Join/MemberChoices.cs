@@ -18,6 +18,9 @@ public sealed record MemberChoices(JoinTarget? Join, IPAddress? Address, string?
     /// <summary>The group that may use fleetctl. Empty: none. Null: not given.</summary>
     public string? Group { get; init; }
 
+    /// <summary>The bridges whose containers may use etcd. Empty: none. Null: not given.</summary>
+    public string? Bridges { get; init; }
+
     /// <summary>The v3 API of the built-in etcd is switched on.</summary>
     public bool EnablesV3 { get; init; }
 

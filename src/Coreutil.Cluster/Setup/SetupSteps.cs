@@ -57,9 +57,11 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
             Requirements.CheckMetrics(IPEndPoint.Parse(metrics), present);
         }
 
+        ContainerAccess.Check(choices.Bridges, member.Address, hasExternalEtcd: choices.Etcd.Urls is not null);
         var addresses = AddressVariables(member.Address, _cluster.Address);
         await ClusterEntry.PrepareAsync(_cluster, member, choices, report, cancel);
         var external = _cluster.Etcd;
+        ContainerAccess.Check(choices.Bridges, member.Address, hasExternalEtcd: external is not null);
         if (choices.EnablesV3 && (external is not null || _cluster.IsWorker))
         {
             throw new SetupException("--enable-v3 is for the built-in etcd, of which this machine is no member: leave it out here");
@@ -114,6 +116,11 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
             await services.CheckConfdAsync(cancel);
         }
 
+        if (external is null)
+        {
+            await ContainerAccess.ReportAsync(report, cancel);
+        }
+
         return new(member.Address, startsConfd) { IsWorker = _cluster.IsWorker, HasMember = _cluster.JoinedCluster is not "" };
     }
 
@@ -155,6 +162,8 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
             File.Delete(InstalledServices.ConfdDropIn);
         }
 
+        // With an external etcd, this file may belong to that program.
+        SetVariable(InstalledServices.StoreVariables, ContainerAccess.Variable, external is null ? choices.Bridges : null);
         SetFleetVariable("FLEET_METADATA", choices.Metadata);
         SetFleetVariable(MetricsVariable, choices.Metrics);
         SetFleetVariable("FLEET_SOCKET_GROUP", choices.Group);
@@ -173,18 +182,20 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         return IngressConfig.Of(options).IsEnabled;
     }
 
+    private static void SetFleetVariable(string name, string? value) => SetVariable(InstalledServices.FleetVariables, name, value);
+
     /// <summary>The variable outlasts this run, so a later one needs no options.</summary>
-    private static void SetFleetVariable(string name, string? value)
+    private static void SetVariable(string file, string name, string? value)
     {
         if (value is null)
         {
             return;
         }
 
-        string before = VariableLines.Read(InstalledServices.FleetVariables);
+        string before = VariableLines.Read(file);
         string after = VariableLines.Set(before, _noVariables.Add(name, value));
-        Directory.CreateDirectory(Path.GetDirectoryName(InstalledServices.FleetVariables)!);
-        AtomicFile.WriteAllText(InstalledServices.FleetVariables, after);
+        Directory.CreateDirectory(Path.GetDirectoryName(file)!);
+        AtomicFile.WriteAllText(file, after);
     }
 
     /// <summary>

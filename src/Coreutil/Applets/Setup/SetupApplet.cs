@@ -26,9 +26,15 @@ internal static class SetupApplet
     {
         var member = new MemberOptions(Declaration.Name);
         var etcd = new EtcdOptions();
+        var bridges = new Option<string?>("--etcd-for-containers")
+        {
+            Description = "bridges, such as docker0, whose containers may read etcd on port 4001, and write all keys but those of fleet",
+            HelpName = "BRIDGES",
+        };
         var root = new Command(Declaration.Name, Declaration.Summary)
         {
             member.Join, member.Token, member.Force, member.Address, member.Metadata, member.Metrics, member.Group, member.EnableV3,
+            bridges,
             CreateInvite(context),
             RemoveCommand.Create(context, Declaration.Name, FindPlace),
             ListCommand.Create(context, Declaration.Name, FindPlace),
@@ -38,9 +44,12 @@ internal static class SetupApplet
         Array.ForEach(etcd.All, root.Add);
         member.Ingress.All.ToList().ForEach(root.Add);
         root.SetAction(async (parsed, cancel) => member.TryRead(parsed, context) is { } choices
-            ? await TryAsync(context, () => SetupCommand.RunAsync(context, choices with { Etcd = etcd.Read(parsed) }, cancel), cancel)
+            ? await TryAsync(context, () => SetupCommand.RunAsync(context, Complete(choices, parsed), cancel), cancel)
             : ExitCode.Usage);
         return root;
+
+        MemberChoices Complete(MemberChoices choices, ParseResult parsed) =>
+            choices with { Etcd = etcd.Read(parsed), Bridges = parsed.GetValue(bridges) };
     }
 
     private static Command CreateInvite(AppletContext context)

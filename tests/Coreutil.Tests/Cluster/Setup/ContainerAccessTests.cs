@@ -1,0 +1,22 @@
+using System.Net;
+using Coreutil.Cluster.Setup;
+
+namespace Coreutil.Tests.Cluster.Setup;
+
+// --etcd-for-containers in setup(8).
+public sealed class ContainerAccessTests
+{
+    [Theory]
+    [InlineData("172.17.0.1", false, "takes names of bridges")]
+    [InlineData("docker0\nA=b", false, "takes names of bridges")]
+    [InlineData("*", false, "takes names of bridges")]
+    [InlineData("false", false, "'' to switch it off")]
+    [InlineData("docker0", true, "is for the built-in etcd")]
+    [InlineData("docker0,l*", false, "lo has the address of this machine")]
+    public void A_value_that_does_not_fit_is_refused(string given, bool hasExternalEtcd, string reason)
+    {
+        var refusal = Assert.Throws<SetupException>(() => ContainerAccess.Check(given, IPAddress.Loopback, hasExternalEtcd));
+
+        Assert.Contains(reason, refusal.Message, StringComparison.Ordinal);
+    }
+}
