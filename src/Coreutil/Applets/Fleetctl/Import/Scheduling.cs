@@ -102,12 +102,13 @@ internal sealed class Scheduling
         switch (policy.Text?.Split(':'))
         {
             case ["always" or "unless-stopped" or "any"]:
+                unit.AddLine("Service", "Restart=always");
                 return;
             case ["no" or "none"]:
                 unit.AddLine("Service", "Restart=no");
                 break;
             case null or ["on-failure"]:
-                // A service without a policy may be meant to end, which fleet's default would repeat for ever.
+                // A service without a policy may be meant to end, which Restart=always would repeat for ever.
                 unit.AddLine("Service", "Restart=on-failure");
                 break;
             case ["on-failure", _]:

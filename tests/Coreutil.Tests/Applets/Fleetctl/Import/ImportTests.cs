@@ -50,7 +50,7 @@ public sealed class ImportTests : IDisposable
             run.Output, StringComparison.Ordinal);
         Assert.Equal(
             "[Container]\nImage=docker.io/postgres:17\nNetwork=default-net\nNetworkAlias=sql\nVolume=data:/data\n"
-            + "Environment=POSTGRES_DB=shop\n\n[X-Fleet]\nCredentialEnvironmentFile=@APP@-db.env\n",
+            + "Environment=POSTGRES_DB=shop\n\n[Service]\nRestart=always\n\n[X-Fleet]\nCredentialEnvironmentFile=@APP@-db.env\n",
             Read("db.container"));
         Assert.Equal(
             "[Unit]\nAfter=db.service\n\n[Container]\nImage=localhost/shop-web\nExec=migrate\n\n"
@@ -84,7 +84,7 @@ public sealed class ImportTests : IDisposable
     {
         await ImportAsync(Web(keys));
 
-        Assert.Equal($"[Container]\nImage=example.com/app\n{lines}\n", Read("web.container"));
+        Assert.Equal($"[Container]\nImage=example.com/app\n{lines}\n\n[Service]\nRestart=always\n", Read("web.container"));
     }
 
     [Theory]
