@@ -67,8 +67,8 @@ internal sealed class ContainerCommands(UnitFile file, ApplicationSettings setti
         yield return new("Service", "RestartSec", "2");
         if (file.Value("Service", "Restart") == "always")
         {
-            // The client reports the signals of a stop as exit codes. With another Restart=, they must count as failures.
-            yield return new("Service", "SuccessExitStatus", "137 143");
+            // The client reports the SIGTERM of a stop as an exit code. With another Restart=, that must count as a failure.
+            yield return new("Service", "SuccessExitStatus", "143");
         }
 
         if (_container.Notification is not null)

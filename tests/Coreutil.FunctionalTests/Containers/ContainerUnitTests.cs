@@ -187,7 +187,6 @@ public sealed class ContainerUnitTests
     private async Task SaysAsync(string command, params string[] parts)
     {
         string output = await _member.ShellAsync($"set -o pipefail; ({command}) | tee /dev/stderr");
-        TestContext.Current.TestOutputHelper!.WriteLine($"# {command}\n{output}");
         Assert.All(parts, part => Assert.Contains(part, output, StringComparison.Ordinal));
     }
 }

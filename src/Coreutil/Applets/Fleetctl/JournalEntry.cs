@@ -11,7 +11,7 @@ namespace Coreutil.Applets.Fleetctl;
 /// <param name="Ending">What followed the text in the output.</param>
 internal sealed partial record JournalEntry(DateTimeOffset Time, bool IsOfManager, string Text, string Ending = "\n")
 {
-    /// <summary>Returns null for a remark of journalctl.</summary>
+    /// <summary>Returns null for a remark of journalctl, and for an event that Podman keeps in the journal.</summary>
     /// <exception cref="IOException">The line is incomplete.</exception>
     public static JournalEntry? Parse(string line)
     {
@@ -29,7 +29,7 @@ internal sealed partial record JournalEntry(DateTimeOffset Time, bool IsOfManage
         try
         {
             using var document = JsonDocument.Parse(line);
-            return Of(document.RootElement);
+            return Field(document.RootElement, "PODMAN_EVENT") is null ? Of(document.RootElement) : null;
         }
         catch (JsonException error)
         {

@@ -27,6 +27,7 @@ internal static class RunCommand
 
     private static async Task<int> RunAsync(IFleetApi api, AppletContext context, string[] paths, CancellationToken cancel)
     {
+        bool namesContainer = paths.Any(ContainerPaths.IsContainer);
         paths = await ContainerPaths.ResolveAsync(api, paths, cancel);
         string name = UnitName.Mangle(paths.FirstOrDefault() ?? "");
         if (paths.Length != 1 || UnitName.Suffix(name) != "service" || UnitName.IsTemplate(name))
@@ -35,7 +36,7 @@ internal static class RunCommand
             return ExitCode.Usage;
         }
 
-        var file = await ReadAsync(api, context, name, Path.Combine(Path.GetDirectoryName(paths[0]) ?? "", name), cancel);
+        var file = await ReadAsync(api, context, Path.Combine(Path.GetDirectoryName(paths[0]) ?? "", name), namesContainer, cancel);
         var options = ContainerFile.ForRun(file).Options
             .Select(option => option with { Value = WithPrefix(option.Value, UnitName.Prefix(name)) });
         var job = new UnitFile([.. options, .. JobOutput.Settings, new(XFleetRequirements.Section, "Once", "true")]);
@@ -63,11 +64,15 @@ internal static class RunCommand
     private static string WithPrefix(string value, string prefix) =>
         string.Join("%%", value.Split("%%").Select(part => part.Replace("%p", prefix, StringComparison.Ordinal)));
 
-    private static async Task<UnitFile> ReadAsync(IFleetApi api, AppletContext context, string name, string path, CancellationToken cancel)
+    private static async Task<UnitFile> ReadAsync(
+        IFleetApi api, AppletContext context, string path, bool namesContainer, CancellationToken cancel)
     {
+        string name = Path.GetFileName(path);
         try
         {
-            if (UnitArguments.ReadLocal(name, path) is null && await api.FindUnitAsync(name, cancel) is { } stored)
+            // A stored service may have been made from the .container file beside it, so that file must be asked for.
+            bool prefersFile = (namesContainer || File.Exists(path)) && UnitArguments.ReadLocal(name, path) is not null;
+            if (!prefersFile && await api.FindUnitAsync(name, cancel) is { } stored)
             {
                 return stored.File;
             }
