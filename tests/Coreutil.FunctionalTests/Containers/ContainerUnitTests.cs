@@ -134,9 +134,12 @@ public sealed class ContainerUnitTests
         var job = await _member.RunAsync("fleetctl run /job.container", TimeSpan.FromMinutes(2));
         Assert.Equal((7, "web-1\n"), (job.ExitCode, job.Output));
 
-        const string Import = "tar -C /image -c bin | docker import --platform linux/s390x - web";
-        const string Build = "echo 'FROM scratch' | docker build --platform linux/s390x --label a=b -t web -";
-        await _member.ShellAsync($"{Import} || {Build}");
+        await _member.ShellAsync("""
+            cd $(mktemp -d); tar -C /image -cf layer bin; sum=$(sha256sum layer | cut -c1-64)
+            echo '{ "architecture": "s390x", "os": "linux", "rootfs": { "type": "layers", "diff_ids": ["sha256:'$sum'"] } }' >config
+            echo '[{ "Config": "config", "Layers": ["layer"], "RepoTags": ["localhost/other:1"] }]' >manifest.json
+            tar -c * | docker load && docker tag localhost/other:1 web
+            """);
         await SaysAsync($"! {Deploy}", "is for s390x, and the machines have");
     }
 
@@ -187,6 +190,6 @@ public sealed class ContainerUnitTests
     private async Task SaysAsync(string command, params string[] parts)
     {
         string output = await _member.ShellAsync($"set -o pipefail; ({command}) | tee /dev/stderr");
-        Assert.All(parts, part => Assert.Contains(part, output, StringComparison.Ordinal));
+        Assert.All(parts, part => Assert.True(output.Contains(part, StringComparison.Ordinal), output));
     }
 }
