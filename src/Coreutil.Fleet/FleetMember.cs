@@ -16,6 +16,7 @@ using Coreutil.Fleet.Settings;
 using Coreutil.Fleet.Supplies;
 using Coreutil.Units;
 using Coreutil.Units.Files;
+using Coreutil.Units.Systemd;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Fleet;
@@ -112,10 +113,8 @@ internal sealed class FleetMember
         var specifiers = new SpecifierContext { HostName = Environment.MachineName, MachineId = _id };
         string boot = ground.Boot ?? BootIdentity.Read(ground.Manager.SoftReboots);
         Units = new(ground.Manager, new(Path.Combine(config.StateDirectory, "launched"), boot), specifiers);
-        Presence = new(Registry, Watch, () => readMachine() with { Ingress = Proxies?.IngressState }, config.AgentTtl, _time, _log)
-        {
-            Beats = beats,
-        };
+        var data = new DataRecord(Path.Combine(config.StateDirectory, "data-of"), _time);
+        Presence = new(Registry, Watch, Describe, config.AgentTtl, _time, _log) { Beats = beats };
         _checks = new(_time, ground.Check);
         var health = new UnitHealth(_checks, new(ground.Keys, paths, _id, config.AgentTtl, _time), _id, () => Presence.PublicIp, _time, _log);
         _promise = config.Fence ? new(Registry, Units, _id, config.FenceMargin) : null;
@@ -150,9 +149,16 @@ internal sealed class FleetMember
             Fetch = ground.Fetch,
             Ports = Proxies?.Ports,
             Images = Images,
-            ReadAddress = () => UnitPorts.FindPublishable(Presence.PublicIp),
+            ReadHost = () => new(_id, UnitPorts.FindPublishable(Presence.PublicIp), HasSystemd: ground.Manager is SystemdUnitManager),
         };
-        var files = new UnitFiles(Registry, Units, supplies, new(Units, _id), open, _time);
+        var files = new UnitFiles(Registry, Units, supplies, new(Units, _id), open, _time)
+        {
+            OnStickyContainer = names =>
+            {
+                data.Add(names);
+                Presence.OnChanged();
+            },
+        };
         _publisher = new(
             Registry, Watch, ground.Manager, Units, ground.Containers, health, runs, repairs, retries, _id, config.AgentTtl, _time, _log)
         {
@@ -164,6 +170,8 @@ internal sealed class FleetMember
         Agent = new(
             Registry, Watch, ground.Manager, Units, _publisher, new(Registry, _publisher, _promise, _id), stops, files, runs, repairs,
             retries, userStops, known, new(_id, config.Fence ? config.AgentTtl + config.FenceMargin : null), _time, _log);
+
+        MachineState Describe() => readMachine() with { Ingress = Proxies?.IngressState, DataOf = data.Names };
 
         RoutingView NewView() => new(Mirror, Watch, known, config.AgentTtl, _time);
     }
@@ -203,7 +211,7 @@ internal sealed class FleetMember
         Agent.GuardAsync(cancel),
         _checks.RunAsync(cancel),
         .. Proxies?.Run(cancel) ?? [],
-        .. Images is null ? [] : (Task[])[new EngineCare(Images, _time, _log).RunAsync(cancel)],
+        .. Images is null ? [] : (Task[])[new EngineCare(Images, _id, _time, _log).RunAsync(cancel)],
         RunRegisteredAsync(Agent.RunAsync, cancel),
         RunRegisteredAsync(_publisher.RunAsync, cancel),
         RunRegisteredAsync(_engine.RunAsync, cancel),

@@ -21,6 +21,9 @@ public sealed class UnitFiles(
     private (HashSet<ApplicationSettings> Needs, Assignment Orders, long Stamp)? _cleaned;
     private DesiredUnit[] _wanted = [];
 
+    /// <summary>Called before a container with data is loaded, with the names of its unit and its volumes.</summary>
+    public Action<string[]>? OnStickyContainer { get; init; }
+
     /// <summary>Removes the tasks that must wait, because a unit lacks something. A stop that a user wants does not wait.</summary>
     /// <param name="wake">Called when a unit has got what it waited for.</param>
     public async Task<ImmutableArray<AgentTask>> PostponeAsync(
@@ -55,6 +58,11 @@ public sealed class UnitFiles(
     {
         string text = _texts[load.Hash];
         var settings = SettingsOf(load.UnitName, text);
+        if (settings.Container is not null && UnitText.ReadRequirements(load.UnitName, UnitText.Read(text)).IsSticky)
+        {
+            OnStickyContainer?.Invoke([load.UnitName, .. settings.Container.NamedVolumes]);
+        }
+
         var paths = supplies.PathsOf(settings, permits.PermitOf(load.UnitName)) with { Port = ports.Choose(load.UnitName, text) };
         return LoadedText.Of(text, settings, paths);
     }

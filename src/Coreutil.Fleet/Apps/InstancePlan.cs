@@ -37,7 +37,7 @@ internal sealed record InstancePlan(Dictionary<string, StoredUnit> Files, List<s
 
         if (!UnitName.IsTemplate(template))
         {
-            return $"Instances= needs a template: end the file's name with @.{UnitName.Suffix(template)}";
+            return "Instances= needs a template: put an @ before the dot of the file's type";
         }
 
         if (XFleetSyntax.Number(0, OperationRequest.MaxUnits)(value) is not { } count)

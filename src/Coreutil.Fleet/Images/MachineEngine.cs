@@ -17,6 +17,8 @@ internal sealed class MachineEngine(FleetConfig config)
     /// <summary>The processor of this machine, as images name it.</summary>
     public static string Processor => RuntimeInformation.OSArchitecture == Architecture.Arm64 ? "arm64" : "amd64";
 
+    public bool WasUsed => File.Exists(_record);
+
     /// <summary>Returns null if the machine has no engine.</summary>
     public EngineClient? Find()
     {

@@ -35,7 +35,7 @@ internal sealed class MachineImages(
         var client = engine.Use();
         using (await uses.Changes.TakeAsync(cancel))
         {
-            uses.Note([image.OwnTag, .. container.NamedNetworks]);
+            uses.Note(EngineContent.Of([needs]).All);
             await CreateNetworksAsync(client, [.. container.NamedNetworks], cancel);
         }
 

@@ -153,7 +153,7 @@ public sealed record ApplicationSettings
             return $"{used}= has no effect in a {type} unit: write it into the service";
         }
 
-        var problems = settings.Container is null ? [] : ContainerProblems.Find(section.Unit, section.File);
+        var problems = settings.Container is null ? [] : XFleetWarnings.FindInContainer(section.Unit, section.File);
         if (problems.FirstOrDefault(problem => problem.IsRefusal) is { } refused)
         {
             return refused.What;

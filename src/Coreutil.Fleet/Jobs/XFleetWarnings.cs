@@ -44,7 +44,7 @@ public static class XFleetWarnings
             }
         }
 
-        ContainerProblem[] problems = requirements.Application.Container is null ? [] : [.. ContainerProblems.Find(unit, file)];
+        ContainerProblem[] problems = requirements.Application.Container is null ? [] : [.. FindInContainer(unit, file)];
         foreach (var problem in problems)
         {
             yield return (options[problem.Option].Line, problem.What, problem.IsRefusal);
@@ -57,6 +57,10 @@ public static class XFleetWarnings
             yield return (refused.Line, $"{refusal}: fleet refuses the unit", true);
         }
     }
+
+    /// <inheritdoc cref="ContainerProblems"/>
+    public static IEnumerable<ContainerProblem> FindInContainer(string unit, UnitFile file) =>
+        ContainerProblems.Find(unit, file, name => XFleetTable.Find(name) is not null);
 
     /// <summary>Reads like fleet. If fleet refuses the file, systemd's reading still shows the other mistakes.</summary>
     private static Rule[] ReadOptions(string text) => UnitFileParser.Parse(text) is UnitFileResult.Parsed parsed

@@ -58,6 +58,9 @@ public sealed record MachineState
     /// <summary>The processor, as images name it. Only a machine with an engine publishes it.</summary>
     public string Architecture { get; init; } = "";
 
+    /// <inheritdoc cref="DataRecord"/>
+    public ImmutableSortedDictionary<string, string> DataOf { get; init; } = NoMetadata;
+
     /// <summary>Null if the machine has no ingress.</summary>
     public IngressState? Ingress { get; init; }
 

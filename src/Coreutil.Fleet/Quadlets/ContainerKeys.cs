@@ -92,8 +92,12 @@ public static partial class ContainerKeys
     private static string? FindInPull(string value) =>
         value is "always" or "newer" or "missing" or "never" ? null : "is not always, newer, missing or never";
 
-    private static string? FindInPorts(string value) =>
-        value.Contains('$', StringComparison.Ordinal) || Ports().IsMatch(value) ? null : "is not [[ADDRESS:]PORT:]INNER_PORT[/udp]";
+    private static string? FindInPorts(string value)
+    {
+        bool hasLargeNumber = value.Split(':', '-', '/').Any(part => long.TryParse(part, out long number) && number > ushort.MaxValue);
+        bool isValid = value.Contains('$', StringComparison.Ordinal) || (Ports().IsMatch(value) && !hasLargeNumber);
+        return isValid ? null : "is not [[ADDRESS:]PORT:]INNER_PORT[/udp] with ports up to 65535";
+    }
 
     private static string? FindInProfile(string value) =>
         value == "unconfined" || ContainerVolume.IsMachinePath(value) ? null : "is neither unconfined nor an absolute path of the machine";
@@ -110,7 +114,7 @@ public static partial class ContainerKeys
             "--secret" => "write Secret=",
             "--pull" => "write Pull=",
             "--restart" => "write Restart= in [Service]",
-            "--rm" or "--rmi" or "--detach" or "--" => "remove it",
+            "--rm" or "--rmi" or "--detach" or "-it" or "-ti" or "--" => "remove it",
             _ => Detaching().IsMatch(flag) ? "remove it" : null,
         };
         return remedy is null ? null : $"has {flag}, which fleet must control: {remedy}";

@@ -8,14 +8,15 @@ namespace Coreutil.Fleet.Quadlets;
 public sealed record ContainerProblem(int Option, string What, bool IsRefusal);
 
 /// <summary>Finds the lines of a container's unit that fleet refuses, or that do not mean what they seem to.</summary>
-public static class ContainerProblems
+internal static class ContainerProblems
 {
     private const int MostOptions = 1000;
 
     private static readonly SpecifierContext _anyMachine = new() { HostName = "host" };
 
     /// <param name="file">Has the stored name of the section.</param>
-    public static IEnumerable<ContainerProblem> Find(string unit, UnitFile file)
+    /// <param name="isOfFleet">Tells the names of [X-Fleet].</param>
+    internal static IEnumerable<ContainerProblem> Find(string unit, UnitFile file, Func<string, bool> isOfFleet)
     {
         if (file.Options.Length > MostOptions)
         {
@@ -28,7 +29,8 @@ public static class ContainerProblems
         var section = ContainerSection.Of(instance, file);
         foreach (var (index, option) in section is null ? [] : file.Options.Index())
         {
-            if (FindError(option, unit, section!) is { } error)
+            bool isUnknown = option.Section == ContainerSection.Stored && ContainerKeys.Find(option.Name) is null;
+            if ((isUnknown && isOfFleet(option.Name) ? "belongs into [X-Fleet]" : FindError(option, unit, section!)) is { } error)
             {
                 yield return new(index, $"{option.Name}= {error}", IsRefusal: true);
             }
@@ -96,6 +98,7 @@ public static class ContainerProblems
         _ when option.Value.Length == 0 => null,
         "ContainerName" when UnitName.IsTemplate(unit) && !option.Value.Contains("%i", StringComparison.Ordinal) =>
             "is the same for all instances, so they would replace each other: add %i, or remove the line",
+        "Exec" when option.Value is ['[', '"', ..] => "is not JSON: write its words without brackets and commas",
         "Group" when section.One("User") is null => "needs User=",
         "NetworkAlias" when !section.NamedNetworks.Any() => "needs Network= with a name",
         _ => null,
@@ -129,8 +132,10 @@ public static class ContainerProblems
         { Section: ContainerSection.Stored, Name: "AutoUpdate" } => "has no effect, because only a deployment changes the image",
         { Section: ContainerSection.Stored, Name: "EnvironmentFile" } when !ContainerVolume.IsMachinePath(option.Value.TrimStart('"')) =>
             "is uploaded, and each user of the machines can read it: keep passwords in CredentialEnvironmentFile= of [X-Fleet]",
+        { Section: ContainerSection.Stored } when option.Value.Split("+%") is [_, [not '%', ..], ..] =>
+            "has a format whose % the unit manager replaces as a specifier: write %% for the sign itself",
         { Section: "Service", Name: "MemoryMax" or "MemoryHigh" or "MemoryLimit" or "CPUQuota" or "TasksMax" } =>
-            "limits only the engine's client: write Memory=, PidsLimit= or PodmanArgs=--cpus=N in [Container]",
+            "does not reach a container of Docker: write Memory=, PidsLimit= or PodmanArgs=--cpus=N in [Container]",
         _ => null,
     };
 }

@@ -35,7 +35,7 @@ public sealed record ContainerVolume(string Source, string Target, string Option
 
     internal string? FindError()
     {
-        if (Source.Length == 0)
+        if (Source.Length == 0 && IsMachinePath(Target))
         {
             return $"has no name, so each start would get an empty volume: write Volume=NAME:{Target} or Tmpfs={Target}";
         }
@@ -53,6 +53,11 @@ public sealed record ContainerVolume(string Source, string Target, string Option
         if (IsWritable && (IsRelative || Source.Contains("FETCH_DIRECTORY", StringComparison.Ordinal)))
         {
             return $"would write to shipped files: add :ro, or keep data in a named volume, as in Volume=data:{Target}";
+        }
+
+        if (IsNamed && Source.Contains('/', StringComparison.Ordinal))
+        {
+            return "has a source that is neither a name nor a path: begin a path with ./ or /";
         }
 
         return IsNamed ? LocalName.FindError(Source) : null;

@@ -30,6 +30,7 @@ internal static class RegistryJson
     private const string IngressMember = "x-ingress";
     private const string EngineMember = "x-container-engine";
     private const string ArchitectureMember = "x-architecture";
+    private const string DataMember = "x-data-of";
     private const string EndpointMember = "x-endpoint";
     private const string FailuresMember = "x-failures";
     private const string HostNameMember = "x-hostname";
@@ -74,6 +75,11 @@ internal static class RegistryJson
             json.WriteString(ArchitectureMember, machine.Architecture);
         }
 
+        if (!machine.DataOf.IsEmpty)
+        {
+            WritePairs(json, DataMember, machine.DataOf);
+        }
+
         if (machine.Ingress is { } ingress)
         {
             json.WritePropertyName(IngressMember);
@@ -110,6 +116,7 @@ internal static class RegistryJson
         LeavesWith = ReadNames(root, LeavingMember),
         SecretKeyId = Text(root, KeyMember),
         ContainerEngine = Enum.TryParse(Text(root, EngineMember), out ContainerEngine engine) ? engine : null,
+        DataOf = ReadPairs(root, DataMember),
         Architecture = ForeignName.Clean(Text(root, ArchitectureMember)),
         Ingress = root.TryGetProperty(IngressMember, out var ingress) ? ingress.Deserialize(OperationJson.Default.IngressState) : null,
     });

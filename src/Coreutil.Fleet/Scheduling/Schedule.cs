@@ -103,6 +103,7 @@ public static class Schedule
 
     /// <summary>Returns the machine that a job without one gets, or null if none fits.</summary>
     internal static MachineState? Choose(Job job, ClusterState state, Board board) => FindPrepared(job, state, board)
+        ?? FindData(job, state, board)
         ?? board.Choose(job.Service, job.Requirements.Resources, machine => FindObstacle(job, machine, state, board) is null);
 
     /// <summary>True if the job waits because no machine fits, and not because a copy of it still stops.</summary>
@@ -252,6 +253,11 @@ public static class Schedule
             return new(job.Name, prepared.Id, "the machine has prepared its downloads and secrets");
         }
 
+        if (FindData(job, state, board) is { } home)
+        {
+            return new(job.Name, home.Id, "the machine has its volumes");
+        }
+
         if (misfits.Choose(job, board, Fits) is { } best)
         {
             return new(job.Name, best.Id, $"least loaded machine that fits, with {board.On(best.Id).Count} units");
@@ -271,6 +277,21 @@ public static class Schedule
         .Where(one => one.Unit == job.Name && one.Hash == job.Unit.Hash && state.Deployment?.Plan.Creates(job.Name) != true)
         .Select(one => state.Machines.GetValueOrDefault(one.Machine)).OfType<MachineState>()
         .FirstOrDefault(machine => FindObstacle(job, machine, state, board) is null);
+
+    /// <summary>Returns the machine that had a sticky container or else its volume last, if it still fits.</summary>
+    private static MachineState? FindData(Job job, ClusterState state, Board board)
+    {
+        if (job is not { Requirements.IsSticky: true, Application.Container: { } container })
+        {
+            return null;
+        }
+
+        var last = container.NamedVolumes.Prepend(job.Name).Select(FindLast).FirstOrDefault(machine => machine is not null);
+        return last is not null && FindObstacle(job, last, state, board) is null ? last : null;
+
+        MachineState? FindLast(string name) => board.Machines.Values.Where(machine => machine.DataOf.ContainsKey(name))
+            .MaxBy(machine => machine.DataOf[name], StringComparer.Ordinal);
+    }
 
     private static string WhyNotBeside(Job other) => $"it and Unit({other.Name}), which is scheduled, replace each other: only one of them can be";
 

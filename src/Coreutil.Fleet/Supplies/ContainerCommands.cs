@@ -1,5 +1,6 @@
 using System.Globalization;
 using Coreutil.Fleet.Containers;
+using Coreutil.Fleet.Images;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Quadlets;
 using Coreutil.Fleet.Routes;
@@ -10,11 +11,13 @@ namespace Coreutil.Fleet.Supplies;
 /// <summary>The names of a container's secret variables. No value is in a command: see <see cref="SecretEnvironment.Divide"/>.</summary>
 public sealed record ContainerVariables(string[] OfClient, string[] InFile, string? File);
 
+/// <param name="Address">Where <c>Port=</c> is published, with brackets for IPv6. Null: on all addresses.</param>
+public sealed record ContainerHost(string MachineId, string? Address, bool HasSystemd);
+
 /// <summary>What one machine gives to the container of a unit.</summary>
 /// <param name="SecretFiles">The path of each secret on the machine, and in the container.</param>
-/// <param name="Address">Where <c>Port=</c> is published, with brackets for IPv6. Null: on all addresses.</param>
 public sealed record ContainerSupplies(
-    EngineClient Client, (string Source, string Target)[] SecretFiles, ContainerVariables SecretVariables, string? Address);
+    EngineClient Client, (string Source, string Target)[] SecretFiles, ContainerVariables SecretVariables, ContainerHost Host);
 
 /// <summary>
 /// Replaces the container of a unit by commands for the machine's engine. The client stays in the foreground, so the unit has the
@@ -29,9 +32,17 @@ internal sealed class ContainerCommands(UnitFile file, ApplicationSettings setti
     private const string Stop = "exec >/dev/null 2>&1; \"$$@\" stop \"$$0\"";
     private const string Remove = $"{Stop}; \"$$@\" rm --force \"$$0\"";
 
+    // Gets the image as $0. It waits for an engine that is starting, and for an image that EngineCare brings back.
+    private const string Await = "for try in $$(seq 60); do \"$$@\" image inspect \"$$0\" >/dev/null 2>&1 && break; sleep 1; done";
+
     private readonly ContainerSection _container = settings.Container!;
 
     private bool IsDocker => supplies.Client.Engine == ContainerEngine.Docker;
+
+    /// <summary>In a scope of its own, Podman's container would get a second stop from systemd at a shutdown.</summary>
+    private bool StaysInUnit => !IsDocker && supplies.Host.HasSystemd;
+
+    private bool RestartsAlways => file.Value("Service", "Restart") == "always";
 
     private int? InnerPort => settings.InnerPort ?? paths.Port;
 
@@ -39,10 +50,11 @@ internal sealed class ContainerCommands(UnitFile file, ApplicationSettings setti
     [
         .. Defaults(),
         .. file.Options.Where(IsKept),
-        Command("ExecStartPre", Script(Remove)),
+        .. RestartsAlways ? [] : (UnitOption[])[Script("ExecStartPre", Await, settings.Image!.OwnTag)],
+        Script("ExecStartPre", Remove, _container.Name),
         .. StartCommands(),
-        Command("ExecStop", Script(Stop)),
-        Command("ExecStopPost", Script(Remove)),
+        Script("ExecStop", Stop, _container.Name),
+        Script("ExecStopPost", Remove, _container.Name),
     ];
 
     private static bool IsKept(UnitOption option) => option is not (
@@ -53,7 +65,8 @@ internal sealed class ContainerCommands(UnitFile file, ApplicationSettings setti
 
     private static string SeparatorBefore(string word) => word is ['-', '-', ..] ? " \\\n  " : " ";
 
-    private string[] Script(string script) => ["-/bin/sh", "-c", script, _container.Name, .. supplies.Client.Command];
+    private UnitOption Script(string setting, string script, string subject) =>
+        Command(setting, ["-/bin/sh", "-c", script, subject, .. supplies.Client.Command]);
 
     /// <summary>The unit's own settings follow, and prevail.</summary>
     private IEnumerable<UnitOption> Defaults()
@@ -65,7 +78,7 @@ internal sealed class ContainerCommands(UnitFile file, ApplicationSettings setti
 
         // With this pause, an absent engine does not exhaust the start limit.
         yield return new("Service", "RestartSec", "2");
-        if (file.Value("Service", "Restart") == "always")
+        if (RestartsAlways)
         {
             // The client reports the SIGTERM of a stop as an exit code. With another Restart=, that must count as a failure.
             yield return new("Service", "SuccessExitStatus", "143");
@@ -75,6 +88,11 @@ internal sealed class ContainerCommands(UnitFile file, ApplicationSettings setti
         {
             yield return new("Service", "Type", "notify");
             yield return new("Service", "NotifyAccess", "all");
+        }
+
+        if (StaysInUnit)
+        {
+            yield return new("Service", "Delegate", "yes");
         }
 
         if (IsDocker)
@@ -162,16 +180,28 @@ internal sealed class ContainerCommands(UnitFile file, ApplicationSettings setti
 
     private List<RunFlag> FlagsOfFleet()
     {
-        List<RunFlag> flags = [new("--pull", "never")];
+        List<RunFlag> flags = [new("--label", EngineCare.LabelOf(supplies.Host.MachineId)), new("--pull", "never")];
+        if (StaysInUnit)
+        {
+            flags.Add(new("--cgroups", "split"));
+        }
+
         if (!IsDocker && !_container.All("LogDriver").Concat(_container.All("LogOpt")).Any())
         {
             // Podman would write each line to the journal a second time.
             flags.Add(new("--log-driver", "none"));
         }
 
+        string timeout = file.Value("Service", "TimeoutStopSec") ?? "";
+        if (_container.One("StopTimeout") is null && TimeSpanText.TryParse(timeout, out var span) && span?.TotalSeconds >= 1)
+        {
+            // The engine must end the container before the unit manager gives up on the engine.
+            flags.Add(new("--stop-timeout", $"{(int)span.Value.TotalSeconds - 1}"));
+        }
+
         if (paths.Port is { } port && _container.HasOwnNetwork)
         {
-            flags.Add(new("--publish", $"{supplies.Address}:{port}:{InnerPort}".TrimStart(':')));
+            flags.Add(new("--publish", $"{supplies.Host.Address}:{port}:{InnerPort}".TrimStart(':')));
         }
 
         // The option z gives a file the label that SELinux demands.

@@ -38,8 +38,7 @@ public sealed partial class UnitSupplies(
     /// <summary>Null in a simulation.</summary>
     internal MachineImages? Images { get; init; }
 
-    /// <summary>Returns the value of <see cref="ContainerSupplies.Address"/>.</summary>
-    internal Func<string?> ReadAddress { get; init; } = () => null;
+    internal Func<ContainerHost> ReadHost { get; init; } = () => new("", Address: null, HasSystemd: false);
 
     /// <summary>Returns true if this file of the unit has all that it needs. Otherwise the work begins or continues.</summary>
     /// <param name="onEnd">Called when work that has continued in the background ends, well or not.</param>
@@ -119,7 +118,7 @@ public sealed partial class UnitSupplies(
         CanProtectDownloads = needs is { Fetches.IsEmpty: false, Container: null } && DownloadProtection.CanMount(),
         Container = needs.Image is null || Images is null
             ? null
-            : new(Images.Engine.Use(), [.. credentials.MountsOf(needs)], credentials.VariablesOf(needs), ReadAddress()),
+            : new(Images.Engine.Use(), [.. credentials.MountsOf(needs)], credentials.VariablesOf(needs), ReadHost()),
     };
 
     /// <summary>Brings the notes in the registry up to date.</summary>

@@ -93,6 +93,7 @@ public sealed class ContainerUnitTests
         await _member.ShellAsync(Files);
 
         await DeployAtThirdAttemptAsync();
+        await LeaveOrphanAsync();
         await CheckInsideAsync();
         await CheckCommandsAsync();
         await MoveTagsAndRollBackAsync();
@@ -115,6 +116,12 @@ public sealed class ContainerUnitTests
         await _member.ShellAsync(@"printf 'ci:pass:word\r\n' | fleetctl secret set registry");
         await SaysAsync(Deploy, "Nothing to do");
     }
+
+    /// <summary>Imitates what a crash leaves. It must be gone at the end.</summary>
+    private Task<string> LeaveOrphanAsync() => _worker.ShellAsync("""
+        tar -C /image -c . | docker import - localhost/fleet-image/orphan:1
+        docker create --label fleet-machine=$(cat /etc/machine-id) localhost/fleet-image/orphan:1 /busybox
+        """);
 
     private async Task CheckInsideAsync()
     {
@@ -166,7 +173,9 @@ public sealed class ContainerUnitTests
         await _worker.ShellAsync($"for n in 1 2 3 4; do docker tag {Registry}/db localhost/fleet-image/old:$n; done");
         await _worker.UntilAsync("! docker ps -a | grep shop-web");
         await _worker.ShellAsync($"docker rmi $({TagsOf("web")})");
-        await _worker.UntilAsync($"test $({TagsOf("old")} | wc -l) = 2 && {TagsOf("web")}");
+        await _worker.ShellAsync("systemctl start shop-tick && systemctl show -p Result shop-tick | grep success");
+        await _worker.ShellAsync(TagsOf("web"));
+        await _worker.UntilAsync($"test $({TagsOf("old")} | wc -l) = 2");
 
         await _member.ShellAsync("fleetctl destroy --app shop");
         await _worker.UntilAsync($"docker image inspect {Registry}/db && test -z \"$(docker ps -aq)\"");

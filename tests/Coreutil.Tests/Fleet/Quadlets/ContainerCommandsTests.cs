@@ -12,6 +12,7 @@ public sealed class ContainerCommandsTests
 {
     [Theory]
     [InlineData("Entrypoint=[\"a b\", \"c\"]\nExec=d", "--entrypoint|a b|IMAGE|c|d")]
+    [InlineData("[Service]\nTimeoutStopSec=1min", "--stop-timeout|59|")]
     [InlineData("Entrypoint=[]", "--entrypoint||IMAGE")]
     [InlineData("HealthCmd=[\"CMD\", \"a\", \"it's\"]", @"--health-cmd|'a' 'it'\''s'|IMAGE")]
     [InlineData("HealthCmd=CMD-SHELL test \"${USER}\"", "--health-cmd|test \"${USER}\"|IMAGE")]
@@ -29,7 +30,7 @@ public sealed class ContainerCommandsTests
     {
         string loaded = Load(Stored($"Exec=$PORT\n{lines}"), ContainerEngine.Docker, port: 20001);
 
-        Assert.Equal($"run|--pull|never|{expected}", Show(loaded));
+        Assert.Equal($"run|--label|fleet-machine=m1|--pull|never|{expected}", Show(loaded));
         Assert.Equal(20001, LoadedText.PortOf(loaded));
     }
 

@@ -25,6 +25,10 @@ public sealed class ContainerFilesTests : IDisposable
     [InlineData("Volume=./data:/a", "3: Volume= would write to shipped files")]
     [InlineData("Volume=/data", "3: Volume= has no name")]
     [InlineData("Volume=data:/a:ro # why", "3: Volume= has the unknown option")]
+    [InlineData("Volume=conf/a:/a", "3: Volume= has a source that is neither")]
+    [InlineData("Port=80", "3: Port= belongs into [X-Fleet]")]
+    [InlineData("PublishPort=99999:80", "3: PublishPort= is not")]
+    [InlineData("Exec=[\"a\"]", "3: Exec= is not JSON")]
     [InlineData("Image=--privileged", "3: Image= is not")]
     [InlineData("ContainerName=web", "3: ContainerName= is the same for all instances")]
     [InlineData("Environment=A=two words", "3: Environment= has a word that is not NAME=VALUE")]
@@ -83,6 +87,21 @@ public sealed class ContainerFilesTests : IDisposable
             File.WriteAllBytes(web, bytes);
             _fleet.Type(Plan).Says(plan[plan.IndexOf("---", StringComparison.Ordinal)..]);
         }
+    }
+
+    [Theory]
+    [InlineData("db")]
+    [InlineData("renamed")]
+    public void A_destroyed_unit_returns_to_its_volume_although_other_machines_are_emptier(string name)
+    {
+        _fleet.Type($"load {Write("db", "Volume=data:/a")}");
+        string home = _fleet.Registry.Jobs["db.service"].TargetMachine!;
+        _fleet.Type("destroy db");
+        _fleet.Start(ScriptedFleet.Text("busy", $"MachineID={home}"), "busy");
+        _fleet.Pass(5);
+
+        _fleet.Type($"load {Write(name, "Volume=data:/a")}");
+        Assert.Equal(home, _fleet.Registry.Jobs[$"{name}.service"].TargetMachine);
     }
 
     [Fact]

@@ -16,7 +16,8 @@ internal static class EngineCommands
     {
         var (settings, mistake) = ApplicationSettings.Read(Unit, stored);
         Assert.Null(mistake);
-        var supplies = new ContainerSupplies(new(engine, ["/bin/engine"]), [], secrets ?? new([], [], null), "10.0.0.1");
+        var supplies = new ContainerSupplies(
+            new(engine, ["/bin/engine"]), [], secrets ?? new([], [], null), new("m1", "10.0.0.1", HasSystemd: true));
         return LoadedText.Of(stored.Serialise(), settings, new([], null, "/permit") { Container = supplies, Port = port });
     }
 

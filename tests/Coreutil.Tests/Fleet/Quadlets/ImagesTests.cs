@@ -42,6 +42,7 @@ public sealed class ImagesTests
     {
         var time = new SteppedTime();
         var uses = new EngineUses(time);
+        Assert.False(uses.NeedsCare);
         ApplicationSettings[] versions =
             [.. "1234".Select(number => ApplicationSettings.Read(Unit, Stored($"Image=web:{number}\nNetwork=n{number}")).Settings)];
         string[] tags = [.. versions.Select(version => version.Image!.OwnTag)];
@@ -51,10 +52,10 @@ public sealed class ImagesTests
             time.Advance(TimeSpan.FromSeconds(1));
         }
 
-        Assert.Equal([tags[1]], uses.FindSurplus(tags, ["n1", "n4"]).Images);
+        var present = new EngineContent(["systemd-web_1", "orphan"], tags, ["n1", "n4"]);
+        Assert.Equal([tags[1]], uses.FindSurplus(present).All);
         time.Advance(TimeSpan.FromDays(7));
-        var (images, networks) = uses.FindSurplus(tags, ["n1", "n4"]);
-        Assert.Equal([tags[2], tags[0], tags[1], "n1"], images.Concat(networks));
+        Assert.Equal(["orphan", tags[2], tags[0], tags[1], "n1"], uses.FindSurplus(present).All);
     }
 
     [Theory]

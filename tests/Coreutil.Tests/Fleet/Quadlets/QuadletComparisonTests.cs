@@ -71,7 +71,7 @@ public sealed class QuadletComparisonTests : IDisposable
 
     // The ways in which each runs and follows the container.
     private static readonly string[] _ownFlags =
-        ["--cidfile", "--replace", "--rm", "--cgroups", "-d", "--sdnotify=conmon", "--pull", "--log-driver=none"];
+        ["--cidfile", "--replace", "--rm", "-d", "--sdnotify=conmon", "--pull", "--log-driver=none", "--label=fleet-machine=m1"];
 
     private readonly string _directory = Directory.CreateTempSubdirectory("quadlet-").FullName;
 

@@ -23,7 +23,7 @@ internal sealed partial class ContainerFile(string directory)
         var parsed = QuadletFiles.Parse(path, text);
         var file = ContainerSection.AsStored(parsed.File);
         var refusals =
-            from problem in ContainerProblems.Find(unit, file)
+            from problem in XFleetWarnings.FindInContainer(unit, file)
             where problem.IsRefusal
             select $"{path}:{Math.Max(1, parsed.Lines.ElementAtOrDefault(problem.Option))}: {problem.What}";
         if (string.Join('\n', refusals.Take(MostNamed)) is { Length: > 0 } reasons)

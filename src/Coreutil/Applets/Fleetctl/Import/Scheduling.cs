@@ -80,7 +80,7 @@ internal sealed class Scheduling
 
         if (dependency["condition"].Text == "service_healthy")
         {
-            _plan.Note(dependency, "After= does not wait for health, so the program must try again, or fail and be restarted");
+            _plan.Note(dependency, "After= does not wait for health after a reboot, so the program must try again, or be restarted");
         }
 
         if (dependency["restart"].IsTrue)
@@ -120,6 +120,6 @@ internal sealed class Scheduling
                 break;
         }
 
-        _plan.Note(service, "if the program is meant to end, add Once=true to [X-Fleet], because deploy expects a service to keep running");
+        _plan.Note(service, "write Restart=always if this is a server, or add Once=true to [X-Fleet] if it is meant to end");
     }
 }

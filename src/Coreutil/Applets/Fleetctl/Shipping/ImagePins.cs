@@ -80,7 +80,7 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
         {
             throw new FleetApiException($"{unit}: {refused.Message}", refused)
             {
-                Advice = name.IsLocal || pushesAll ? refused.Advice : "For an image of your own engine, use 'deploy --push-images'.",
+                Advice = name.IsLocal || pushesAll ? refused.Advice : "For a local image, write localhost/NAME or use --push-images.",
             };
         }
     }
