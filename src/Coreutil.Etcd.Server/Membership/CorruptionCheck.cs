@@ -104,7 +104,9 @@ internal sealed partial class CorruptionCheck(LocalMember member, TimeSpan inter
                 return answer;
             }
 
-            if (member.Loop.Time.GetElapsedTime(started) > (peer.ActiveSince is null ? _reconnection : _patience))
+            // A member that catches up skips all marks but the newest, so the wait for an older one must not hold that back.
+            bool isWorthWaiting = peer.ActiveSince is not null && _marks.Reader.Count == 0;
+            if (member.Loop.Time.GetElapsedTime(started) > (isWorthWaiting ? _patience : _reconnection))
             {
                 return null;
             }
