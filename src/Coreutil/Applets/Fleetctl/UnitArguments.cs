@@ -144,8 +144,13 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
             string? path = ((string[])[name, Instance.ServiceOf(name)])
                 .Select(unit => ContainerPaths.FileOf(Path.Combine(Path.GetDirectoryName(argument) ?? "", unit)))
                 .FirstOrDefault(File.Exists);
-            var local = path is not null && ContainerPaths.IsContainer(path) ? ReadLocal(name, path) : null;
-            if (local is not null && (isReplacing || !(await IsStoredAsync(name) || await IsStoredAsync(local.Name))))
+            if (path is null || !ContainerPaths.IsContainer(path))
+            {
+                continue;
+            }
+
+            bool isStored = await IsStoredAsync(name) || await IsStoredAsync(ContainerPaths.AsService(Path.GetFileName(path)));
+            if ((isReplacing || !isStored) && ReadLocal(name, path) is { } local)
             {
                 await PackAsync(local, cancel);
             }
@@ -185,7 +190,13 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
     {
         string? template = UnitName.Template(present.Name);
         string templatePath = template is null ? "" : Path.Combine(Path.GetDirectoryName(path) ?? "", template);
-        var local = ReadLocal(present.Name, path) ?? (template is null ? null : ReadLocal(present.Name, templatePath));
+
+        // An ordinary service may have been made from the .container file beside it, so it is not compared with that.
+        bool readsContainers = isReplacing || present.File.HasSection(ContainerSection.Stored);
+        string[] paths = [path, templatePath];
+        var local = paths.Where(one => readsContainers || File.Exists(one))
+            .Select(one => ReadLocal(present.Name, one))
+            .FirstOrDefault(source => source is not null);
         if (local is null)
         {
             return false;

@@ -72,6 +72,15 @@ public sealed class ContainerFilesTests : IDisposable
     }
 
     [Fact]
+    public void A_stored_service_starts_beside_a_broken_container_file()
+    {
+        _fleet.Start(ScriptedFleet.Text("a"), "web");
+        Write("web", "[broken");
+
+        Assert.DoesNotContain("web.container", _fleet.Type($"start {_folder}/web"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Names_get_the_prefix_however_the_file_was_saved()
     {
         Write("db", "ContainerName=base\nNetwork=back.network\nVolume=data.volume:/a");
