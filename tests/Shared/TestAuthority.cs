@@ -44,6 +44,14 @@ internal sealed class TestAuthority : IDisposable
         return (issued.ExportCertificatePem() + "\n", key.ExportPkcs8PrivateKeyPem() + "\n");
     }
 
+    /// <summary>Returns a revocation list in DER.</summary>
+    public byte[] Revoke(params byte[][] serials)
+    {
+        var list = new CertificateRevocationListBuilder();
+        Array.ForEach(serials, serial => list.AddEntry(serial));
+        return list.Build(_certificate, crlNumber: 1, _from.AddDays(3), HashAlgorithmName.SHA256);
+    }
+
     public byte[] Serial => _certificate.SerialNumberBytes.ToArray();
 
     public void Dispose()

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using Coreutil.Core.Files;
 
 namespace Coreutil.Core.Tls;
@@ -23,7 +24,15 @@ public sealed record TlsSettings(string CertificateFile, string KeyFile, string 
     /// </summary>
     public Task Ready { get; init; } = Task.CompletedTask;
 
+    public TlsRestrictions Restrictions { get; init; } = new();
+
+    /// <summary>The files for the connections that a server opens itself. Null: those of its ports.</summary>
+    public (string Certificate, string Key)? ClientFiles { get; init; }
+
     public bool IsEmpty => CertificateFile.Length == 0 && KeyFile.Length == 0;
+
+    public TlsSettings AsClient() =>
+        ClientFiles is var (certificate, key) ? this with { CertificateFile = certificate, KeyFile = key } : this;
 }
 
 /// <summary>The TLS files cannot be used. The message names the files and the reason.</summary>
@@ -38,6 +47,7 @@ public sealed class TlsFiles
 {
     private readonly TlsSettings _settings;
     private readonly Action<string> _onFailure;
+    private readonly CipherSuitesPolicy? _cipherSuites;
     private readonly Lock _lock = new();
     private ImmutableArray<string> _texts;
     private Identity _identity;
@@ -48,6 +58,7 @@ public sealed class TlsFiles
     public TlsFiles(TlsSettings settings, Action<string> onFailure)
     {
         (_settings, _onFailure) = (settings, onFailure);
+        _cipherSuites = settings.Restrictions.CreatePolicy();
         (_texts, _identity) = Read([], null);
     }
 
@@ -59,8 +70,17 @@ public sealed class TlsFiles
     /// <param name="onJudged">Called with the client's key if <see cref="Clients"/> has judged it.</param>
     public SslServerAuthenticationOptions ForServer(Action<string> onRefusal, Action<ShownKey>? onJudged = null)
     {
-        var (own, authorities) = Current();
-        var options = new SslServerAuthenticationOptions { ServerCertificateContext = own, ClientCertificateRequired = _settings.RequiresClientCertificate };
+        var (own, authorities, revoked) = Current();
+        var options = new SslServerAuthenticationOptions
+        {
+            ServerCertificateContext = own,
+            ClientCertificateRequired = _settings.RequiresClientCertificate,
+            EnabledSslProtocols = _settings.Restrictions.Versions,
+            CipherSuitesPolicy = _cipherSuites,
+
+            // A resumed session does not show its chain again.
+            AllowTlsResume = revoked is null,
+        };
         if (_settings.RequiresClientCertificate)
         {
             options.CertificateChainPolicy = authorities.Policy();
@@ -74,6 +94,7 @@ public sealed class TlsFiles
                     onJudged?.Invoke(key);
                 }
 
+                refusal ??= RefuseRestricted(shown, chain, revoked);
                 if (refusal is not null)
                 {
                     onRefusal(refusal);
@@ -90,13 +111,15 @@ public sealed class TlsFiles
     /// <exception cref="AuthenticationException">One side refused the other.</exception>
     public async Task<SslStream> ConnectAsync(Stream plain, string host, CancellationToken cancel, bool isHttp2 = false)
     {
-        var (own, authorities) = Current();
+        var (own, authorities, revoked) = Current();
         var filter = _settings.Servers;
         string? refusal = null;
         ShownKey? key = null;
         var options = new SslClientAuthenticationOptions
         {
             TargetHost = host,
+            EnabledSslProtocols = _settings.Restrictions.Versions,
+            CipherSuitesPolicy = _cipherSuites,
             ApplicationProtocols = isHttp2 ? [SslApplicationProtocol.Http2] : null,
             ClientCertificateContext = own,
             CertificateChainPolicy = authorities.Policy(),
@@ -109,6 +132,7 @@ public sealed class TlsFiles
                     refusal = filter.RefuseHandshake(key);
                 }
 
+                refusal ??= RefuseRestricted(shown, chain, revoked);
                 return refusal is null;
             },
 
@@ -139,6 +163,16 @@ public sealed class TlsFiles
         }
     }
 
+    private string? RefuseRestricted(X509Certificate? shown, X509Chain? chain, RevocationList? revoked)
+    {
+        if (shown is X509Certificate2 certificate)
+        {
+            return revoked?.Refuse(certificate, chain) ?? _settings.Restrictions.RefuseName(certificate);
+        }
+
+        return _settings.Restrictions.JudgesCertificates ? "no certificate was shown" : null;
+    }
+
     private Identity Current()
     {
         lock (_lock)
@@ -165,6 +199,7 @@ public sealed class TlsFiles
     /// <summary>Reads the files. If their contents have not changed, the previous identity is kept.</summary>
     private (ImmutableArray<string> Texts, Identity Identity) Read(ImmutableArray<string> before, Identity? identity)
     {
+        string revocations = _settings.Restrictions.RevocationFile;
         try
         {
             ImmutableArray<string> texts =
@@ -172,12 +207,14 @@ public sealed class TlsFiles
                 _settings.IsEmpty ? "" : TextFile.Read(_settings.CertificateFile).Text,
                 _settings.IsEmpty ? "" : TextFile.Read(_settings.KeyFile).Text,
                 _settings.TrustedCaFile.Length == 0 ? "" : TextFile.Read(_settings.TrustedCaFile).Text,
+                revocations.Length == 0 ? "" : RevocationList.ReadAsPem(revocations),
             ];
             return identity is not null && texts.SequenceEqual(before, StringComparer.Ordinal)
                 ? (before, identity)
                 : (texts, new(
                     _settings.IsEmpty ? null : OwnCertificate.Read(texts[0], texts[1], isRenewal: identity is not null),
-                    _settings.TrustedCaFile.Length == 0 ? TrustedAuthorities.OfSystem : new(texts[2])));
+                    _settings.TrustedCaFile.Length == 0 ? TrustedAuthorities.OfSystem : new(texts[2]),
+                    revocations.Length == 0 ? null : new RevocationList(texts[3])));
         }
         catch (Exception failure) when (failure is CryptographicException or IOException or UnauthorizedAccessException or ArgumentException)
         {
@@ -185,11 +222,12 @@ public sealed class TlsFiles
             [
                 .. _settings.IsEmpty ? (string[])[] : [$"the certificate {_settings.CertificateFile} with the key {_settings.KeyFile}"],
                 .. _settings.TrustedCaFile.Length == 0 ? (string[])[] : [$"the authorities {_settings.TrustedCaFile}"],
+                .. revocations.Length == 0 ? (string[])[] : [$"the revocation list {revocations}"],
             ];
             throw new TlsFilesException($"cannot use {string.Join(" and ", files)}: {failure.Reason()}", failure);
         }
     }
 
     /// <param name="Own">This program's certificate. Null for a client without one.</param>
-    private sealed record Identity(SslStreamCertificateContext? Own, TrustedAuthorities Authorities);
+    private sealed record Identity(SslStreamCertificateContext? Own, TrustedAuthorities Authorities, RevocationList? Revoked);
 }
