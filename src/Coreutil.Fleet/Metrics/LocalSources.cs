@@ -65,6 +65,6 @@ internal sealed class LocalSources(FleetConfig config, EtcdHttpClient http)
 
     /// <summary>Leaves out the two gauges whose names of upstream etcd 2 would make Prometheus take them for counters.</summary>
     private static bool IsServedOfEtcd(string name) =>
-        (name.StartsWith("etcd_", StringComparison.Ordinal) || name.StartsWith("process_", StringComparison.Ordinal))
+        name.Split('_') is ["etcd" or "grpc" or "process", _, ..]
         && name is not ("etcd_server_pending_proposal_total" or "etcd_server_file_descriptors_used_total");
 }
