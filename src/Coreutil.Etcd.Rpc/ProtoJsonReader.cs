@@ -12,6 +12,9 @@ namespace Coreutil.Etcd.Rpc;
 /// </summary>
 public static class ProtoJsonReader
 {
+    /// <summary>Some languages write 50 as 50.0 or 5e1. A fraction is still refused.</summary>
+    private const NumberStyles WholeNumber = NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent;
+
     /// <exception cref="RpcException">A field has a wrong value.</exception>
     public static void Merge(IMessage message, JsonElement json)
     {
@@ -61,8 +64,8 @@ public static class ProtoJsonReader
         FieldType.Bytes => ReadBytes(TextOf(json)),
         FieldType.String => TextOf(json),
         FieldType.Bool => json.GetBoolean(),
-        FieldType.Int64 => long.Parse(json.ToString(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture),
-        FieldType.UInt64 => ulong.Parse(json.ToString(), NumberStyles.None, CultureInfo.InvariantCulture),
+        FieldType.Int64 => long.Parse(json.ToString(), WholeNumber, CultureInfo.InvariantCulture),
+        FieldType.UInt64 => ulong.Parse(json.ToString(), WholeNumber, CultureInfo.InvariantCulture),
         FieldType.UInt32 => json.GetUInt32(),
         _ => throw new NotSupportedException($"the schema has no field of the type {field.FieldType}"),
     };

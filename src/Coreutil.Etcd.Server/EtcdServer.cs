@@ -30,13 +30,13 @@ public sealed partial class EtcdServer : IAsyncDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _rulesHold = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly EtcdConfig _config;
     private readonly TimeProvider _time;
     private readonly MemberLog _log;
     private readonly SocketLoops _clientLoops;
     private readonly BridgePorts _bridges;
     private readonly Listeners _clients;
     private readonly Listeners _peers;
+    private EtcdConfig _config;
     private DataDirectory? _data;
     private WalDirectory? _walDirectory;
     private SnapshotKeeper? _snapshots;
@@ -48,6 +48,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
     private Task _watching = Task.CompletedTask;
     private Task _comparing = Task.CompletedTask;
     private Task _judging = Task.CompletedTask;
+    private Task _probing = Task.CompletedTask;
     private Task _switching = Task.CompletedTask;
 
     private EtcdServer(EtcdConfig config, ILogger logger, TimeProvider time)
@@ -57,7 +58,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
         var limit = ConnectionLimit.OfProcess(_log);
         _bridges = new BridgePorts(config, limit, _log, time);
         _clientLoops = new SocketLoops(SocketLoops.OfMachine);
-        _clients = new Listeners(_log, time, limit, PortKind.Client, _clientLoops);
+        _clients = new Listeners(_log, time, limit, PortKind.Client, _clientLoops) { MostStreams = config.MaximumStreams };
         _peers = new Listeners(_log, time, limit, PortKind.Peer);
     }
 
@@ -111,9 +112,10 @@ public sealed partial class EtcdServer : IAsyncDisposable
             server._watching = server.WatchForRemovalAsync(member);
             var announcing = new MemberAnnouncer(member, server._log).RunAsync(server._stopping.Token);
             server._announcing = announcing;
-            server._switching = config.EnablesV3 ? ports.V3.RunAsync(announcing, server._stopping.Token) : Task.CompletedTask;
+            server._switching = server._config.EnablesV3 ? ports.V3.RunAsync(announcing, server._stopping.Token) : Task.CompletedTask;
             server._keepingSize = new ActiveSize(member, server._log).RunAsync(server._stopping.Token);
             server._comparing = ports.Corruption.RunAsync(server._stopping.Token);
+            server._probing = RoundTrips.MeasureAsync(member, server._stopping.Token);
             if (ports.Peers is { } peers)
             {
                 await server._peers.ListenAsync(config.ListenPeerUrls, config.InheritedPeerSockets, config.PeerTls, "peers", peers, cancel);
@@ -128,6 +130,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
 
             await server._clients.ListenAsync(
                 config.ListenClientUrls, config.InheritedClientSockets, config.ClientTls, "client requests", ports.Clients, cancel);
+            await MetricsPorts.OpenAsync(server._clients, config, ports.Clients, cancel);
             if (!config.IsDiscoveryService && Exposure.Of(config, ports.IsAuthenticationEnabled) is { } warning)
             {
                 LogExposed(server._log, warning);
@@ -182,6 +185,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
         await _comparing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _judging.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _switching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _probing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _watching;
         await (_member?.Transport.DisposeAsync() ?? ValueTask.CompletedTask);
         await (_snapshots?.StopAsync() ?? Task.CompletedTask);
@@ -239,6 +243,13 @@ public sealed partial class EtcdServer : IAsyncDisposable
             // The member is new, or it stopped before it had written its first entry.
             plan ??= await ClusterBootstrap.PlanAsync(_config, cancel);
             content = Begin(plan, identity, log, content);
+        }
+
+        // A cluster without a command has never had a quorum, so its founding may take several starts.
+        bool isFounding = snapshot.Position.Index == 0 && content.Entries.All(entry => entry.Kind != EntryKind.Command);
+        if (isFounding && _config is { FoundsWithV3: true, JoinsExistingCluster: false })
+        {
+            _config = _config with { EnablesV3 = true };
         }
 
         (_member, _ports) = Compose(identity, files with { Content = content });

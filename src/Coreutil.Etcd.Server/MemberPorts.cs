@@ -24,7 +24,7 @@ internal sealed class MemberPorts
         EtcdConfig config, LocalMember member, WatcherHub watchers, StoreStatistics statistics, MemberMetrics metrics, string logDirectory, string snapshotDirectory,
         MemberLog log, CancellationToken draining, CancellationToken stopping)
     {
-        var auth = new AuthStore(member.Store);
+        var auth = new AuthStore(member.Store, config.PasswordCost);
         _access = new(auth, new Passwords(), !config.ProtectedKeys.IsEmpty);
         Corruption = new(member, config.CorruptionCheckInterval, log);
         V3 = new(member, config, log);
@@ -32,7 +32,10 @@ internal sealed class MemberPorts
         var protectedKeys = new ProtectedKeys(config.ProtectedKeys, _access);
         var watches = new WatchHandler(config.MaximumWatches, member.Store, watchers, metrics, draining);
         var keys = new KeysHandler(config, member, _access, protectedKeys, watches, statistics, metrics);
-        var measured = new MetricsHandler(member, watchers, statistics, metrics, Corruption, logDirectory, snapshotDirectory);
+        var v3 = new V3Member(config, member, new(member.Store, auth, config.ProtectedKeys, config.TokenLifetime));
+        var calls = new V3Handler(v3, () => V3Methods.Of(v3, auth, _access, Corruption), draining);
+        var ofEtcd3 = new Etcd3Metrics(member, metrics, calls.ListCounts);
+        var measured = new MetricsHandler(member, watchers, statistics, metrics, ofEtcd3, Corruption, logDirectory, snapshotDirectory);
         if (config.IsDiscoveryService)
         {
             Clients = new DiscoveryServiceHandler(Discovery(prefix: ""), measured).HandleAsync;
@@ -43,11 +46,10 @@ internal sealed class MemberPorts
         var health = new HealthCheck(member, Corruption, config.ElectionTimeout);
         var status = new StatusHandlers(member, watchers, statistics, health, log);
         var streams = new PeerStreamHandler(member, Corruption, health, config.ProtectedKeys, snapshotDirectory, log, stopping);
-        var v3 = new V3Member(config, member, new(member.Store, auth, config.ProtectedKeys));
-        var calls = new V3Handler(v3, () => V3Methods.Of(v3, auth, _access, Corruption), draining);
         Clients = new ClientHandler(
             guard, new(member, auth, _access), new(member.Store, _access), Discovery(ClientHandler.DiscoveryPrefix), keys, members,
-            measured, status, new FormatsHandler(member.Store), calls, new(V3, _access), draining).HandleAsync;
+            measured, status, new FormatsHandler(member.Store), calls, new(V3, _access), new(member, health, Corruption),
+            config.ServesV2Keys, draining).HandleAsync;
         bool servesPeersAsRoot = config is { HasRootForPeers: true, PeerTls.RequiresClientCertificate: true };
         var peers = new PeerHandler(member, guard, _access, members, status, streams, servesPeersAsRoot ? Clients : null);
         Peers = config.PeerRules is { } rules ? new PeerGate(rules, peers.HandleAsync, Clients).HandleAsync : peers.HandleAsync;

@@ -30,7 +30,7 @@ internal static partial class ClusterJoin
                 config = config with
                 {
                     InitialCluster = await ServerSrvDiscovery.FindAsync(
-                        SrvResolver.OfSystem(time), joining.SrvDomain, config.Name, config.InitialAdvertisePeerUrls, logger, cancel),
+                        SrvResolver.OfSystem(time), joining, config.Name, config.InitialAdvertisePeerUrls, logger, cancel),
                 };
             }
             else if (!joining.Peers.IsEmpty && !joining.IsProxy)

@@ -15,6 +15,9 @@ public sealed record Joining
 
     public string SrvDomain { get; init; } = "";
 
+    /// <summary>Tells the clusters of one domain apart, as in <c>_etcd-server-NAME._tcp</c>.</summary>
+    public string SrvName { get; init; } = "";
+
     /// <summary>Always run as a proxy.</summary>
     public bool IsProxy { get; init; }
 

@@ -14,7 +14,7 @@ internal static partial class ServerSrvDiscovery
     /// <summary>Returns the cluster as <c>name=url,…</c>. The entry with an address of this member gets its name, and the others are numbered.</summary>
     /// <exception cref="SrvLookupException">Neither record exists, or the host name of this member cannot be resolved.</exception>
     public static async Task<string> FindAsync(
-        SrvResolver resolver, string domain, string name, ImmutableArray<Uri> advertised, ILogger logger, CancellationToken cancel)
+        SrvResolver resolver, Joining joining, string name, ImmutableArray<Uri> advertised, ILogger logger, CancellationToken cancel)
     {
         var own = new HashSet<string>(StringComparer.Ordinal);
         foreach (var url in advertised)
@@ -26,11 +26,12 @@ internal static partial class ServerSrvDiscovery
         var entries = new List<string>();
         var failures = new List<string>();
         int number = 0;
-        foreach (var (service, scheme) in ((string, string)[])[("etcd-server-ssl", "https"), ("etcd-server", "http")])
+        string suffix = joining.SrvName.Length > 0 ? $"-{joining.SrvName}" : "";
+        foreach (var (service, scheme) in ((string, string)[])[($"etcd-server-ssl{suffix}", "https"), ($"etcd-server{suffix}", "http")])
         {
             try
             {
-                foreach (var record in await resolver.LookUpAsync($"_{service}._tcp.{domain}", cancel))
+                foreach (var record in await resolver.LookUpAsync($"_{service}._tcp.{joining.SrvDomain}", cancel))
                 {
                     string target = record.Target.TrimEnd('.');
                     if (!record.HasHost || await AddressAsync(target, record.Port, cancel) is not { } address)

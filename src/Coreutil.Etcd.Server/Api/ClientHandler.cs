@@ -14,7 +14,8 @@ namespace Coreutil.Etcd.Server.Api;
 /// <summary>The client port. It first does the same as Go's router and CORS, and then calls the handler of the path (etcd.md §1.1).</summary>
 internal sealed class ClientHandler(
     BrowserGuard guard, AuthHandler auth, BackupHandler backup, DiscoveryHandler discovery, KeysHandler keys, MembersHandler members, MetricsHandler metrics,
-    StatusHandlers status, FormatsHandler formats, V3Handler v3, V3SwitchHandler v3Switch, CancellationToken draining)
+    StatusHandlers status, FormatsHandler formats, V3Handler v3, V3SwitchHandler v3Switch, ProbeHandler probes, bool servesV2Keys,
+    CancellationToken draining)
 {
     public const string DiscoveryPrefix = "/discovery";
     private const string KeysPrefix = "/v2/keys";
@@ -45,7 +46,7 @@ internal sealed class ClientHandler(
 
         // A backup changes nothing, but a web page must not be able to start such an expensive request.
         bool isWrite = context.Request.Method is not ("GET" or "HEAD") || target.Path == BackupPath || target.Path.StartsWith(DiscoveryPrefix + "/new", StringComparison.Ordinal);
-        if (guard.Refuse(context, isWrite) is { } refusal)
+        if (guard.Refuse(context, isWrite || GatewaySocket.IsWanted(context.Request)) is { } refusal)
         {
             await Reply.MessageAsync(context, StatusCodes.Status403Forbidden, refusal);
             return;
@@ -55,6 +56,12 @@ internal sealed class ClientHandler(
         if (clean != target.Path)
         {
             await RedirectAsync(context, GoUrl.EscapePath(clean) + target.QueryWithMark);
+            return;
+        }
+
+        if (!servesV2Keys && (KeyOf(clean) is not null || clean.StartsWith(DiscoveryPrefix, StringComparison.Ordinal)))
+        {
+            await Reply.RefuseAsync(context, StatusCodes.Status404NotFound, "this member runs with --enable-v2=false: use the v3 API");
             return;
         }
 
@@ -90,8 +97,7 @@ internal sealed class ClientHandler(
         "/v2/members" => members.HandleAsync(context, ""),
         _ when path.StartsWith("/v2/members/", StringComparison.Ordinal) => members.HandleAsync(context, path["/v2/members/".Length..]),
         "/version" => status.VersionAsync(context),
-        "/health" or "/readyz" => status.HealthAsync(context, query),
-        "/livez" => StatusHandlers.LiveAsync(context),
+        _ when ProbeHandler.Takes(path) => probes.HandleAsync(context, path, query),
         "/v2/machines" => status.MachinesAsync(context),
         "/v2/stats/self" => status.SelfStatisticsAsync(context),
         "/v2/stats/leader" => status.LeaderStatisticsAsync(context),

@@ -68,7 +68,7 @@ internal sealed class AccessCheck(AuthStore store, Passwords passwords, bool has
 
         // A refusal must take as long for an unknown user as for a known one. Otherwise the names of users could be guessed. The name is part of the text so
         // that each unknown user has its own cached verdict.
-        await passwords.VerifyAsync($"{name}\n{password}", Passwords.OfNobody, caller.Address, caller.Gone);
+        await passwords.VerifyAsync($"{name}\n{password}", Passwords.OfNobody(store.PasswordCost), caller.Address, caller.Gone);
         return null;
     }
 

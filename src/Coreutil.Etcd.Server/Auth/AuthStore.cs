@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Keyspace;
+using Coreutil.Etcd.Server.Settings;
 using Coreutil.Etcd.Server.V2;
 
 namespace Coreutil.Etcd.Server.Auth;
@@ -10,8 +11,11 @@ namespace Coreutil.Etcd.Server.Auth;
 /// Users, roles and the switch for authentication. The log replicates them in their own tree of the store. Each change is an event and uses one index. The
 /// first change uses four more, because upstream etcd then creates its directories.
 /// </summary>
-internal sealed class AuthStore(ReplicatedStore store)
+internal sealed class AuthStore(ReplicatedStore store, int passwordCost = EtcdConfig.UsualPasswordCost)
 {
+    /// <summary>Stands for a slash in the key of a user or role. Unicode reserves this character for such internal uses.</summary>
+    public const char StoredSlash = '\uFFFF';
+
     /// <summary>The path of this data in upstream etcd, which keeps the keys of clients under <c>/1</c>.</summary>
     private const string Top = "/2";
     private const string EnabledKey = Top + "/enabled";
@@ -20,6 +24,11 @@ internal sealed class AuthStore(ReplicatedStore store)
     public StoreNode Version => store.View.Auth;
 
     public bool IsEnabled => Version.Find(["2", "enabled"])?.Value == "true";
+
+    /// <summary>The role root always works, but clients of v3 expect it in their list only after they have added it.</summary>
+    public bool IsRootRoleAdded => Version.Find(["2", "rootRoleAdded"])?.Value == "true";
+
+    public int PasswordCost => passwordCost;
 
     public bool HasV3 => store.View.V3 is not null;
 
@@ -39,7 +48,7 @@ internal sealed class AuthStore(ReplicatedStore store)
             return (null, new(HttpStatusCode.BadRequest, $"Cannot create user {user.Name} with an empty password"));
         }
 
-        var created = user.WithRootRole() with { Password = Passwords.Hash(user.Password) };
+        var created = user.WithRootRole() with { Password = Passwords.Hash(user.Password, passwordCost) };
         return await TryAddAsync(created, cancel)
             ? (created, null)
             : (null, new(HttpStatusCode.Conflict, $"User {user.Name} already exists."));
@@ -52,11 +61,11 @@ internal sealed class AuthStore(ReplicatedStore store)
             return (null, new(HttpStatusCode.NotFound, $"User {change.Name} does not exist."));
         }
 
-        string password = change.Password.Length > 0 ? Passwords.Hash(change.Password) : "";
+        string password = change.Password.Length > 0 ? Passwords.Hash(change.Password, passwordCost) : "";
         var (updated, refusal) = AuthRules.Merge(stored, change with { Password = password });
         if (updated is not null)
         {
-            await WriteAsync(StoreAction.Set, $"{Top}/users/{change.Name}", updated.ToRecord(), cancel);
+            await WriteAsync(StoreAction.Set, KeyOf("users", change.Name), updated.ToRecord(), cancel);
         }
 
         return (updated, refusal);
@@ -69,7 +78,9 @@ internal sealed class AuthStore(ReplicatedStore store)
             return new(HttpStatusCode.Forbidden, "Cannot delete root user while auth is enabled.");
         }
 
-        return await WriteAsync(StoreAction.Delete, $"{Top}/users/{name}", "", cancel) ? null : new(HttpStatusCode.NotFound, $"User {name} does not exist");
+        return await WriteAsync(StoreAction.Delete, KeyOf("users", name), "", cancel)
+            ? null
+            : new(HttpStatusCode.NotFound, $"User {name} does not exist");
     }
 
     public async Task<AuthRefusal?> CreateRoleAsync(AuthRole role, CancellationToken cancel)
@@ -79,7 +90,7 @@ internal sealed class AuthStore(ReplicatedStore store)
             return RootIsFixed;
         }
 
-        return await WriteAsync(StoreAction.Create, $"{Top}/roles/{role.Name}", role.ToRecord(), cancel)
+        return await WriteAsync(StoreAction.Create, KeyOf("roles", role.Name), role.ToRecord(), cancel)
             ? null
             : new(HttpStatusCode.Conflict, $"Role {role.Name} already exists.");
     }
@@ -99,7 +110,7 @@ internal sealed class AuthStore(ReplicatedStore store)
         var (updated, refusal) = AuthRules.Merge(stored, change);
         if (updated is not null)
         {
-            await WriteAsync(StoreAction.Set, $"{Top}/roles/{change.Name}", updated.ToRecord(), cancel);
+            await WriteAsync(StoreAction.Set, KeyOf("roles", change.Name), updated.ToRecord(), cancel);
         }
 
         return (updated, refusal);
@@ -112,7 +123,9 @@ internal sealed class AuthStore(ReplicatedStore store)
             return RootIsFixed;
         }
 
-        return await WriteAsync(StoreAction.Delete, $"{Top}/roles/{name}", "", cancel) ? null : new(HttpStatusCode.NotFound, $"Role {name} doesn't exist.");
+        return await WriteAsync(StoreAction.Delete, KeyOf("roles", name), "", cancel)
+            ? null
+            : new(HttpStatusCode.NotFound, $"Role {name} doesn't exist.");
     }
 
     public async Task<AuthRefusal?> EnableAsync(CancellationToken cancel)
@@ -151,9 +164,13 @@ internal sealed class AuthStore(ReplicatedStore store)
     public Task<bool> SwitchAsync(bool isEnabled, CancellationToken cancel) =>
         WriteAsync(StoreAction.Set, EnabledKey, isEnabled ? "true" : "false", cancel);
 
+    /// <summary>Sets <see cref="IsRootRoleAdded"/>, and returns true.</summary>
+    public Task<bool> MarkRootRoleAsync(bool isAdded, CancellationToken cancel) =>
+        WriteAsync(StoreAction.Set, $"{Top}/rootRoleAdded", isAdded ? "true" : "false", cancel);
+
     /// <summary>Returns false if the user exists. Its password must be hashed.</summary>
     public Task<bool> TryAddAsync(AuthUser user, CancellationToken cancel) =>
-        WriteAsync(StoreAction.Create, $"{Top}/users/{user.Name}", user.ToRecord(), cancel);
+        WriteAsync(StoreAction.Create, KeyOf("users", user.Name), user.ToRecord(), cancel);
 
     /// <summary>Returns false if the user is missing, or has changed meanwhile.</summary>
     /// <param name="change">Returns null to delete the user.</param>
@@ -166,10 +183,15 @@ internal sealed class AuthStore(ReplicatedStore store)
 
     private static AuthRefusal RootIsFixed { get; } = new(HttpStatusCode.Forbidden, "Cannot modify role root: is root role.");
 
-    private IEnumerable<string> Names(string kind) => Version.Find(["2", kind])?.Children?.Names ?? [];
+    private static string Escape(string name) => name.Replace('/', StoredSlash);
+
+    private static string KeyOf(string kind, string name) => $"{Top}/{kind}/{Escape(name)}";
+
+    private IEnumerable<string> Names(string kind) =>
+        (Version.Find(["2", kind])?.Children?.Names ?? []).Select(name => name.Replace(StoredSlash, '/'));
 
     private JsonElement? Record(string kind, string name) =>
-        name.Length > 0 && Version.Find(["2", kind, name])?.Value is { } record ? JsonElement.Parse(record) : null;
+        name.Length > 0 && Version.Find(["2", kind, Escape(name)])?.Value is { } record ? JsonElement.Parse(record) : null;
 
     /// <summary>False if a record to create already exists, or a record to change or delete does not.</summary>
     private async Task<bool> WriteAsync(StoreAction action, string key, string value, CancellationToken cancel)
@@ -189,13 +211,13 @@ internal sealed class AuthStore(ReplicatedStore store)
 
     private async Task<bool> TrySwapAsync(string kind, string name, Func<JsonElement, string?> change, CancellationToken cancel)
     {
-        if (Version.Find(["2", kind, name]) is not { Value: { } record } present)
+        if (Version.Find(["2", kind, Escape(name)]) is not { Value: { } record } present)
         {
             return false;
         }
 
         string? changed = change(JsonElement.Parse(record));
-        var command = Command(changed is null ? StoreAction.CompareAndDelete : StoreAction.CompareAndSwap, $"{Top}/{kind}/{name}");
+        var command = Command(changed is null ? StoreAction.CompareAndDelete : StoreAction.CompareAndSwap, KeyOf(kind, name));
         return await ProposeAsync(command with { Value = changed ?? "", PrevIndex = present.ModifiedIndex }, cancel) is null;
     }
 

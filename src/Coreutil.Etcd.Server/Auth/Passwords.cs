@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Coreutil.Etcd.Server.Settings;
 
 namespace Coreutil.Etcd.Server.Auth;
 
@@ -12,11 +13,6 @@ internal sealed class Passwords
 {
     /// <summary>bcrypt ignores all further bytes.</summary>
     public const int LongestPassword = 72;
-
-    /// <summary>A hash with the usual cost that matches no password.</summary>
-    public const string OfNobody = "$2a$10$.....................................................";
-
-    private const int Cost = 10;
 
     /// <summary>The cache size for wrong passwords. It is small because anybody can send them.</summary>
     private const int MaximumWrong = 1000;
@@ -38,7 +34,10 @@ internal sealed class Passwords
     private Question? _computed;
     private long _asked;
 
-    public static string Hash(string password) => BCrypt.Net.BCrypt.HashPassword(password, Cost);
+    public static string Hash(string password, int cost = EtcdConfig.UsualPasswordCost) => BCrypt.Net.BCrypt.HashPassword(password, cost);
+
+    /// <summary>A hash that matches no password.</summary>
+    public static string OfNobody(int cost) => $"$2a${cost:00}$.....................................................";
 
     public async ValueTask<bool> VerifyAsync(string password, string hash, string address, CancellationToken cancel)
     {

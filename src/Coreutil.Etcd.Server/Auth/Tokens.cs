@@ -1,4 +1,5 @@
 using System.Buffers.Text;
+using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 
@@ -10,16 +11,22 @@ namespace Coreutil.Etcd.Server.Auth;
 /// </summary>
 internal static class Tokens
 {
-    public static string For(AuthUser user, byte[] secret)
+    /// <param name="issued">The Unix time in milliseconds, for a token with a lifetime. Releases up to 0.3.0 refuse such a token.</param>
+    public static string For(AuthUser user, byte[] secret, long? issued)
     {
-        byte[] signature = HMACSHA256.HashData(secret, Encoding.UTF8.GetBytes($"{user.Password}\n{user.Name}"));
-        return $"{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(user.Name))}.{Base64Url.EncodeToString(signature)}";
+        string stamp = issued is null ? "" : string.Create(CultureInfo.InvariantCulture, $".{issued}");
+        byte[] signature = HMACSHA256.HashData(secret, Encoding.UTF8.GetBytes($"{user.Password}{stamp}\n{user.Name}"));
+        return $"{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(user.Name))}.{Base64Url.EncodeToString(signature)}{stamp}";
     }
 
     /// <summary>Returns the name that a token claims, or null.</summary>
     public static string? NameIn(string token) =>
-        token.Split('.') is [var name, _] && Base64Url.IsValid(name) ? Encoding.UTF8.GetString(Base64Url.DecodeFromChars(name)) : null;
+        token.Split('.') is [var name, _, ..] && Base64Url.IsValid(name) ? Encoding.UTF8.GetString(Base64Url.DecodeFromChars(name)) : null;
+
+    /// <summary>Returns the time that a token claims, or null.</summary>
+    public static long? TimeIn(string token) =>
+        token.Split('.') is [_, _, var stamp] && long.TryParse(stamp, CultureInfo.InvariantCulture, out long issued) ? issued : null;
 
     public static bool IsOf(string token, AuthUser user, byte[] secret) =>
-        CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(token), Encoding.UTF8.GetBytes(For(user, secret)));
+        CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(token), Encoding.UTF8.GetBytes(For(user, secret, TimeIn(token))));
 }

@@ -3,21 +3,30 @@ using System.Collections.Immutable;
 using System.Security.Cryptography.X509Certificates;
 using Coreutil.Etcd.Rpc;
 using Coreutil.Etcd.Server.Keyspace;
+using Coreutil.Etcd.Server.Settings;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.V3;
 
 namespace Coreutil.Etcd.Server.Auth;
 
 /// <param name="Certificate">Its common name is the user of a client without a token. The port has checked it.</param>
-internal readonly record struct V3Credentials(string? Token, X509Certificate2? Certificate);
+/// <param name="IsAdmitted">An open call outlasts the lifetime of its token, because a lease or a lock would end with it.</param>
+internal readonly record struct V3Credentials(string? Token, X509Certificate2? Certificate, bool IsAdmitted);
 
 /// <summary>Finds the rights of a client of the v3 API, from the users, roles and protected keys that also hold for v2.</summary>
-internal sealed class V3Access(ReplicatedStore store, AuthStore auth, ImmutableArray<string> protectedKeys)
+internal sealed class V3Access(ReplicatedStore store, AuthStore auth, ImmutableArray<string> protectedKeys, TokenLifetime? lifetime)
 {
+    private const int MostKnownTokens = 1000;
+
+    private readonly TokenExpiry? _expiry = lifetime is null ? null : new(lifetime);
     private readonly ImmutableArray<GuardedKeys> _protected = [.. protectedKeys.Select(key => Guard(KeyPath.Parse(key), isWorker: false))];
     private volatile Known _known = new(StoreNode.Root, IsEnabled: false);
 
     public bool IsEnabled => auth.IsEnabled;
+
+    private long Now => store.Loop.Time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    public string IssueToken(AuthUser user) => Tokens.For(user, V3Records.SecretOf(store.View)!, _expiry is null ? null : Now);
 
     /// <exception cref="RpcException">The token is not valid, or a guest has no rights.</exception>
     public Rights RightsOf(Caller caller, V3Credentials credentials)
@@ -88,8 +97,9 @@ internal sealed class V3Access(ReplicatedStore store, AuthStore auth, ImmutableA
     {
         if (credentials.Token is { Length: > 0 } token)
         {
-            // Each user has one valid token, and only valid ones are kept.
-            return known.ByToken.GetValueOrDefault(token) ?? (known.ByToken[token] = Of(Verify(token)));
+            var rights = known.ByToken.GetValueOrDefault(token) ?? Learn(known, token);
+            bool isCurrent = _expiry is null || _expiry.TryUse(token, Now);
+            return isCurrent || credentials.IsAdmitted ? rights : throw new RpcException(V3Errors.InvalidToken);
         }
 
         string? name = credentials.Certificate?.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
@@ -99,6 +109,18 @@ internal sealed class V3Access(ReplicatedStore store, AuthStore auth, ImmutableA
         }
 
         return known.ByName.GetValueOrDefault(name) ?? (auth.User(name) is { } user ? known.ByName[name] = Of(user) : null);
+    }
+
+    /// <summary>Only genuine tokens are kept, but with a lifetime each login gives another one.</summary>
+    private Rights Learn(Known known, string token)
+    {
+        var rights = Of(Verify(token));
+        if (known.ByToken.Count >= MostKnownTokens)
+        {
+            known.ByToken.Clear();
+        }
+
+        return known.ByToken[token] = rights;
     }
 
     private AuthUser Verify(string token) =>

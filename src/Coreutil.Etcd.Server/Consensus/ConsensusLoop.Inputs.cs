@@ -111,9 +111,11 @@ internal sealed partial class ConsensusLoop
     /// </summary>
     private void PromoteLearner()
     {
+        CaughtUp = [.. Progress.Where(peer => peer.Match >= _committedAtSweep).Select(peer => peer.Id)];
         foreach (var peer in Progress)
         {
-            if (peer.IsActive && peer.Match >= _committedAtSweep && node.Members.Learners.Contains(peer.Id))
+            bool wantsVote = node.Members.Learners.Contains(peer.Id) && !machine.IsKeptLearner(peer.Id.Value);
+            if (wantsVote && peer.IsActive && CaughtUp.Contains(peer.Id))
             {
                 node.ProposeMembership(new MembershipRecord(default, MembershipChangeKind.AddVoter, peer.Id.Value, []).ToChange());
                 break;

@@ -85,6 +85,9 @@ internal sealed partial class ConsensusLoop(
     /// <summary>The leader's knowledge about the other members at the last sweep. Empty on all other members.</summary>
     public IReadOnlyList<MemberProgress> Progress { get; private set; } = [];
 
+    /// <summary>The members that had caught up at the last sweep. Only a leader knows any.</summary>
+    public IReadOnlyList<NodeId> CaughtUp { get; private set; } = [];
+
     /// <summary>Returns when this member has applied the command, or with a failure when the time limit has passed.</summary>
     public Task<ProposalResult> ProposeAsync(ICommand command, CancellationToken cancel)
     {

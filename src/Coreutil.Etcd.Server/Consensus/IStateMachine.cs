@@ -25,6 +25,9 @@ internal interface IStateMachine
     /// <summary>Applies a committed membership change. Returns null, or the reason why every member refuses it.</summary>
     MembershipRefusal? Apply(MembershipRecord change);
 
+    /// <summary>True if only a client may promote this learner.</summary>
+    bool IsKeptLearner(ulong id);
+
     /// <summary>The command that the leader should propose now, such as the expiry of keys. Null if none is due.</summary>
     /// <param name="term">The term in which this member leads.</param>
     ICommand? TakeDueCommand(ulong term);

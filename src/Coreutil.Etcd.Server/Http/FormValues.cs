@@ -27,6 +27,10 @@ internal sealed class FormValues
     /// <summary>The value of a name, or null.</summary>
     public string? this[string name] => Bytes(name)?.ToString();
 
+    /// <summary>The values of a name that may be repeated.</summary>
+    public IEnumerable<string> All(string name) =>
+        _values?.Where(parameter => parameter.Name == name).Select(parameter => parameter.Value.ToString()) ?? [];
+
     public ByteText? Bytes(string name)
     {
         foreach (var parameter in CollectionsMarshal.AsSpan(_values))

@@ -23,9 +23,6 @@ namespace Coreutil.Etcd.Server.Http;
 internal sealed partial class Listeners(ILogger logger, TimeProvider time, ConnectionLimit limit, PortKind kind, SocketLoops? loops = null)
     : IAsyncDisposable
 {
-    /// <summary>Each watch stream, waiting lock and open request of gRPC is one stream.</summary>
-    private const int MostStreams = 10_000;
-
     /// <summary>Kestrel's default for the slowest reader of an answer.</summary>
     private static readonly MinDataRate _slowestReader = new(bytesPerSecond: 240, gracePeriod: TimeSpan.FromSeconds(5));
 
@@ -37,6 +34,9 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
 
     /// <summary>Creates a bound socket.</summary>
     public Func<EndPoint, Socket> BindSocket { get; init; } = RootSocket.Bind;
+
+    /// <inheritdoc cref="EtcdConfig.MaximumStreams"/>
+    public int MostStreams { get; init; } = EtcdConfig.UsualStreams;
 
     /// <summary>Listens on every URL. Sockets from the service manager replace the network URLs.</summary>
     public async Task ListenAsync(
@@ -152,7 +152,7 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
         return context;
     }
 
-    private static void SetLimits(KestrelServerOptions options)
+    private void SetLimits(KestrelServerOptions options)
     {
         // Serve requests whose target and Host header name different hosts. Treat header values as plain bytes.
         options.AllowHostHeaderOverride = true;
@@ -183,7 +183,12 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
     /// <param name="hasOwnIPv6">Another URL names an IPv6 address with the same port. 0.0.0.0 must then leave IPv6 to it.</param>
     private void Bind(KestrelServerOptions options, Uri url, TlsFiles? tls, bool hasOwnIPv6)
     {
-        if (url.Host == "localhost")
+        if (url is { Host: "localhost", Port: 0 })
+        {
+            // Kestrel cannot choose one free port for two addresses.
+            options.Listen(IPAddress.Loopback, port: 0, listen => Secure(listen, tls));
+        }
+        else if (url.Host == "localhost")
         {
             options.ListenLocalhost(url.Port, listen => Secure(listen, tls));
         }

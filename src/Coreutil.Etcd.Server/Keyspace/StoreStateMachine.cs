@@ -114,6 +114,8 @@ internal sealed class StoreStateMachine : IStateMachine
         return null;
     }
 
+    public bool IsKeptLearner(ulong id) => ClusterRecords.IsKeptLearner(Store.View, id);
+
     /// <summary>Writes a membership change to the store without asking the rules.</summary>
     public void Record(MembershipRecord change)
     {

@@ -18,7 +18,7 @@ internal sealed class HealthCheck(LocalMember member, CorruptionCheck corruption
 {
     private const string DiskIsFull = "no space left on the disk of the log: make room, and the member continues by itself";
 
-    private string? Alarm
+    public string? Alarm
     {
         get
         {

@@ -37,6 +37,11 @@ internal sealed class LocalMember(Member self, ulong clusterId, ReplicatedStore 
     /// <summary>The leader's entry in the member list. Null while there is no leader.</summary>
     public Member? Leader => Loop.Status.Leader is { } id ? All.FirstOrDefault(known => known.Id == id.Value) : null;
 
+    public bool IsLearner => All.Any(known => known.Id == self.Id && known.IsLearner);
+
+    /// <summary>The IDs of the members that could take a vote now, with commas. Only a leader knows any.</summary>
+    public string CaughtUpText => string.Join(',', Loop.CaughtUp.Where(id => IsConnectedTo(id.Value)));
+
     /// <summary>True for a member that has started, and that this member reaches.</summary>
     public bool IsAvailable(Member known) => known.Id == self.Id || (known.Name.Length > 0 && IsConnectedTo(known.Id));
 

@@ -39,10 +39,19 @@ internal sealed class Histogram(string name, string help, double firstBucketSeco
         WriteSamples(output);
     }
 
+    /// <summary>Writes the same values under a second name.</summary>
+    public void WriteAs(PrometheusText output, string otherName)
+    {
+        output.Family(otherName, MetricType.Histogram, help);
+        Write(output, otherName, []);
+    }
+
     public void WriteFamily(PrometheusText output) => output.Family(name, MetricType.Histogram, help);
 
     /// <summary>Histograms with the same name share one <see cref="WriteFamily"/>, and differ in their labels.</summary>
-    public void WriteSamples(PrometheusText output, params ReadOnlySpan<(string Name, string Value)> labels)
+    public void WriteSamples(PrometheusText output, params ReadOnlySpan<(string Name, string Value)> labels) => Write(output, name, labels);
+
+    private void Write(PrometheusText output, string family, ReadOnlySpan<(string Name, string Value)> labels)
     {
         lock (_lock)
         {
@@ -51,13 +60,13 @@ internal sealed class Histogram(string name, string help, double firstBucketSeco
             foreach (long count in _counts)
             {
                 below += count;
-                output.Sample($"{name}_bucket", below, [.. labels, ("le", limit.ToString(CultureInfo.InvariantCulture))]);
+                output.Sample($"{family}_bucket", below, [.. labels, ("le", limit.ToString(CultureInfo.InvariantCulture))]);
                 limit *= 2;
             }
 
-            output.Sample($"{name}_bucket", _count, [.. labels, ("le", "+Inf")]);
-            output.Sample($"{name}_sum", _sum, labels);
-            output.Sample($"{name}_count", _count, labels);
+            output.Sample($"{family}_bucket", _count, [.. labels, ("le", "+Inf")]);
+            output.Sample($"{family}_sum", _sum, labels);
+            output.Sample($"{family}_count", _count, labels);
         }
     }
 }

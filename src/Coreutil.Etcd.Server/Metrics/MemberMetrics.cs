@@ -35,6 +35,8 @@ internal sealed class MemberMetrics
 
     public Histogram Proposals { get; } = new("etcd_server_proposal_durations_seconds", "The latency distributions of committing proposal.", 0.001, 14);
 
+    public long FailedProposals => Interlocked.Read(ref _failedProposals);
+
     public void CountReceived(string method) => Interlocked.Increment(ref _received[Array.IndexOf(_methods, method)]);
 
     public void CountFailed(int status, string method) => _failed.AddOrUpdate((status, method), 1, (_, count) => count + 1);

@@ -46,7 +46,7 @@ internal static class MessageCodec
     /// <summary>Writes the frame with its length. Returns the number of bytes.</summary>
     public static int Write(IBufferWriter<byte> output, Message message)
     {
-        int length = HeaderSize + BodySize(message);
+        int length = SizeOf(message);
         var span = output.GetSpan(LengthSize + length)[..(LengthSize + length)];
         BinaryPrimitives.WriteInt32LittleEndian(span, length);
         var writer = new SpanWriter(span[LengthSize..]);
@@ -58,6 +58,9 @@ internal static class MessageCodec
         output.Advance(LengthSize + length);
         return LengthSize + length;
     }
+
+    /// <summary>The bytes of a frame without its length.</summary>
+    public static int SizeOf(Message message) => HeaderSize + BodySize(message);
 
     /// <summary>Reads a frame without its length. The payloads are slices of the frame, so the caller must not reuse its memory.</summary>
     /// <exception cref="MalformedMessageException">The bytes are no valid frame.</exception>

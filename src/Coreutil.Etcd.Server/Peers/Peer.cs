@@ -81,6 +81,7 @@ internal sealed partial class Peer : IAsyncDisposable
         Statistics.OnSend(message);
         if (!_isOfFirstRelease && (isAppend ? _appends : _others).TrySend(message))
         {
+            Statistics.SentBytes.Add(MessageCodec.SizeOf(message));
             return;
         }
 

@@ -22,6 +22,7 @@ internal static class PeerHeaders
     public const string SnapshotPath = "/coreutil/snapshot";
     public const string LeaderPath = "/coreutil/leader/";
     public const string HealthPath = "/coreutil/health";
+    public const string CaughtUpPath = "/coreutil/caught-up";
 
     /// <summary>
     /// The path before the index of a mark. Its number is the snapshot format from which all releases compute the same checksum of the same

@@ -22,7 +22,7 @@ internal static class PeerHttp
             ResponseHeaderEncodingSelector = (_, _) => Encoding.Latin1,
         };
         // Ignore reload errors here. The peer port uses the same files and logs them.
-        handler.UseTls(tls, _ => { });
+        handler.UseTls(tls.AsClient(), _ => { });
         return handler;
     }
 }

@@ -26,6 +26,13 @@ internal sealed class PeerStatistics(MemberMetrics metrics, TimeProvider time)
 
     public PackageRate Received { get; } = new(time);
 
+    /// <summary>The bytes of all messages and snapshots, whereas <see cref="Sent"/> has only the entries.</summary>
+    public Counter SentBytes { get; } = new();
+
+    public Counter ReceivedBytes { get; } = new();
+
+    public Histogram RoundTrips { get; } = new("etcd_network_peer_round_trip_time_seconds", "The time to a member and back.", 0.0001, 16);
+
     public LatencyFigures Latency
     {
         get
@@ -62,6 +69,7 @@ internal sealed class PeerStatistics(MemberMetrics metrics, TimeProvider time)
 
     public void OnReceive(Message message, int bytes)
     {
+        ReceivedBytes.Add(bytes);
         switch (message)
         {
             case Message.Append:

@@ -45,6 +45,7 @@ internal sealed partial class SnapshotSender(PeerContext context, Func<LogPositi
             isDelivered = reply.StatusCode == HttpStatusCode.NoContent;
             if (isDelivered)
             {
+                peer.Statistics.SentBytes.Add(file.Length);
                 LogSent(context.Log, message.Snapshot.Index, file.Length, peer.Id, (long)context.Time.GetElapsedTime(started).TotalMilliseconds);
             }
             else

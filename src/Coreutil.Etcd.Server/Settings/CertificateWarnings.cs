@@ -16,7 +16,7 @@ public static class CertificateWarnings
             .. CertificateCheck.OfAuthorities(peers.TrustedCaFile, now),
 
             // A member that asks its peers for certificates will be asked by them too.
-            .. peers.RequiresClientCertificate ? CertificateCheck.OfClient(peers.CertificateFile, now) : [],
+            .. peers.RequiresClientCertificate ? CertificateCheck.OfClient(peers.AsClient().CertificateFile, now) : [],
         ];
         return warnings.Distinct();
     }

@@ -6,6 +6,9 @@ namespace Coreutil.Etcd.Server.Settings;
 /// <summary>The settings of a member. Names and defaults are those of the flags of upstream etcd 2.3.</summary>
 public sealed record EtcdConfig
 {
+    internal const int UsualStreams = 10_000;
+    internal const int UsualPasswordCost = 10;
+
     public string Name { get; init; } = "default";
 
     /// <summary>Empty: <c>NAME.etcd</c> in the working directory.</summary>
@@ -21,6 +24,9 @@ public sealed record EtcdConfig
     public ImmutableArray<string> ListenBridges { get; init; } = [];
 
     public ImmutableArray<Uri> ListenPeerUrls { get; init; } = [new("http://localhost:2380"), new("http://localhost:7001")];
+
+    /// <summary>These serve only the metrics and the probes.</summary>
+    public ImmutableArray<Uri> ListenMetricsUrls { get; init; } = [];
 
     public ImmutableArray<Uri> AdvertiseClientUrls { get; init; } = [new("http://localhost:2379"), new("http://localhost:4001")];
 
@@ -42,6 +48,11 @@ public sealed record EtcdConfig
 
     /// <summary>Refuses a membership change after which the running members would be no quorum.</summary>
     public bool IsReconfigurationStrict { get; init; } = true;
+
+    /// <summary>A learner that a client of v3 adds through this member gets its vote only when a client promotes it.</summary>
+    public bool KeepsLearners { get; init; }
+
+    public int MaximumLearners { get; init; } = int.MaxValue;
 
     public ulong SnapshotCount { get; init; } = 10000;
 
@@ -85,6 +96,24 @@ public sealed record EtcdConfig
     /// <summary>The member switches the v3 API on as soon as nothing is in the way.</summary>
     public bool EnablesV3 { get; init; }
 
+    /// <summary>Like <see cref="EnablesV3"/>, but only for a cluster that this member founds.</summary>
+    public bool FoundsWithV3 { get; init; }
+
+    public bool ServesV2Keys { get; init; } = true;
+
+    public bool ServesGateway { get; init; } = true;
+
+    public TimeSpan WatchProgressInterval { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>For one connection. Each watch stream, waiting lock and open request of gRPC is one stream.</summary>
+    public int MaximumStreams { get; init; } = UsualStreams;
+
+    /// <summary>Null: a token lasts until its user's password changes.</summary>
+    public TokenLifetime? TokenLifetime { get; init; }
+
+    /// <summary>The cost of bcrypt for new passwords.</summary>
+    public int PasswordCost { get; init; } = UsualPasswordCost;
+
     /// <summary>Looks in the keys for a client that the v3 API would break. Returns it with the next step, or null.</summary>
     public Func<IMemberStore, string?>? FindV3Obstacle { get; init; }
 
@@ -125,6 +154,9 @@ public sealed record EtcdConfig
 
     public string EffectiveDataDirectory => DataDirectory.Length > 0 ? DataDirectory : Name + ".etcd";
 }
+
+/// <param name="IsRenewedByUse">The time counts from the last use at this member, and not from the login.</param>
+public sealed record TokenLifetime(TimeSpan Length, bool IsRenewedByUse);
 
 /// <summary>How a proxy treats its endpoints. The defaults are upstream etcd's.</summary>
 public sealed record ProxySettings

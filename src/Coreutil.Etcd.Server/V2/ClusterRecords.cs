@@ -20,6 +20,7 @@ internal static class ClusterRecords
     private const string VersionKey = "/version";
     private const string MembersKey = "/members/";
     private const string RemovedKey = "/removed_members/";
+    private const string KeptLearners = "kept_learners";
     private const string LearnerMark = "isLearner";
 
     /// <summary>
@@ -111,6 +112,16 @@ internal static class ClusterRecords
     public static string? VersionOf(StoreView view) => view.Cluster.Find(KeyPath.Parse(VersionKey).Components)?.Value;
 
     public static bool IsRemoved(StoreView view, ulong id) => view.Cluster.Find(["removed_members", id.ToString("x", CultureInfo.InvariantCulture)]) is not null;
+
+    /// <summary>
+    /// Tells each leader not to promote this learner by itself. It is an ordinary write, so every release stores it alike. The record
+    /// stays, like that of a removed member.
+    /// </summary>
+    public static StoreCommand KeepLearner(Member learner, DateTimeOffset now) =>
+        new(StoreAction.Set, $"/{KeptLearners}/{learner.IdText}", now) { Space = StoreSpace.Cluster, Value = "kept" };
+
+    public static bool IsKeptLearner(StoreView view, ulong id) =>
+        view.Cluster.Find([KeptLearners, id.ToString("x", CultureInfo.InvariantCulture)]) is not null;
 
     /// <summary>The members in the form that the raft core uses.</summary>
     public static MemberSet MemberSetOf(StoreView view)

@@ -30,6 +30,7 @@ internal static class V3Errors
         Of(RpcCode.FailedPrecondition, "re-configuration failed due to not enough started members");
     public static readonly RpcError LearnerNotReady =
         Of(RpcCode.FailedPrecondition, "can only promote a learner member which is in sync with leader");
+    public static readonly RpcError TooManyLearners = Of(RpcCode.FailedPrecondition, "too many learner members in cluster");
     public static readonly RpcError NotLeader = Of(RpcCode.FailedPrecondition, "not leader");
     public static readonly RpcError BadTransferee = Of(RpcCode.FailedPrecondition, "bad leader transferee");
 

@@ -124,6 +124,9 @@ internal static partial class EtcdTour
             GET /health
             GET /readyz
             GET /livez
+            GET /livez/serializable_read
+            GET /readyz/linearizable_read
+            GET /health?serializable=true
             GET /metrics
             GET /debug/vars
             GET /v2/leader

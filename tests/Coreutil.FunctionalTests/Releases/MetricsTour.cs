@@ -86,6 +86,7 @@ internal sealed partial class MetricsTour(Tour tour)
     private async Task VisitMemberAsync()
     {
         await tour.AskAsync("store", "GET /v2/keys/none", 404);
+        await tour.AskAsync("store", "POST /v3/maintenance/status {}");
         await tour.AskAsync("store", """POST /v2/members {"peerURLs":["{absent}"]}""");
         await tour.UntilAsync("{store}/metrics", "etcd_server_follower_lag_entries{");
         await NoteMetricsAsync("etcd member", "store", "etcd_snapshot_last_index");

@@ -11,7 +11,8 @@ namespace Coreutil.Etcd.Server.Api.Admin;
 
 /// <summary>/metrics in the format of Prometheus, and /debug/vars in the format of Go's expvar.</summary>
 internal sealed class MetricsHandler(
-    LocalMember member, WatcherHub watchers, StoreStatistics statistics, MemberMetrics metrics, CorruptionCheck corruption, string logDirectory, string snapshotDirectory)
+    LocalMember member, WatcherHub watchers, StoreStatistics statistics, MemberMetrics metrics, Etcd3Metrics ofEtcd3,
+    CorruptionCheck corruption, string logDirectory, string snapshotDirectory)
 {
     public Task MetricsAsync(HttpContext context)
     {
@@ -19,6 +20,7 @@ internal sealed class MetricsHandler(
         metrics.WriteTo(output);
         WriteStore(output);
         WriteServer(output);
+        ofEtcd3.WriteTo(output);
         WriteProcess(output);
         return Reply.WriteAsync(context, StatusCodes.Status200OK, PrometheusText.ContentType, output.ToUtf8());
     }

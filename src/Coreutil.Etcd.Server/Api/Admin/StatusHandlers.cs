@@ -15,11 +15,6 @@ namespace Coreutil.Etcd.Server.Api.Admin;
 internal sealed class StatusHandlers(
     LocalMember member, WatcherHub watchers, StoreStatistics statistics, HealthCheck health, MemberLog log)
 {
-    public const string ServerVersion = "2.3.8";
-
-    /// <summary>That series has both APIs, and Kubernetes relies on the progress of watches only from 3.5.13 on.</summary>
-    public const string ServerVersionWithV3 = "3.5.24";
-
     private const string ClusterVersionWithV3 = "3.5.0";
 
     public Task VersionAsync(HttpContext context) => GetAsync(context, () => Reply.WriteAsync(
@@ -27,20 +22,10 @@ internal sealed class StatusHandlers(
         {
             writer.WriteStartObject();
             var view = member.Store.View;
-            writer.WriteString("etcdserver"u8, view.V3 is null ? ServerVersion : ServerVersionWithV3);
+            writer.WriteString("etcdserver"u8, view.V3 is null ? ServerVersion.WithoutV3 : ServerVersion.WithV3);
             writer.WriteString("etcdcluster"u8, view.V3 is null ? ClusterRecords.VersionOf(view) ?? "not_decided" : ClusterVersionWithV3);
             writer.WriteEndObject();
         })));
-
-    /// <summary>With <c>?member=ID</c> the answer is about another member, for clients that cannot reach its addresses.</summary>
-    public Task HealthAsync(HttpContext context, ReadOnlyMemory<byte> query) => GetAsync(context, async () =>
-    {
-        ulong id = PeerHeaders.ParseId(FormValues.Parse([], query.Span)["member"]) ?? member.Self.Id;
-        var report = await health.OfAsync(id, context.RequestAborted);
-        await (report.IsHealthy
-            ? Reply.TextAsync(context, StatusCodes.Status200OK, report.ToBody())
-            : Reply.RefuseAsync(context, StatusCodes.Status503ServiceUnavailable, report.ToBody()));
-    });
 
     /// <summary>The health of all members in one answer. Its status is 200 even if none of them is healthy.</summary>
     public Task ClusterHealthAsync(HttpContext context) => GetAsync(context, async () =>
@@ -64,11 +49,6 @@ internal sealed class StatusHandlers(
             writer.WriteEndObject();
         }, endsLine: true));
     });
-
-    /// <summary>
-    /// Reports whether this process works. That includes a member without a quorum. A restart would not help it, and could cost the quorum for good.
-    /// </summary>
-    public static Task LiveAsync(HttpContext context) => GetAsync(context, () => Reply.TextAsync(context, StatusCodes.Status200OK, "ok"));
 
     public Task MachinesAsync(HttpContext context) => context.Request.Method is "GET" or "HEAD"
         ? Reply.TextAsync(context, StatusCodes.Status200OK, string.Join(", ", member.All.SelectMany(known => known.ClientUrls)))

@@ -42,6 +42,12 @@ internal sealed partial class PeerStreamHandler(
             return;
         }
 
+        if (path == PeerHeaders.CaughtUpPath)
+        {
+            await Reply.ByMethodAsync(context, ("GET", () => Reply.TextAsync(context, StatusCodes.Status200OK, member.CaughtUpText)));
+            return;
+        }
+
         await (path == PeerHeaders.SnapshotPath ? Reply.ByMethodAsync(context, ("POST", () => TakeSnapshotAsync(context, peer)))
             : path.StartsWith(PeerHeaders.StreamPath, StringComparison.Ordinal) && peer.Outbox(path[PeerHeaders.StreamPath.Length..]) is { } outbox
                 ? Reply.ByMethodAsync(context, ("GET", () => SendStreamAsync(context, outbox)))
@@ -145,6 +151,7 @@ internal sealed partial class PeerStreamHandler(
                 throw new MalformedMessageException($"the snapshot at index {message.Snapshot.Index} is incomplete");
             }
 
+            peer.Statistics.ReceivedBytes.Add(bytes);
             LogReceived(log, message.Snapshot.Index, bytes, peer.Id);
             await member.Loop.InstallSnapshotAsync(message, staged, content, context.RequestAborted);
             context.Response.StatusCode = StatusCodes.Status204NoContent;

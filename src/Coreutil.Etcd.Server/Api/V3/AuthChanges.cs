@@ -1,4 +1,5 @@
 using Coreutil.Etcd.Rpc;
+using Coreutil.Etcd.Server.Auth;
 using Coreutil.Etcd.Server.V3;
 
 namespace Coreutil.Etcd.Server.Api.V3;
@@ -6,11 +7,11 @@ namespace Coreutil.Etcd.Server.Api.V3;
 /// <summary>Runs a change of users or roles for root, on their newest state.</summary>
 internal sealed class AuthChanges(V3Member member)
 {
-    /// <summary>The name is also a component in the URLs of v2.</summary>
     public static void CheckName(string name, RpcError ifEmpty) => RpcException.ThrowIfRefused(name switch
     {
         "" => ifEmpty,
-        _ when name.Contains('/', StringComparison.Ordinal) => V3Errors.Of(RpcCode.InvalidArgument, "a name cannot contain a slash"),
+        _ when name.Contains(AuthStore.StoredSlash, StringComparison.Ordinal) =>
+            V3Errors.Of(RpcCode.InvalidArgument, "a name cannot contain U+FFFF"),
         _ => null,
     });
 

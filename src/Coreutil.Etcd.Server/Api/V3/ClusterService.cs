@@ -11,6 +11,8 @@ namespace Coreutil.Etcd.Server.Api.V3;
 /// <summary>The service Cluster, with the rules of <c>/v2/members</c>.</summary>
 internal sealed class ClusterService(V3Member member)
 {
+    private readonly KeptLearners _kept = new(member.Local);
+
     private LocalMember Local => member.Local;
 
     public async Task<MemberListResponse> ListAsync(RpcCall call, MemberListRequest request)
@@ -23,7 +25,7 @@ internal sealed class ClusterService(V3Member member)
         return List();
     }
 
-    /// <summary>Each new member begins as a learner, and the leader promotes it when it has caught up.</summary>
+    /// <summary>Each new member begins as a learner, and the leader promotes it when it has caught up, unless it is kept.</summary>
     public async Task<MemberAddResponse> AddAsync(RpcCall call, MemberAddRequest request)
     {
         DemandRoot(call);
@@ -33,7 +35,20 @@ internal sealed class ClusterService(V3Member member)
             throw new RpcException(V3Errors.Of(RpcCode.FailedPrecondition, unreachable));
         }
 
-        var added = new Member(MemberIdentity.MemberId(urls, "", member.Loop.Time.GetUtcNow()), "", urls, []) { IsLearner = true };
+        if (request.IsLearner && Local.All.Count(known => known.IsLearner) >= member.Config.MaximumLearners)
+        {
+            throw new RpcException(V3Errors.TooManyLearners);
+        }
+
+        // The mark of a failed request stays, so an ordinary member with the same URLs must get another ID.
+        bool isKept = request.IsLearner && member.Config.KeepsLearners;
+        ulong id = MemberIdentity.MemberId(urls, isKept ? "kept" : "", member.Loop.Time.GetUtcNow());
+        var added = new Member(id, "", urls, []) { IsLearner = true };
+        if (isKept && await _kept.TryMarkAsync(added, call.Cancel) is { } obstacle)
+        {
+            throw new RpcException(V3Errors.Of(RpcCode.Unavailable, obstacle));
+        }
+
         await ChangeAsync(call, MembershipChangeKind.AddLearner, added);
         var list = List();
         return new() { Header = list.Header, Member = Describe(added), Members = { list.Members } };
@@ -60,11 +75,17 @@ internal sealed class ClusterService(V3Member member)
         return List();
     }
 
-    /// <summary>Succeeds when the leader has promoted the member, so that tools which promote by themselves go on.</summary>
+    /// <summary>Also succeeds when the leader has promoted the member, so that tools which promote by themselves go on.</summary>
     public async Task<MemberListResponse> PromoteAsync(RpcCall call, MemberRequest request)
     {
         DemandRoot(call);
         await member.ReadAsync(call);
+        if (Find(request.ID) is { IsLearner: true } learner && await _kept.MayPromoteAsync(learner, call.Cancel))
+        {
+            var result = await member.Loop.ProposeAsync(MembershipChangeKind.AddVoter, learner, call.Cancel);
+            V3Member.ThrowIfFailed(result.Failure);
+        }
+
         return Find(request.ID).IsLearner ? throw new RpcException(V3Errors.LearnerNotReady) : List();
     }
 

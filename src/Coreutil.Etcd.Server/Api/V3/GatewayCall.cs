@@ -19,7 +19,9 @@ internal sealed class GatewayCall(HttpContext http, MessageLimits limits, bool i
     /// <summary>The state after the bytes of the present message that were read, so that no byte is examined twice.</summary>
     private JsonReaderState _state;
     private long _examined;
-    private bool _hasWritten;
+
+    /// <summary>A WebSocket has sent its headers before the call.</summary>
+    private bool _hasWritten = http.Response.HasStarted;
 
     public override bool RequiresLeader => Http.Request.Headers["Grpc-Metadata-hasleader"] == "true";
 

@@ -2,13 +2,14 @@ using System.Buffers;
 using System.Text;
 using Coreutil.Etcd.Rpc;
 using Coreutil.Etcd.Server.Http;
+using Coreutil.Etcd.Server.Metrics;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Etcd.Server.Api.V3;
 
 /// <summary>A call of gRPC over HTTP/2.</summary>
-internal sealed class GrpcCall(HttpContext http, MessageLimits limits) : RpcCall(http, limits)
+internal sealed class GrpcCall(HttpContext http, MessageLimits limits, CallCounts counts) : RpcCall(http, limits)
 {
     private bool _hasWritten;
 
@@ -32,6 +33,7 @@ internal sealed class GrpcCall(HttpContext http, MessageLimits limits) : RpcCall
             (_hasWritten, Http.Response.ContentType) = (true, GrpcFrame.ContentType);
         }
 
+        counts.SentBytes.Add(size);
         GrpcFrame.Write(Output, message, size);
     }
 
@@ -79,6 +81,7 @@ internal sealed class GrpcCall(HttpContext http, MessageLimits limits) : RpcCall
 
     protected override T Parse<T>(MessageParser<T> parser, ReadOnlySequence<byte> message)
     {
+        counts.ReceivedBytes.Add(message.Length - GrpcFrame.HeaderSize);
         try
         {
             return parser.ParseFrom(message.Slice(GrpcFrame.HeaderSize));

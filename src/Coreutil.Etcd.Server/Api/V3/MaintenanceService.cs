@@ -1,8 +1,8 @@
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Rpc;
-using Coreutil.Etcd.Server.Api.Admin;
 using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Membership;
+using Coreutil.Etcd.Server.Settings;
 using Coreutil.Etcd.Server.V3;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
@@ -20,7 +20,7 @@ internal sealed class MaintenanceService(V3Member member, CorruptionCheck corrup
         return Task.FromResult(new StatusResponse
         {
             Header = member.Header(view.V3.Revision),
-            Version = StatusHandlers.ServerVersionWithV3,
+            Version = ServerVersion.WithV3,
             DbSize = bytes,
             DbSizeInUse = bytes,
             Leader = status.Leader?.Value ?? 0,
@@ -28,7 +28,7 @@ internal sealed class MaintenanceService(V3Member member, CorruptionCheck corrup
             RaftAppliedIndex = member.Loop.AppliedIndex,
             RaftTerm = status.Term,
             Errors = { errors.OfType<string>() },
-            IsLearner = member.Local.All.Any(known => known.Id == member.Local.Self.Id && known.IsLearner),
+            IsLearner = member.Local.IsLearner,
         });
     }
 

@@ -6,8 +6,8 @@ using Access = Coreutil.Etcd.Rpc.KeyPermission.Types.Type;
 namespace Coreutil.Etcd.Server.Api.V3;
 
 /// <summary>
-/// The methods of the service Auth for roles. The role root always exists and allows everything. Scripts for etcd 3 create it and grant it
-/// keys, so both succeed and change nothing.
+/// The methods of the service Auth for roles. The role root always works and allows everything. Scripts for etcd 3 create it and grant it
+/// keys, so both succeed. It is listed once it was added, and while authentication is on.
 /// </summary>
 internal sealed class RoleService(V3Member member, AuthStore auth)
 {
@@ -18,7 +18,7 @@ internal sealed class RoleService(V3Member member, AuthStore auth)
         AuthChanges.CheckName(request.Name, V3Errors.EmptyRole);
         if (request.Name == AuthRole.Root)
         {
-            return true;
+            return await auth.MarkRootRoleAsync(isAdded: true, call.Cancel);
         }
 
         RpcException.ThrowIfRefused(auth.Role(request.Name) is null ? null : V3Errors.RoleExists);
@@ -39,14 +39,15 @@ internal sealed class RoleService(V3Member member, AuthStore auth)
         await member.ReadAsync(call);
         var rights = member.RightsOf(call);
         rights.Demand(rights.MayInspect);
-        return new() { Header = member.Header(), Roles = { auth.RoleNames } };
+        bool listsRoot = auth.IsRootRoleAdded || auth.IsEnabled;
+        return new() { Header = member.Header(), Roles = { auth.RoleNames.Where(name => listsRoot || name != AuthRole.Root) } };
     }
 
     /// <summary>The users lose the role first, so that a later role of that name gives them nothing.</summary>
     public Task<EmptyResponse> DeleteAsync(RpcCall call, AuthRoleRequest request) => _changes.RunAsync(call, async () =>
     {
         string role = Find(request.Role).Name;
-        RpcException.ThrowIfRefused(role == AuthRole.Root ? V3Errors.InvalidAuthChange : null);
+        RpcException.ThrowIfRefused(role == AuthRole.Root && auth.IsEnabled ? V3Errors.InvalidAuthChange : null);
         foreach (string name in auth.UserNames.Where(name => auth.User(name)?.AllRoles.Contains(role) == true))
         {
             if (!await auth.TryChangeUserAsync(name, user => user with { Roles = user.AllRoles.Remove(role) }, call.Cancel))
@@ -55,7 +56,9 @@ internal sealed class RoleService(V3Member member, AuthStore auth)
             }
         }
 
-        return await auth.DeleteRoleAsync(role, call.Cancel) is null;
+        return role == AuthRole.Root
+            ? await auth.MarkRootRoleAsync(isAdded: false, call.Cancel)
+            : await auth.DeleteRoleAsync(role, call.Cancel) is null;
     });
 
     public Task<EmptyResponse> GrantAsync(RpcCall call, AuthRoleGrantPermissionRequest request) => _changes.RunAsync(call, async () =>

@@ -22,6 +22,9 @@ internal abstract class RpcCall(HttpContext http, MessageLimits limits)
     /// <summary>Cancelled when the client has gone. For a call that may wait for ever, also when this member ends it.</summary>
     public CancellationToken Cancel { get; set; } = http.RequestAborted;
 
+    /// <summary>The credentials of this call have passed a check before.</summary>
+    public bool IsAdmitted { get; set; }
+
     /// <summary>The client wants an error in place of a wait while there is no leader.</summary>
     public abstract bool RequiresLeader { get; }
 

@@ -1,3 +1,4 @@
+using Coreutil.Etcd.Server.Metrics;
 using Coreutil.Etcd.Server.Sockets;
 using Google.Protobuf;
 
@@ -17,6 +18,8 @@ internal sealed record RpcMethod(string Name, string[] Paths, Func<RpcCall, Task
     /// <summary>The method may begin on a socket loop, because it leaves the loop itself before long work.</summary>
     public bool IsQuick { get; init; }
 
+    public CallCounts Counts { get; private init; } = new(Name, CallCounts.Unary);
+
     public static RpcMethod Unary<TRequest, TResponse>(
         string name, string[] paths, MessageParser<TRequest> parser, Func<RpcCall, TRequest, Task<TResponse>> answer)
         where TRequest : class, IMessage<TRequest>
@@ -29,5 +32,9 @@ internal sealed record RpcMethod(string Name, string[] Paths, Func<RpcCall, Task
         });
 
     public static RpcMethod Stream(string name, string[] paths, Func<RpcCall, Task> run) =>
-        new(name, paths, run) { IsStream = true, MayWait = true };
+        new(name, paths, run) { IsStream = true, MayWait = true, Counts = new(name, "server_stream") };
+
+    /// <summary>The client too sends any number of messages.</summary>
+    public static RpcMethod TwoWayStream(string name, string[] paths, Func<RpcCall, Task> run) =>
+        Stream(name, paths, run) with { Counts = new(name, "bidi_stream") };
 }

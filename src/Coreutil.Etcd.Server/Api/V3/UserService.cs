@@ -1,7 +1,6 @@
 using System.Text;
 using Coreutil.Etcd.Rpc;
 using Coreutil.Etcd.Server.Auth;
-using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.V3;
 
 namespace Coreutil.Etcd.Server.Api.V3;
@@ -30,7 +29,7 @@ internal sealed class UserService(V3Member member, AuthStore auth, AccessCheck a
         RpcException.ThrowIfRefused(auth.IsEnabled ? null : V3Errors.AuthNotEnabled);
         var user = await access.FindUserAsync(request.Name, request.Password, Caller.Of(call.Http))
             ?? throw new RpcException(V3Errors.LoginFailed);
-        return new() { Header = member.Header(), Token = Tokens.For(user, V3Records.SecretOf(member.Local.Store.View)!) };
+        return new() { Header = member.Header(), Token = member.IssueToken(user) };
     }
 
     public Task<EmptyResponse> AddAsync(RpcCall call, AuthUserAddRequest request) => _changes.RunAsync(call, () =>
@@ -55,7 +54,7 @@ internal sealed class UserService(V3Member member, AuthStore auth, AccessCheck a
         await member.ReadAsync(call);
         var rights = member.RightsOf(call);
         rights.Demand(rights.MayInspect);
-        return new() { Header = member.Header(), Users = { auth.UserNames } };
+        return new() { Header = member.Header(), Users = { auth.UserNames.Order(StringComparer.Ordinal) } };
     }
 
     public Task<EmptyResponse> DeleteAsync(RpcCall call, AuthNameRequest request) => _changes.RunAsync(call, () =>
@@ -82,7 +81,7 @@ internal sealed class UserService(V3Member member, AuthStore auth, AccessCheck a
     });
 
     /// <param name="hashed">A hash of bcrypt in base64, or empty.</param>
-    private static string HashOf(string password, string hashed)
+    private string HashOf(string password, string hashed)
     {
         if (hashed.Length > 0)
         {
@@ -93,7 +92,7 @@ internal sealed class UserService(V3Member member, AuthStore auth, AccessCheck a
         }
 
         return Encoding.UTF8.GetByteCount(password) <= Passwords.LongestPassword
-            ? Passwords.Hash(password)
+            ? Passwords.Hash(password, auth.PasswordCost)
             : throw new RpcException(V3Errors.Of(RpcCode.InvalidArgument, $"a password has at most {Passwords.LongestPassword} bytes"));
     }
 

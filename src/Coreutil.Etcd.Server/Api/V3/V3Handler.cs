@@ -1,5 +1,6 @@
 using Coreutil.Etcd.Rpc;
 using Coreutil.Etcd.Server.Http;
+using Coreutil.Etcd.Server.Metrics;
 using Coreutil.Etcd.Server.Sockets;
 using Coreutil.Etcd.Server.V3;
 using Microsoft.AspNetCore.Http;
@@ -45,18 +46,20 @@ internal sealed class V3Handler(V3Member member, Func<RpcMethod[]> listMethods, 
     public Task HandleAsync(HttpContext context, string path) =>
         GrpcCall.Is(context.Request) ? HandleGrpcAsync(context, path) : HandleGatewayAsync(context, GatewayPathOf(path)!);
 
+    public CallCounts[] ListCounts() => [.. _byName.Value.Values.Select(method => method.Counts).Distinct()];
+
     private static string? GatewayPathOf(string path) =>
         Array.Find(_gatewayRoots, root => path.StartsWith(root, StringComparison.Ordinal)) is { } found ? path[found.Length..] : null;
 
     private async Task HandleGrpcAsync(HttpContext context, string path)
     {
-        if (!member.IsEnabled && await RefuseWhileOffAsync(context.RequestAborted) is { } refusal)
+        if (!member.IsEnabled && !HealthService.Has(path) && await RefuseWhileOffAsync(context.RequestAborted) is { } refusal)
         {
             GrpcCall.Refuse(context.Response, refusal);
         }
         else if (_byName.Value.TryGetValue(path, out var method))
         {
-            await RunAsync(method, new GrpcCall(context, _limits));
+            await RunAsync(method, new GrpcCall(context, _limits, method.Counts));
         }
         else
         {
@@ -72,6 +75,11 @@ internal sealed class V3Handler(V3Member member, Func<RpcMethod[]> listMethods, 
             return Reply.RefuseAsync(context, StatusCodes.Status404NotFound, IsOff);
         }
 
+        if (!member.Config.ServesGateway)
+        {
+            return Reply.RefuseAsync(context, StatusCodes.Status404NotFound, "this member runs with --enable-grpc-gateway=false: use gRPC");
+        }
+
         if (!_byName.Value.TryGetValue(path, out var method))
         {
             var unknown = new RpcError(RpcCode.Unimplemented, $"unknown method {path}");
@@ -79,9 +87,14 @@ internal sealed class V3Handler(V3Member member, Func<RpcMethod[]> listMethods, 
         }
 
         context.Response.Headers[KeyspaceHeader] = "shared";
-        return context.Request.Method == "POST"
-            ? RunAsync(method, new GatewayCall(context, _limits, method.IsStream))
-            : Reply.MethodNotAllowedAsync(context, "POST");
+        if (GatewaySocket.IsWanted(context.Request))
+        {
+            return GatewaySocket.RunAsync(context, CallAsync);
+        }
+
+        return context.Request.Method == "POST" ? CallAsync() : Reply.MethodNotAllowedAsync(context, "POST");
+
+        Task CallAsync() => RunAsync(method, new GatewayCall(context, _limits, method.IsStream));
     }
 
     /// <summary>Returns null if this member has only lagged behind the switch. Clients repeat a call that is unavailable.</summary>
@@ -110,6 +123,9 @@ internal sealed class V3Handler(V3Member member, Func<RpcMethod[]> listMethods, 
 
     private async Task RunAsync(RpcMethod method, RpcCall call)
     {
+        long started = member.Loop.Time.GetTimestamp();
+        var code = RpcCode.Internal;
+        method.Counts.Started.Add(1);
         try
         {
             RpcException.ThrowIfRefused(call.RequiresLeader && MissesLeader ? V3Errors.NoLeader : null);
@@ -119,15 +135,28 @@ internal sealed class V3Handler(V3Member member, Func<RpcMethod[]> listMethods, 
             }
 
             await (method.MayWait ? RunUntilEndedAsync(method, call) : method.RunAsync(call));
+            code = RpcCode.Ok;
             call.End(null);
         }
         catch (RpcException refused)
         {
+            code = refused.Error.Code;
             call.End(refused.Error);
         }
         catch (OperationCanceledException) when (!call.Http.RequestAborted.IsCancellationRequested)
         {
+            code = draining.IsCancellationRequested ? RpcCode.Unavailable : RpcCode.Canceled;
             call.End(V3Errors.Stopped);
+        }
+        catch (Exception gone) when (gone is OperationCanceledException or IOException)
+        {
+            // A client that leaves must not count as a failure of this member.
+            code = RpcCode.Canceled;
+            throw;
+        }
+        finally
+        {
+            method.Counts.CountEnd(code, member.Loop.Time.GetElapsedTime(started));
         }
     }
 

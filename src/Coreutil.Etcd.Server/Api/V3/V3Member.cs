@@ -29,10 +29,17 @@ internal sealed class V3Member(EtcdConfig config, LocalMember local, V3Access ac
     /// <summary>The keys with all entries that this member has applied.</summary>
     public V3View View => local.Store.View.V3!;
 
-    public Rights RightsOf(RpcCall call) => access.RightsOf(Caller.Of(call.Http), CredentialsOf(call));
+    public Rights RightsOf(RpcCall call)
+    {
+        var rights = access.RightsOf(Caller.Of(call.Http), CredentialsOf(call));
+        call.IsAdmitted = true;
+        return rights;
+    }
 
     /// <param name="user">The user who has begun a long call, or null.</param>
     public Rights RightsOf(RpcCall call, AuthUser? user) => user is not null && access.IsEnabled ? access.RightsOf(user) : RightsOf(call);
+
+    public string IssueToken(AuthUser user) => access.IssueToken(user);
 
     public ResponseHeader Header() => Header(View.Revision);
 
@@ -71,7 +78,7 @@ internal sealed class V3Member(EtcdConfig config, LocalMember local, V3Access ac
     private static V3Credentials CredentialsOf(RpcCall call)
     {
         var headers = call.Http.Request.Headers;
-        string? token = (string?)headers["token"] ?? headers.Authorization;
-        return new(token, call is GrpcCall ? call.Http.Connection.ClientCertificate : null);
+        string? token = (string?)headers["token"] ?? (string?)headers["Grpc-Metadata-token"] ?? headers.Authorization;
+        return new(token, call is GrpcCall ? call.Http.Connection.ClientCertificate : null, call.IsAdmitted);
     }
 }

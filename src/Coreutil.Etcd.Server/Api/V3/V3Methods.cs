@@ -15,12 +15,14 @@ internal static class V3Methods
         return
         [
             .. Of(keys).Concat(Of(leases)).Select(method => method with { IsQuick = !method.IsStream }),
-            Stream("etcdserverpb.Watch/Watch", ["watch"], call => new WatchStream(member, call).RunAsync()),
+            TwoWayStream("etcdserverpb.Watch/Watch", ["watch"], call => new WatchStream(member, call).RunAsync()),
             .. Of(new ClusterService(member)),
             .. Of(new MaintenanceService(member, corruption), new SnapshotService(member)),
             .. Of(new UserService(member, users, access)),
             .. Of(new RoleService(member, users)),
             .. Of(new ElectionService(member, keys, leases)),
+            Unary($"{HealthService.Name}/Check", [], HealthCheckRequest.Parser, HealthService.CheckAsync),
+            Stream($"{HealthService.Name}/Watch", [], HealthService.WatchAsync),
         ];
     }
 
@@ -40,7 +42,7 @@ internal static class V3Methods
         [
             Unary($"{Service}/LeaseGrant", ["lease/grant"], LeaseGrantRequest.Parser, leases.GrantAsync),
             Unary($"{Service}/LeaseRevoke", PathsOf("revoke"), LeaseRevokeRequest.Parser, leases.RevokeAsync),
-            Stream($"{Service}/LeaseKeepAlive", ["lease/keepalive"], leases.KeepAliveAsync),
+            TwoWayStream($"{Service}/LeaseKeepAlive", ["lease/keepalive"], leases.KeepAliveAsync),
             Unary($"{Service}/LeaseTimeToLive", PathsOf("timetolive"), LeaseTimeToLiveRequest.Parser, leases.DescribeAsync),
             Unary($"{Service}/LeaseLeases", PathsOf("leases"), EmptyRequest.Parser, leases.ListAsync),
         ];

@@ -20,8 +20,6 @@ internal sealed class WatchStream(V3Member member, RpcCall call)
     /// <summary>The events that are waiting are sent together, up to this size.</summary>
     private const int PacketBytes = 32 << 10;
 
-    private static readonly TimeSpan _progressInterval = TimeSpan.FromMinutes(10);
-
     private readonly Turns _turns = new();
     private readonly Channel<Watch> _behind = Channel.CreateUnbounded<Watch>(new() { SingleReader = true });
     private readonly Dictionary<long, Subscription> _open = [];
@@ -91,7 +89,7 @@ internal sealed class WatchStream(V3Member member, RpcCall call)
     {
         for (; ; )
         {
-            await Task.Delay(_progressInterval, member.Loop.Time, cancel);
+            await Task.Delay(member.Config.WatchProgressInterval, member.Loop.Time, cancel);
             using var turn = await _turns.TakeAsync(cancel);
             foreach (var subscription in _open.Values.Where(subscription => subscription.Request.ProgressNotify))
             {

@@ -28,13 +28,16 @@ internal static class DaemonChecks
 
     private static string? RefuseEtcdValue(string variable, string value) =>
         !_etcdWithoutFlag.Contains(variable)
-        && EtcdFlagValues.Refuse(EtcdFlags.All.First(flag => flag.Variable == variable).Name, value) is { } reason
+        && EtcdFlags.All.First(known => known.Variable == variable) is var flag
+        && GivenFlags.FindReasonToSkip(flag, value) is null
+        && EtcdFlagValues.Refuse(flag.Name, value) is { } reason
             ? $"invalid value {GoQuote.Quote(value)} for {variable}: {reason}"
             : null;
 
-    /// <summary>The file of peers is left out, because it is on the machine that the text is meant for.</summary>
+    /// <summary>Files are left out, because they are on the machine that the text is meant for.</summary>
     private static string? RefuseEtcd(IReadOnlyDictionary<string, string> variables) =>
-        EtcdSettings.Read(_noFlags, name => name == "ETCD_PEERS_FILE" ? null : variables.GetValueOrDefault(name)).Failure;
+        EtcdSettings.Read(_noFlags, name => name is "ETCD_PEERS_FILE" or "ETCD_CONFIG_FILE" ? null : variables.GetValueOrDefault(name))
+            .Failure;
 
     private static string? RefuseFleetValue(string variable, string value) =>
         RefuseFleet(new Dictionary<string, string> { [variable] = value });

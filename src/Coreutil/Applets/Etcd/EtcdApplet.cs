@@ -2,11 +2,12 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Linux;
+using Coreutil.Etcd.Server.Settings;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Applets.Etcd;
 
-/// <summary>The etcd daemon with the flags of etcd 2.3 and the older ones of 0.4.</summary>
+/// <summary>The etcd daemon with the flags of etcd 2.3, 3.5 and 3.6, and the older ones of 0.4.</summary>
 internal static class EtcdApplet
 {
     public static Applet Declaration { get; } = new()
@@ -16,13 +17,13 @@ internal static class EtcdApplet
         ManSection = 1,
         CreateCommand = CreateCommand,
         Style = new EtcdStyle(
+            hasV3 =>
             [
-                "etcd Version: 2.3.8",
+                $"etcd Version: {(hasV3 ? ServerVersion.WithV3 : ServerVersion.WithoutV3)}",
                 $"Git SHA: coreutil-{ProgramVersion.Current}",
                 $"Go Version: none (.NET {Environment.Version})",
                 $"Go OS/Arch: linux/{Abi.Current.GoName}",
             ],
-            [.. EtcdFlags.Shown.GroupBy(flag => flag.Section).Select(section => (section.Key, (IReadOnlyList<string>)[.. section.Select(flag => flag.Name)]))],
             EtcdFlagValues.Refuse,
             (context, failure) => EtcdCommand.FormatLine(
                 context.Time.GetLocalNow(), LogLevel.Error, "", $"etcdmain: error verifying flags, {failure}. See 'etcd --help'.")),

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Coreutil.Cluster.Discovery;
 using Coreutil.Core.CommandLine;
-using Coreutil.Core.Logging;
 using Coreutil.Core.ServiceManager;
 using Coreutil.Core.Tls;
 using Coreutil.Etcd.Server.Settings;
@@ -16,12 +15,16 @@ internal static partial class EtcdCommand
     public static async Task<int> RunAsync(AppletContext context, IReadOnlyDictionary<string, string> flags, CancellationToken cancel)
     {
         var settings = EtcdSettings.Read(flags, context.Variable);
-        var lowestLevel = settings.IsDebug ? LogLevel.Debug : LogLevel.Information;
-        using var logging = LineLoggerProvider.CreateFactory(context.Error, FormatLine, lowestLevel);
+        using var logging = settings.Log.Open(context);
         var logger = logging.CreateLogger("etcdmain");
         foreach (var (remark, isWarning) in EtcdEnvironment.Remarks(context.Environment, flags))
         {
             LogRemark(logger, isWarning ? LogLevel.Warning : LogLevel.Information, remark);
+        }
+
+        foreach (string note in settings.Notes)
+        {
+            LogRemark(logger, LogLevel.Information, note);
         }
 
         foreach (string warning in settings.Warnings)
@@ -45,6 +48,7 @@ internal static partial class EtcdCommand
         var roles = new EtcdRoles(() => SystemdNotify.Send(context.Variable("NOTIFY_SOCKET"), "READY=1"), logger, context.Time);
         try
         {
+            config = settings.AutoTls.Apply(config, context.Time.GetUtcNow());
             await roles.RunAsync(config, settings.Joining, cancel);
         }
         catch (Exception refused) when (refused is EtcdStartException or TlsFilesException)

@@ -12,9 +12,26 @@ internal static class EtcdEnvironment
         foreach (var (name, value) in environment.Where(variable => variable.Key.StartsWith(Prefix, StringComparison.Ordinal)).OrderBy(variable => variable.Key, StringComparer.Ordinal))
         {
             // Do not log the value of an unknown variable. It may be a password, such as ETCD_ROOT_PASSWORD of some container images.
-            yield return !known.TryGetValue(name, out var flag) || value.Length == 0 ? ($"flags: unrecognized environment variable {name}", true)
-                : flags.ContainsKey(flag.Name) ? ($"flags: recognized environment variable {name}, but unused: shadowed by corresponding flag ", false)
-                : ($"flags: recognized and used environment variable {name}={value}", false);
+            yield return known.TryGetValue(name, out var flag) && value.Length > 0
+                ? Describe(flag, value, flags)
+                : ($"flags: unrecognized environment variable {name}", true);
         }
+    }
+
+    private static (string Line, bool IsWarning) Describe(EtcdFlag flag, string value, IReadOnlyDictionary<string, string> flags)
+    {
+        string recognized = $"flags: recognized environment variable {flag.Variable}";
+        if (flags.ContainsKey(flag.Name))
+        {
+            return ($"{recognized}, but unused: shadowed by corresponding flag ", false);
+        }
+
+        if (GivenFlags.FindReasonToSkip(flag, value) is { } reason)
+        {
+            return ($"{recognized}, but unused: {reason}", true);
+        }
+
+        // One of the flags with a note is a password.
+        return (flag.Note is null ? $"flags: recognized and used environment variable {flag.Variable}={value}" : recognized, false);
     }
 }

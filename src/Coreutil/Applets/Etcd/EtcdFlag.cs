@@ -10,6 +10,17 @@ internal sealed record EtcdFlag(string Section, string Name, string Default, str
     /// <summary>The environment variable of the flag, such as <c>ETCD_LISTEN_CLIENT_URLS</c> for <c>listen-client-urls</c>.</summary>
     public string Variable => "ETCD_" + Name.ToUpperInvariant().Replace('-', '_');
 
+    /// <summary>Why the flag has nothing to do. Null if it works or is refused.</summary>
+    public string? Note { get; init; }
+
+    /// <summary>Why the flag is refused unless it is empty or false, and what to do instead.</summary>
+    public string? Remedy { get; init; }
+
+    /// <summary>The present name of a flag that etcd 3.6 has renamed.</summary>
+    public string? RenamedTo { get; init; }
+
+    public bool IsForSecurity => Section == "security";
+
     public Option ToOption() => Kind switch
     {
         EtcdFlagKind.Boolean => new Option<bool>("--" + Name) { Description = Description, HelpName = Default },
@@ -26,6 +37,12 @@ internal enum EtcdFlagKind
     Text,
     Boolean,
     Number,
+
+    /// <summary>A number that may be negative.</summary>
+    Signed,
+
+    /// <summary>A duration of Go, such as <c>5s</c>.</summary>
+    Duration,
 
     /// <summary>A comma-separated list. A repeated flag adds to the list. For all other kinds, the last value is used.</summary>
     List,

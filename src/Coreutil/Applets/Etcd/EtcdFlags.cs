@@ -31,7 +31,7 @@ internal static class EtcdFlags
         new("limits", "history-bytes", "0", "memory for past revisions of v3; 0 takes 16 to 128 MiB (not in upstream etcd).", Number),
         new("limits", "max-key-bytes", "32768", "longest key (not in upstream etcd).", Number),
         new("limits", "max-watches", "100000", "watches at one time (not in upstream etcd).", Number),
-        new("limits", "quota-backend-bytes", "0", "memory that the keys may take before writes are refused; 0 takes half of the machine's (not in upstream etcd).", Number),
+        new("limits", "quota-backend-bytes", "0", "memory that the keys may take before writes are refused; 0 takes half of the machine's (not in upstream etcd).", EtcdFlagKind.Signed),
         new("clustering", "initial-advertise-peer-urls", PeerUrls, "list of this member's peer URLs to advertise to the rest of the cluster."),
         new("clustering", "initial-cluster", "", "initial cluster configuration for bootstrapping; follows the name and the advertised peer URLs."),
         new("clustering", "initial-cluster-state", "new", "initial cluster state ('new' or 'existing')."),
@@ -42,6 +42,7 @@ internal static class EtcdFlags
         new("clustering", "discovery-proxy", "", "HTTP proxy to use for traffic to discovery service."),
         new("clustering", "discovery-srv", "", "dns srv domain used to bootstrap the cluster."),
         new("clustering", "strict-reconfig-check", "true", "reject reconfiguration requests that would cause quorum loss.", Boolean),
+        new("clustering", "keep-learners", "false", "a learner of a v3 client waits for its promotion (not in upstream etcd).", Boolean),
         new("proxy", "proxy", "off", "proxy mode setting ('off', 'readonly' or 'on')."),
         new("proxy", "proxy-failure-wait", "5000", "time (in milliseconds) an endpoint will be held in a failed state.", Number),
         new("proxy", "proxy-refresh-interval", "30000", "time (in milliseconds) of the endpoints refresh interval.", Number),
@@ -58,6 +59,7 @@ internal static class EtcdFlags
         new("security", "cert-file", "", "path to the client server TLS cert file."),
         new("security", "key-file", "", "path to the client server TLS key file."),
         new("security", "client-cert-auth", "false", "enable client cert authentication.", Boolean),
+        new("security", "client-cert-allowed-cn", "", "comma-separated common names that clients may have (not in upstream etcd)."),
         new("security", "trusted-ca-file", "", "path to the client server TLS trusted CA key file."),
         new("security", "peer-ca-file", "", "path to the peer server TLS CA file."),
         new("security", "peer-cert-file", "", "path to the peer server TLS cert file."),
@@ -71,7 +73,7 @@ internal static class EtcdFlags
         new("experimental", "experimental-v3demo", "false", "accepted and ignored.", Boolean),
         new("experimental", "experimental-gRPC-addr", "", "accepted and ignored."),
         new("experimental", "experimental-auto-compaction-retention", "0", "accepted and ignored.", Number),
-        new("profiling", "enable-pprof", "false", "accepted and ignored.", Boolean),
+        new("profiling", "enable-pprof", "false", "accepted and ignored.", Boolean) { Note = "there is no runtime of Go to profile" },
     ];
 
     /// <summary>Flags of etcd 0.4 that still work. Each one is an old form of a newer flag. It is an error to set both.</summary>
@@ -103,5 +105,8 @@ internal static class EtcdFlags
         ]).Select(name => new EtcdFlag("", name, "", "", EtcdFlagKind.Ignored)),
     ];
 
-    public static IEnumerable<EtcdFlag> All => [.. Shown, .. OldAddresses.Select(address => address.Old), .. OldPeers, .. Ignored];
+    public static ImmutableArray<EtcdFlag> All { get; } =
+        [.. Shown, .. Etcd3Flags.All, .. OldAddresses.Select(address => address.Old), .. OldPeers, .. Ignored];
+
+    public static EtcdFlag? Find(string name) => All.FirstOrDefault(flag => flag.Name == name);
 }

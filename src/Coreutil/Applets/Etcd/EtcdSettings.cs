@@ -6,57 +6,71 @@ using Coreutil.Cluster.Discovery;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Go;
-using Coreutil.Core.Tls;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Settings;
 
 namespace Coreutil.Applets.Etcd;
 
 /// <summary>The result of reading flags and environment: the configuration and warnings, or the error message.</summary>
-internal sealed record EtcdSettings(EtcdConfig Config, Joining Joining, bool IsDebug, ImmutableArray<string> Warnings, string? Failure)
+internal sealed partial record EtcdSettings(EtcdConfig Config, Joining Joining, ImmutableArray<string> Warnings, string? Failure)
 {
     public const string AdvertiseRequired = "-advertise-client-urls is required when -listen-client-urls is set explicitly";
 
-    /// <summary>Reads the settings. A flag has priority over its variable. An empty variable counts as unset.</summary>
+    /// <inheritdoc cref="GivenFlags.Notes"/>
+    public ImmutableArray<string> Notes { get; private init; } = [];
+
+    public EtcdLog Log { get; private init; } = EtcdLog.Default;
+
+    public AutoTls AutoTls { get; private init; } = new();
+
     public static EtcdSettings Read(IReadOnlyDictionary<string, string> flags, Func<string, string?> variable)
     {
-        string? failure = null;
-        var given = new Dictionary<string, string>(flags, StringComparer.Ordinal);
-        foreach (var flag in EtcdFlags.All.Where(flag => !given.ContainsKey(flag.Name)))
-        {
-            if (variable(flag.Variable) is { Length: > 0 } value)
-            {
-                given[flag.Name] = value;
-                failure ??= EtcdFlagValues.Refuse(flag.Name, value) is { } reason ? $"invalid value {GoQuote.Quote(value)} for {flag.Variable}: {reason}" : null;
-            }
-        }
-
-        var warnings = EtcdFlags.Ignored.Where(flag => given.ContainsKey(flag.Name))
-            .Select(flag => $"flags: flag \"-{flag.Name}\" is no longer supported - ignoring.").ToImmutableArray();
+        var sources = new GivenFlags();
         try
         {
-            if (failure is not null)
-            {
-                throw new FormatException(failure);
-            }
-
+            sources.Read(flags, variable);
+            var given = sources.Values;
             TranslateOldAddresses(given);
-            var config = ToConfig(given);
-            if (config.DataDirectory.Length == 0)
+            bool isMadeForEtcd3 = flags.Keys.Any(Etcd3Flags.Has) && !given.ContainsKey("enable-v3");
+            var config = AddFlagsOfEtcd3(ToConfig(given), given) with { FoundsWithV3 = isMadeForEtcd3 };
+            return new EtcdSettings(config, ToJoining(given), [.. sources.Warnings, .. FindWarnings(config, given)], null)
             {
-                warnings = warnings.Add($"etcdmain: no data-dir provided, using default data-dir ./{config.EffectiveDataDirectory}");
-            }
-
-            if (config is { HasRootForPeers: true, PeerTls.RequiresClientCertificate: false })
-            {
-                warnings = warnings.Add("etcdmain: --root-for-peers has no effect without --peer-client-cert-auth");
-            }
-
-            return new EtcdSettings(config, ToJoining(given), Flag(given, "debug"), warnings, null);
+                Notes = [.. sources.Notes],
+                Log = ToLog(given),
+                AutoTls = ToAutoTls(config, given),
+            };
         }
         catch (FormatException wrong)
         {
-            return new EtcdSettings(new EtcdConfig(), new Joining(), false, warnings, wrong.Message);
+            return new EtcdSettings(new EtcdConfig(), new Joining(), [.. sources.Warnings], wrong.Message);
+        }
+    }
+
+    private static IEnumerable<string> FindWarnings(EtcdConfig config, Dictionary<string, string> given)
+    {
+        if (config.DataDirectory.Length == 0)
+        {
+            yield return $"etcdmain: no data-dir provided, using default data-dir ./{config.EffectiveDataDirectory}";
+        }
+
+        if (config is { HasRootForPeers: true, PeerTls.RequiresClientCertificate: false })
+        {
+            yield return "etcdmain: --root-for-peers has no effect without --peer-client-cert-auth";
+        }
+
+        if (FindOpenPort(config.ClientTls, config.ListenClientUrls, prefix: "") is { } ofClients)
+        {
+            yield return ofClients;
+        }
+
+        if (FindOpenPort(config.PeerTls, config.ListenPeerUrls, prefix: "peer-") is { } ofPeers)
+        {
+            yield return ofPeers;
+        }
+
+        if (Text(given, "auth-token").Contains("-key=", StringComparison.Ordinal))
+        {
+            yield return "etcdmain: the keys of --auth-token are not used: the cluster signs its own tokens, and accepts no others";
         }
     }
 
@@ -103,6 +117,7 @@ internal sealed record EtcdSettings(EtcdConfig Config, Joining Joining, bool IsD
             DiscoveryProxy = through.Length == 0 ? null : new Uri(through.StartsWith("http", StringComparison.Ordinal) ? through : "http://" + through),
             FallsBackToProxy = OneOf(given, "discovery-fallback", "exit", "proxy") == "proxy",
             SrvDomain = Text(given, "discovery-srv"),
+            SrvName = Text(given, "discovery-srv-name"),
             IsProxy = OneOf(given, "proxy", "off", "readonly", "on") != "off",
             Peers = Peers(given),
             RosterFile = Text(given, "roster-file"),
@@ -167,7 +182,7 @@ internal sealed record EtcdSettings(EtcdConfig Config, Joining Joining, bool IsD
             Name = Text(given, "name"),
             DataDirectory = given.GetValueOrDefault("data-dir", ""),
             WalDirectory = Text(given, "wal-dir"),
-            ListenClientUrls = [.. Urls(given, "listen-client-urls"), .. RootSocket(given)],
+            ListenClientUrls = [.. Urls(given, "listen-client-urls"), .. UrlsIfAny(given, "listen-client-http-urls"), .. RootSocket(given)],
             ListenPeerUrls = Urls(given, "listen-peer-urls"),
             AdvertiseClientUrls = Urls(given, "advertise-client-urls"),
             InitialAdvertisePeerUrls = Urls(given, "initial-advertise-peer-urls"),
@@ -219,21 +234,8 @@ internal sealed record EtcdSettings(EtcdConfig Config, Joining Joining, bool IsD
     private static ImmutableArray<string> List(Dictionary<string, string> given, string name) =>
         [.. Text(given, name).Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)];
 
-    /// <summary>Reads the TLS flags. The older --ca-file is like --trusted-ca-file, and also requires client certificates.</summary>
-    private static TlsSettings Tls(Dictionary<string, string> given, string prefix)
-    {
-        var settings = new TlsSettings(
-            Text(given, prefix + "cert-file"),
-            Text(given, prefix + "key-file"),
-            Text(given, prefix + "trusted-ca-file") is { Length: > 0 } trusted ? trusted : Text(given, prefix + "ca-file"),
-            Flag(given, prefix + "client-cert-auth") || Text(given, prefix + "ca-file").Length > 0);
-        return settings.CertificateFile.Length == 0 == (settings.KeyFile.Length == 0)
-            ? settings
-            : throw new FormatException($"--{prefix}cert-file and --{prefix}key-file are given together or not at all");
-    }
-
     private static string Text(Dictionary<string, string> given, string name) =>
-        given.GetValueOrDefault(name) ?? EtcdFlags.Shown.First(flag => flag.Name == name).Default;
+        given.GetValueOrDefault(name) ?? EtcdFlags.All.First(flag => flag.Name == name).Default;
 
     private static bool Flag(Dictionary<string, string> given, string name) => GoFlags.ParseBoolean(Text(given, name)) ?? false;
 
@@ -244,9 +246,9 @@ internal sealed record EtcdSettings(EtcdConfig Config, Joining Joining, bool IsD
 
     private static int Count(Dictionary<string, string> given, string name) => (int)Math.Min(Number(given, name), int.MaxValue);
 
-    /// <summary>Returns null for 0, which selects the default.</summary>
+    /// <summary>Returns null for 0 or less, which selects the default.</summary>
     private static long? Size(Dictionary<string, string> given, string name) =>
-        Number(given, name) is > 0 and <= long.MaxValue and var bytes ? (long)bytes : null;
+        !Text(given, name).StartsWith('-') && Number(given, name) is > 0 and <= long.MaxValue and var bytes ? (long)bytes : null;
 
     private static TimeSpan Milliseconds(Dictionary<string, string> given, string name) => TimeSpan.FromMilliseconds(Count(given, name));
 

@@ -7,13 +7,11 @@ namespace Coreutil.Applets.Etcd;
 /// <summary>
 /// The command line of upstream etcd 2.3. It has Go's flags and a usage text with three forms. The help lists the declared options in their sections.
 /// </summary>
-/// <param name="versionLines">The output of <c>--version</c>.</param>
+/// <param name="versionLines">The output of <c>--version</c>, with or without the v3 API.</param>
 /// <param name="refuse">Takes the name of a flag without dashes and its value. Returns why the value is invalid, or null.</param>
 /// <param name="failureLine">Formats the log line for a command line with an unexpected word.</param>
-/// <param name="sections">The sections of the help, with a heading and the names of the flags. Flags in no section are shown only on a terminal.</param>
 internal sealed class EtcdStyle(
-    IReadOnlyList<string> versionLines,
-    IReadOnlyList<(string Heading, IReadOnlyList<string> Names)> sections,
+    Func<bool, IReadOnlyList<string>> versionLines,
     Func<string, string, string?> refuse,
     Func<AppletContext, string, string> failureLine) : CommandLineStyle
 {
@@ -48,7 +46,7 @@ internal sealed class EtcdStyle(
                 context.Error.WriteLine(failureLine(context, $"'{word}' is not a valid flag"));
                 return new CommandLineReading.Answered(ExitCode.Failure);
             case GoFlagResult.Parsed parsed when parsed.Flags.Any(flag => flag is { Option.Name: "--version", Value: "true" }):
-                foreach (string line in versionLines)
+                foreach (string line in versionLines(EnablesV3(parsed, context)))
                 {
                     context.Out.WriteLine(line);
                 }
@@ -64,9 +62,15 @@ internal sealed class EtcdStyle(
     }
 
     protected override string HeadingOf(Option option) =>
-        $"{sections.FirstOrDefault(section => section.Names.Contains(GoFlags.Names(option).First())).Heading ?? "other"} flags";
+        EtcdFlags.Find(GoFlags.Names(option).First()) is { Section.Length: > 0 } flag ? $"{flag.Section} flags" : "other flags";
 
     protected override string? DefaultOf(Option option) => option.HelpName;
+
+    private static bool EnablesV3(GoFlagResult.Parsed parsed, AppletContext context)
+    {
+        string? given = parsed.Flags.Where(flag => flag.Option.Name == "--enable-v3").Select(flag => flag.Value).LastOrDefault();
+        return GoFlags.ParseBoolean(given ?? context.Variable("ETCD_ENABLE_V3") ?? "") == true;
+    }
 
     private string? RefuseValue(GoFlagValue flag)
     {
@@ -84,15 +88,16 @@ internal sealed class EtcdStyle(
     /// <summary>Finds an option. Upstream etcd does not declare help as an option, so help is never found.</summary>
     private static Option? Find(Command root, string name) => name is "h" or "help" or "?" ? null : GoFlags.Find(root, name);
 
-    private void WriteHelp(Command root, TextWriter output)
+    /// <summary>Flags in no section are shown only on a terminal.</summary>
+    private static void WriteHelp(Command root, TextWriter output)
     {
         output.Write(Usage);
-        foreach (var (heading, names) in sections)
+        foreach (var section in EtcdFlags.All.Where(flag => flag.Section.Length > 0).GroupBy(flag => flag.Section))
         {
             output.WriteLine();
-            output.WriteLine($"{heading} flags:");
+            output.WriteLine($"{section.Key} flags:");
             output.WriteLine();
-            foreach (var option in names.Select(name => GoFlags.Find(root, name)).OfType<Option>())
+            foreach (var option in section.Select(flag => GoFlags.Find(root, flag.Name)).OfType<Option>())
             {
                 output.WriteLine($"\t{option.Name} '{option.HelpName ?? "false"}'");
                 output.WriteLine($"\t\t{option.Description}");

@@ -21,7 +21,12 @@ public sealed class ServerSrvDiscoveryTests
         (await Assert.ThrowsAsync<SrvLookupException>(() => FindAsync(false, false))).Message,
         StringComparison.Ordinal);
 
-    private static async Task<string> FindAsync(bool hasTls, bool hasPlain)
+    [Fact]
+    public async Task The_name_of_a_cluster_is_a_suffix_of_both_services() => Assert.Matches(
+        "_etcd-server-ssl-blue .*_etcd-server-blue ",
+        (await Assert.ThrowsAsync<SrvLookupException>(() => FindAsync(false, false, "blue"))).Message);
+
+    private static async Task<string> FindAsync(bool hasTls, bool hasPlain, string name = "")
     {
         using var server = new NameServer(query =>
         {
@@ -31,6 +36,7 @@ public sealed class ServerSrvDiscoveryTests
                 : NameServer.Reply(query, 3);
         });
         return await ServerSrvDiscovery.FindAsync(
-            new SrvResolver([server.EndPoint], TimeProvider.System), "example.com", "me", [new Uri("https://127.0.0.2:1")], NullLogger.Instance, CancellationToken.None);
+            new SrvResolver([server.EndPoint], TimeProvider.System), new() { SrvDomain = "example.com", SrvName = name }, "me",
+            [new Uri("https://127.0.0.2:1")], NullLogger.Instance, CancellationToken.None);
     }
 }

@@ -1,0 +1,119 @@
+using System.Diagnostics;
+using System.Text.RegularExpressions;
+using Coreutil.Applets.Etcd;
+using Coreutil.Tests.Shared;
+using static Coreutil.Tests.Applets.Etcd.RunningEtcd;
+
+namespace Coreutil.Tests.Applets.Etcd;
+
+// docs/etcd-flags.md.
+public sealed partial class Etcd3FlagsTests : IAsyncDisposable
+{
+    private readonly RunningEtcd _etcd = new();
+
+    [Fact]
+    public async Task The_page_has_each_flag_of_etcd_3_with_its_result()
+    {
+        var start = new ProcessStartInfo(DebianEtcd.Find(EtcdVersion.V35), "--help") { RedirectStandardOutput = true };
+        start.RedirectStandardError = true;
+        using var upstream = Process.Start(start)!;
+        string[] ofUpstream = [.. FlagInHelp().Matches(await upstream.StandardOutput.ReadToEndAsync()).Select(flag => flag.Value)];
+        var rows = new ReferencePage(Repository.Root, "etcd-flags.md").Rows("flag");
+
+        Assert.Contains("name", ofUpstream);
+        ReferencePage.AssertSame(
+            ofUpstream.Union(Etcd3Flags.All.Select(flag => flag.Name)).Select(name => $"--{name} {ResultOf(EtcdFlags.Find(name))}"),
+            rows.Select(row => $"{row.Name} {row.Cells[1]}"));
+    }
+
+    [Fact]
+    public void All_refused_flags_are_named_at_once_with_their_remedies()
+    {
+        Dictionary<string, string> flags = new()
+        {
+            ["discovery-token"] = "t",
+            ["experimental-memory-mlock"] = "true",
+            ["enable-log-rotation"] = "false",
+        };
+
+        Assert.Matches(
+            "^--discovery-token [^;]*--initial-cluster[^;]*; --experimental-memory-mlock [^;]*MemorySwapMax=0$",
+            EtcdSettings.Read(flags, _ => null).Failure);
+    }
+
+    [Theory]
+    [InlineData("ETCD_TLS_MIN_VERSION", "TLS1.1")]
+    [InlineData("ETCD_CIPHER_SUITES", "ECDHE-RSA-AES128-GCM-SHA256")]
+    [InlineData("ETCD_CIPHER_SUITES", "TLS_RSA_WITH_NULL_SHA")]
+    public void A_wrong_restriction_prevents_the_start(string variable, string value) =>
+        Assert.Matches(variable, EtcdSettings.Read(new Dictionary<string, string>(), name => name == variable ? value : null).Failure);
+
+    [Fact]
+    public async Task Variables_that_earlier_releases_ignored_neither_prevent_a_start_nor_change_the_APIs()
+    {
+        await _etcd.StartAsync(
+            "", "ETCD_LOG_LEVEL=loud", "ETCD_ENABLE_V2=false", "ETCD_MEMORY_MLOCK=true", "ETCD_DISCOVERY_PASSWORD=hush",
+            $"ETCD_LOG_OUTPUTS={_etcd.Root}/missing/log");
+
+        Assert.Matches("^200", await GetAsync($"{_etcd.Url}/v2/keys"));
+        Assert.Matches("2.3.8", await GetAsync($"{_etcd.Url}/version"));
+        Assert.True(_etcd.HasLogged("ETCD_ENABLE_V2, but unused"));
+        Assert.False(_etcd.HasLogged("hush"));
+    }
+
+    [Fact]
+    public async Task A_flag_of_etcd_3_switches_v3_on_only_in_a_new_cluster()
+    {
+        await using var old = new RunningEtcd();
+        await old.StartAsync();
+
+        await old.StartAsync("--logger zap");
+        await _etcd.StartAsync("--logger zap --quota-backend-bytes=-1 --cipher-suites= --listen-peer-urls http://localhost:0");
+
+        await _etcd.UntilLoggedAsync("the v3 API is on");
+        Assert.True(_etcd.HasLogged("--logger has no effect: there is one logger"));
+        Assert.Matches("2.3.8", await GetAsync($"{old.Url}/version"));
+    }
+
+    [Fact]
+    public async Task The_keys_of_v2_and_the_gateway_can_be_closed()
+    {
+        string second = DebianEtcd.FreeUrl();
+        await _etcd.StartAsync($"--enable-v2=false --enable-grpc-gateway=false --listen-client-http-urls {second}");
+        using var client = new V3Client(_etcd.Url);
+
+        await client.PutAsync("/a");
+
+        Assert.Matches("^404 .*--enable-v2", await GetAsync($"{second}/v2/keys/a"));
+        Assert.Matches("^404 .*--enable-grpc-gateway", await GetAsync($"{second}/v3/kv/range"));
+    }
+
+    [Fact]
+    public async Task The_log_goes_to_each_output_and_follows_a_moved_file()
+    {
+        string file = $"{_etcd.Root}/log";
+        await _etcd.StartAsync($"--log-outputs stderr,{file} --log-format json");
+
+        File.Move(file, $"{file}.1");
+        await _etcd.StopAsync();
+
+        Assert.Matches("""{"level":"info","ts":"[^"]+","msg":"etcdserver: stopped"}""", File.ReadAllText(file));
+    }
+
+    [Fact]
+    public async Task The_version_is_that_of_etcd_3_with_its_API() =>
+        Assert.Matches(@"^etcd Version: 3\.5\.", (await ProgramRun.OfAsync("etcd --enable-v3 --version")).Output);
+
+    public ValueTask DisposeAsync() => _etcd.DisposeAsync();
+
+    private static string ResultOf(EtcdFlag? flag) => flag switch
+    {
+        null => "unknown",
+        { Note: not null } => "no effect",
+        { Remedy: not null } => "refused",
+        _ => "works",
+    };
+
+    [GeneratedRegex(@"(?<=\n  --)[\w-]+")]
+    private static partial Regex FlagInHelp();
+}
