@@ -29,14 +29,14 @@ public static class ProtoJsonWriter
         json.WriteEndObject();
     }
 
-    private static bool IsDefault(object? value) => value switch
+    public static bool IsDefault(object? value) => value switch
     {
         null or false or 0L or 0UL or 0U or "" or ByteString { IsEmpty: true } or IList { Count: 0 } => true,
         Enum named => NumberOf(named) == 0,
         _ => false,
     };
 
-    private static int NumberOf(Enum named) => Convert.ToInt32(named, CultureInfo.InvariantCulture);
+    public static int NumberOf(Enum named) => Convert.ToInt32(named, CultureInfo.InvariantCulture);
 
     private static void WriteValue(Utf8JsonWriter json, FieldDescriptor field, object? value)
     {

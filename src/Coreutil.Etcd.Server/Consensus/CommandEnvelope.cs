@@ -18,7 +18,7 @@ internal readonly record struct CommandEnvelope(byte Format, RequestOrigin Origi
     private const int BodyOffset = ShiftOffset + sizeof(long);
 
     /// <summary>The command formats that this release reads.</summary>
-    public static FormatRange Formats { get; } = new(FormatWithoutShift, Newest: 5);
+    public static FormatRange Formats { get; } = new(FormatWithoutShift, Newest: 6);
 
     public static byte[] Encode(RequestOrigin origin, ClusterTime now, ICommand command)
     {

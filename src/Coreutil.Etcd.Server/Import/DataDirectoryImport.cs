@@ -2,10 +2,7 @@ using Coreutil.Core.Files;
 using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Settings;
-using Coreutil.Etcd.Server.Startup;
 using Coreutil.Etcd.Server.V2;
-using Coreutil.Etcd.Server.Wal;
-using Coreutil.Raft;
 
 namespace Coreutil.Etcd.Server.Import;
 
@@ -15,8 +12,6 @@ namespace Coreutil.Etcd.Server.Import;
 /// </summary>
 public static class DataDirectoryImport
 {
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
-
     /// <param name="walDirectory">Empty: the log is inside <paramref name="source"/>.</param>
     /// <param name="now">Only the report uses the time. The keys keep their deadlines.</param>
     /// <exception cref="EtcdStartException">The source cannot be imported. The message says why.</exception>
@@ -32,7 +27,8 @@ public static class DataDirectoryImport
                 warnings = warnings.Add($"a key has {counts.LongestKey} bytes, so requests for it need a higher --max-key-bytes");
             }
 
-            Write(target, new StoreSnapshot(position, view with { Cluster = StoreNode.Root }, History: []));
+            var snapshot = new StoreSnapshot(position, view with { Cluster = StoreNode.Root }, History: []);
+            NewDataDirectory.Write(target, walDirectory: "", snapshot, MemberIdentity.Random() + MemberIdentity.OfBackup);
             bool isEnabled = view.Auth.Find(["2", "enabled"])?.Value == "true";
             return new ImportReport(version.ToString(2), view.Index, counts, CountOf("users"), CountOf("roles"), isEnabled, warnings);
 
@@ -51,40 +47,8 @@ public static class DataDirectoryImport
             throw new IOException($"{target} is part of the source, which must stay unchanged: name a new directory outside it");
         }
 
-        var names = Directory.Exists(target) ? Directory.EnumerateFileSystemEntries(target).Select(Path.GetFileName) : [];
-        if (names.FirstOrDefault(name => name != "lost+found") is { } found)
-        {
-            throw new IOException($"{target} is not empty, because it holds {found}: name a new directory");
-        }
+        NewDataDirectory.DemandEmpty(target);
 
         static string WithSlash(string path) => Path.GetFullPath(path).TrimEnd('/') + "/";
-    }
-
-    /// <summary>The files get their place by one rename. etcd refuses a directory in which a crash has left the staged files.</summary>
-    private static void Write(string target, StoreSnapshot snapshot)
-    {
-        Directory.CreateDirectory(target, OwnerOnly);
-        string staged = Directory.CreateDirectory(Path.Combine(target, OriginalData.UnfinishedImport), OwnerOnly).FullName;
-        try
-        {
-            SnapshotFile.Write(Directory.CreateDirectory(Path.Combine(staged, "snap"), OwnerOnly).FullName, snapshot);
-            using (var segments = new WalDirectory(Directory.CreateDirectory(Path.Combine(staged, "wal"), OwnerOnly).FullName))
-            {
-                var (log, _) = WriteAheadLog.Open(segments, MemberIdentity.Random() + MemberIdentity.OfBackup, snapshot.Position);
-                log.Append(new HardState(snapshot.Position.Term, null, snapshot.Position.Index), []);
-            }
-
-            WalDirectory.SyncDirectory(staged);
-            Directory.Move(staged, Path.Combine(target, "member"));
-        }
-        catch (IOException)
-        {
-            // The empty folder stays, so that nobody starts an empty store without authentication here.
-            Array.ForEach(Directory.GetDirectories(staged), folder => Directory.Delete(folder, recursive: true));
-            throw;
-        }
-
-        WalDirectory.SyncDirectory(target);
-        WalDirectory.SyncDirectory(Path.Combine(target, ".."));
     }
 }

@@ -102,6 +102,31 @@ internal sealed class StoreEdit(StoreView start, TtlQueue deadlines, DateTimeOff
         }
     }
 
+    /// <summary>Puts a key with the revisions that it had in another store. <see cref="SkipPast"/> must follow.</summary>
+    public void Import(KeyValue copied)
+    {
+        Put(copied.Key.ToBytes(), copied.Value.ToBytes(), copied.Lease, keepsTtl: false);
+        var entry = Keys.Find(copied.Key.Span)! with
+        {
+            CreateRevision = copied.CreateRevision,
+            ModRevision = copied.ModRevision,
+            Version = copied.Version,
+        };
+        Keys = Keys.With(entry);
+        if (entry.Lease != 0)
+        {
+            Leases = Leases.With(Leases.Find(entry.Lease)!.Attach(entry));
+        }
+    }
+
+    /// <summary>Continues after this revision and the present one, and compacts both.</summary>
+    public void SkipPast(long revision)
+    {
+        EndRevision();
+        _revision = Math.Max(_revision, revision) + 1;
+        History = RevisionLog.From(_revision);
+    }
+
     public StoreView Finish()
     {
         EndRevision();

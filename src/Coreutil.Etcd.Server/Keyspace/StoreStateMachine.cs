@@ -76,7 +76,7 @@ internal sealed class StoreStateMachine : IStateMachine
 
     public object Apply(ulong raftIndex, CommandEnvelope command)
     {
-        if (command.Format == V3Command.Format)
+        if (command.Format >= V3Command.Format)
         {
             return ApplyV3(command);
         }
@@ -170,6 +170,12 @@ internal sealed class StoreStateMachine : IStateMachine
         Clock.Observe(now);
         var decoded = V3Command.Read(command.Body.Span);
         var outcome = Store.Apply(decoded, now);
+        if (decoded is V3Command.Import)
+        {
+            // Imported keys are not in the history, so the open watches must find that they have missed something.
+            V3Watches.Restore(Store.View.V3!);
+        }
+
         Publish(outcome.Events);
         return outcome;
     }

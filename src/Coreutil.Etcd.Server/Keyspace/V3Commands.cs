@@ -27,6 +27,7 @@ internal static class V3Commands
             V3Command.KeepAlive keepAlive => KeepAlive(edit, keepAlive.Id, now),
             V3Command.Revoke revoke => Revoke(edit, revoke),
             V3Command.ExpireLeases expiry => Expire(edit, edit.Leases.Due(now, expiry.LedFor)),
+            V3Command.Import import => StoreImport.Apply(edit, import.Request, now),
             _ => V3Outcome.Done,
         };
         return (edit.Finish(), outcome with { Revision = edit.Revision, Events = edit.Events });

@@ -53,9 +53,9 @@ internal static class DataLoss
         }
 
         var envelope = CommandEnvelope.Decode(entry.Payload);
-        if (envelope.Format == V3Command.Format)
+        if (envelope.Format >= V3Command.Format)
         {
-            return V3Command.Read(envelope.Body.Span) is V3Command.Txn ? "keys of v3 clients" : null;
+            return V3Command.Read(envelope.Body.Span) is V3Command.Txn or V3Command.Import ? "keys of v3 clients" : null;
         }
 
         var command = StoreCommandCodec.Read(envelope);

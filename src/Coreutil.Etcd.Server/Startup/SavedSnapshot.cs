@@ -32,6 +32,29 @@ internal static class SavedSnapshot
         }
     }
 
+    /// <summary>Returns the checksum at the end of the file, or null if it does not fit. The file is left at its beginning.</summary>
+    public static byte[]? Verify(FileStream file)
+    {
+        if (file.Length < Sector || file.Length % Sector != SHA256.HashSizeInBytes)
+        {
+            return null;
+        }
+
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        byte[] buffer = new byte[64 << 10];
+        for (long left = file.Length - SHA256.HashSizeInBytes; left > 0; left -= buffer.Length)
+        {
+            var part = buffer.AsSpan(0, (int)Math.Min(left, buffer.Length));
+            file.ReadExactly(part);
+            hash.AppendData(part);
+        }
+
+        byte[] stored = new byte[SHA256.HashSizeInBytes];
+        file.ReadExactly(stored);
+        file.Position = 0;
+        return stored.AsSpan().SequenceEqual(hash.GetHashAndReset()) ? stored : null;
+    }
+
     /// <summary>Cuts the file down to its snapshot, which has a checksum of its own.</summary>
     /// <exception cref="IOException">The file is incomplete.</exception>
     public static void Unwrap(FileStream file)

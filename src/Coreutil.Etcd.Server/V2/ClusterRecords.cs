@@ -97,16 +97,13 @@ internal static class ClusterRecords
     /// </summary>
     public static FormatRange CommonCommandFormats(StoreView view)
     {
-        if (view.V3 is not null)
-        {
-            // No earlier release can take part any more, so a new member must not stop the writes of v3 until its first start.
-            return new(StoreCommandCodec.Format, V3Command.Format);
-        }
-
         bool isSwitching = V3Records.SecretOf(view) is not null;
-        return Members(view).Where(member => !isSwitching || member.Name.Length > 0)
+        var announced = Members(view).Where(member => !isSwitching || member.Name.Length > 0)
             .Select(member => (FormatsOf(view, member) ?? ReadableFormats.Unannounced).Command)
             .Aggregate(new FormatRange(0, int.MaxValue), (common, range) => common.Intersect(range));
+
+        // No release without v3 can take part once it is on, so a new member must not stop its writes until its first start.
+        return view.V3 is null ? announced : new(StoreCommandCodec.Format, Math.Max(V3Command.Format, announced.Newest));
     }
 
     public static string? VersionOf(StoreView view) => view.Cluster.Find(KeyPath.Parse(VersionKey).Components)?.Value;

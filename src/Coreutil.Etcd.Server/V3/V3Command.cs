@@ -10,6 +10,7 @@ namespace Coreutil.Etcd.Server.V3;
 internal abstract record V3Command : ICommand
 {
     public const byte Format = 5;
+    public const byte ImportFormat = 6;
 
     private V3Command()
     {
@@ -25,9 +26,10 @@ internal abstract record V3Command : ICommand
         KeepAlive = 5,
         Revoke = 6,
         ExpireLeases = 7,
+        Import = 8,
     }
 
-    byte ICommand.Format => Format;
+    byte ICommand.Format => this is Import ? ImportFormat : Format;
 
     public static V3Command Read(ReadOnlySpan<byte> body)
     {
@@ -41,6 +43,7 @@ internal abstract record V3Command : ICommand
             Kind.KeepAlive => new KeepAlive((long)reader.Number()),
             Kind.Revoke => new Revoke((long)reader.Number(), (long)reader.Number()),
             Kind.ExpireLeases => new ExpireLeases(new((long)reader.Number())),
+            Kind.Import => new Import(ImportRequest.Parser.ParseFrom(body[1..])),
             var unknown => throw new InvalidDataException($"unknown v3 command {unknown}"),
         };
     }
@@ -56,6 +59,7 @@ internal abstract record V3Command : ICommand
             KeepAlive keepAlive => (Kind.KeepAlive, [keepAlive.Id]),
             Revoke revoke => (Kind.Revoke, [revoke.Id, revoke.CheckedRevision]),
             ExpireLeases expiry => (Kind.ExpireLeases, [expiry.LedFor.Ticks]),
+            Import => (Kind.Import, []),
             _ => throw new InvalidOperationException($"unknown v3 command {GetType().Name}"),
         };
         output.WriteByte((byte)fields.Kind);
@@ -65,6 +69,7 @@ internal abstract record V3Command : ICommand
         }
 
         (this as Txn)?.Request.WriteTo(output);
+        (this as Import)?.Request.WriteTo(output);
     }
 
     /// <summary>Switches the v3 API on for good.</summary>
@@ -84,4 +89,6 @@ internal abstract record V3Command : ICommand
 
     /// <param name="LedFor">How long the leader that proposes this has led.</param>
     public sealed record ExpireLeases(TimeSpan LedFor) : V3Command;
+
+    public sealed record Import(ImportRequest Request) : V3Command;
 }

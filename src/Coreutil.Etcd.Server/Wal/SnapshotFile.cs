@@ -155,6 +155,21 @@ internal static class SnapshotFile
         }
     }
 
+    /// <summary>Reads the first line and the position of a file that another checksum has verified. Null if it is no snapshot.</summary>
+    /// <exception cref="WalException">The snapshot has a format that this release does not read.</exception>
+    public static LogPosition? ReadHead(FileStream file)
+    {
+        using var reader = new BinaryReader(file, Encoding.ASCII, leaveOpen: true);
+        if (FormatIn(Encoding.ASCII.GetString(reader.ReadBytes(MagicOf(Formats.Newest).Length))) is not { } format)
+        {
+            return null;
+        }
+
+        return Formats.Contains(format)
+            ? new LogPosition(reader.ReadUInt64(), reader.ReadUInt64())
+            : throw Formats.Refusal(file.Name, "snapshot", format);
+    }
+
     /// <summary>Verifies the file, and leaves it at the start of the content. Null if it is damaged.</summary>
     private static LogPosition? ReadPosition(FileStream file)
     {

@@ -32,7 +32,7 @@ public sealed class MemberFilesTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Theory]
-    [InlineData("command", "has command format 6, this release reads 2 to 5")]
+    [InlineData("command", "has command format 7, this release reads 2 to 6")]
     [InlineData("snapshot", "has snapshot format 4, this release reads 2 to 3")]
     [InlineData("log", "has log format 2, this release reads 1")]
     public async Task Data_of_a_newer_release_is_refused_and_none_of_its_damage_is_repaired(string kind, string reason)
@@ -99,7 +99,7 @@ public sealed class MemberFilesTests : IDisposable
     private void WriteNewerData(string kind)
     {
         byte[] command = Encode(default, Set("/k"));
-        WriteLog(kind == "command" ? [6, .. command[1..]] : command);
+        WriteLog(kind == "command" ? [7, .. command[1..]] : command);
         string segment = Assert.Single(Directory.GetFiles(Segments));
         if (kind == "log")
         {

@@ -10,7 +10,7 @@ namespace Coreutil.Etcd.Server.Api.V3;
 internal sealed class LeaseService(V3Member member)
 {
     /// <summary>Upstream etcd's limit, about 285 years.</summary>
-    private const long LongestTtlSeconds = 9_000_000_000;
+    public const long LongestTtlSeconds = 9_000_000_000;
 
     private const int RevokeAttempts = 5;
 

@@ -18,6 +18,7 @@ internal static class V3Methods
             TwoWayStream("etcdserverpb.Watch/Watch", ["watch"], call => new WatchStream(member, call).RunAsync()),
             .. Of(new ClusterService(member)),
             .. Of(new MaintenanceService(member, corruption), new SnapshotService(member)),
+            .. Of(new CopyService(member)),
             .. Of(new UserService(member, users, access)),
             .. Of(new RoleService(member, users)),
             .. Of(new ElectionService(member, keys, leases)),
@@ -73,6 +74,12 @@ internal static class V3Methods
             Stream($"{Service}/Snapshot", ["maintenance/snapshot"], snapshots.SendAsync),
         ];
     }
+
+    private static RpcMethod[] Of(CopyService copies) =>
+    [
+        Unary("coreutil.Copy/Describe", [], EmptyRequest.Parser, copies.DescribeAsync),
+        Unary("coreutil.Copy/Import", [], ImportRequest.Parser, copies.ImportAsync),
+    ];
 
     private static RpcMethod[] Of(UserService users)
     {

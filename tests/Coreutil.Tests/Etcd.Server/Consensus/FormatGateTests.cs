@@ -1,6 +1,7 @@
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.V2;
+using Coreutil.Etcd.Server.V3;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 using static Coreutil.Tests.Etcd.Server.Consensus.LoopMember;
@@ -30,16 +31,31 @@ public sealed class FormatGateTests
             (await member.Propose(origin => EncodeInFormat2(origin, Set("/k"))).Soon()).Outcome.Refusal?.Cause!;
     }
 
+    [Fact]
+    public async Task An_import_waits_for_the_last_member_with_the_v3_API_of_an_earlier_release()
+    {
+        await using var member = await StartLeaderAsync();
+        await AnnounceAsync(member, new FormatRange(2, 6), Self, Second);
+        await AnnounceAsync(member, new FormatRange(2, 5), Third);
+        Assert.Null(await FailureOfAsync(new V3Command.Enable()));
+        Assert.Equal(RequestFailure.UnreadableFormat, await FailureOfAsync(new V3Command.Import(new())));
+
+        await AnnounceAsync(member, new FormatRange(2, 6), Third);
+        Assert.Null(await FailureOfAsync(new V3Command.Import(new())));
+
+        async Task<RequestFailure?> FailureOfAsync(V3Command command) => (await member.Loop.ProposeAsync(command, default).Soon()).Failure;
+    }
+
     // The leader has gone back from a newer release, and its old announcement still stands.
     [Fact]
     public async Task A_leader_drops_a_forwarded_command_that_it_cannot_read_itself()
     {
         await using var member = await StartLeaderAsync();
-        await AnnounceAsync(member, new FormatRange(2, 6), Self, Second, Third);
+        await AnnounceAsync(member, new FormatRange(2, 7), Self, Second, Third);
         ulong before = member.Loop.CommittedIndex;
 
-        await member.ReceiveAsync(Forwarded(InFormat6(Set("/newer"))));
-        await member.ReceiveAsync(Forwarded(InFormat6(Set("/newer")), Encode(default, Set("/k"))));
+        await member.ReceiveAsync(Forwarded(InFormat7(Set("/newer"))));
+        await member.ReceiveAsync(Forwarded(InFormat7(Set("/newer")), Encode(default, Set("/k"))));
 
         Assert.Equal(before + 1, member.Loop.CommittedIndex);
         Assert.Equal(["k"], member.Store.View.Keys.Children!.Names);
@@ -52,17 +68,17 @@ public sealed class FormatGateTests
     public async Task A_follower_stops_before_it_saves_a_command_of_a_newer_release()
     {
         await using var member = await StartAsync(members: 3);
-        var newer = new Entry(1, 1, EntryKind.Command, InFormat6(Set("/k")));
+        var newer = new Entry(1, 1, EntryKind.Command, InFormat7(Set("/k")));
 
         member.Loop.TryPost(new Input.Received(new Message.Append(Second, Self, 1, default, [newer], 1)));
 
         var refusal = await Assert.ThrowsAsync<WalException>(member.UntilFailure);
-        Assert.StartsWith("entry 1 from member 2 has command format 6,", refusal.Message, StringComparison.Ordinal);
+        Assert.StartsWith("entry 1 from member 2 has command format 7,", refusal.Message, StringComparison.Ordinal);
         Assert.Empty(WriteAheadLog.Open(member.Disk.AfterCrash(), "", default).Content.Entries);
         Assert.Empty(member.Peers.SentSince(0));
     }
 
-    private static byte[] InFormat6(StoreCommand command) => [6, .. Encode(default, command)[1..]];
+    private static byte[] InFormat7(StoreCommand command) => [7, .. Encode(default, command)[1..]];
 
     private static async Task AnnounceAsync(LoopMember member, FormatRange commands, params NodeId[] ids)
     {

@@ -109,7 +109,7 @@ public sealed class MemberAnnouncerTests
         const string Expected = """
             {"members":[
             {"id":"1","name":"m1","announced":true,"formats":
-            {"command":{"oldest":2,"newest":5},"snapshot":{"oldest":2,"newest":3},"wire":{"oldest":1,"newest":1}}},
+            {"command":{"oldest":2,"newest":6},"snapshot":{"oldest":2,"newest":3},"wire":{"oldest":1,"newest":1}}},
             {"id":"9","name":"","announced":false,"formats":
             {"command":{"oldest":3,"newest":3},"snapshot":{"oldest":2,"newest":2},"wire":{"oldest":1,"newest":1}}}]}
             """;

@@ -1,0 +1,85 @@
+using Coreutil.Etcd.Rpc;
+using Coreutil.Etcd.Server.Keyspace;
+using Coreutil.Etcd.Server.Sockets;
+using Coreutil.Etcd.Server.V2;
+using Coreutil.Etcd.Server.V3;
+
+namespace Coreutil.Etcd.Server.Api.V3;
+
+/// <summary>The service Copy, which has what <c>etcdctl3 copy</c> cannot do with the methods of upstream etcd.</summary>
+internal sealed class CopyService(V3Member member)
+{
+    /// <summary>It leaves the counters room for ever.</summary>
+    private const long HighestRevision = long.MaxValue / 2;
+
+    public async Task<DescribeResponse> DescribeAsync(RpcCall call, EmptyRequest request)
+    {
+        await member.ReadAsync(call);
+        member.RightsOf(call).DemandRead(KeyRange.All);
+        await LongWork.BeginAsync();
+        var view = member.Local.Store.View;
+        var now = member.Loop.Time.GetUtcNow();
+        var bySeconds = new Dictionary<long, LeaseTimeToLiveResponse>();
+        AddExpiring("/", view.Keys);
+        return new()
+        {
+            Header = member.Header(view.V3!.Revision),
+            ProtectedKeys = { member.Config.ProtectedKeys.Select(key => KeyPath.Parse(key).Text) },
+            Expiring = { bySeconds.Values },
+        };
+
+        void AddExpiring(string path, StoreNode node)
+        {
+            if (node is { Deadline: { } deadline, Lease: 0 })
+            {
+                long seconds = Math.Clamp((long)Math.Ceiling((deadline - now).TotalSeconds), 1, LeaseService.LongestTtlSeconds);
+                var ranges = node.IsDirectory ? TreeKeys.Below(path) : [KeyRange.Only(TreeKeys.KeyOf(path))];
+                bySeconds.TryAdd(seconds, new() { TTL = seconds, GrantedTTL = seconds });
+                bySeconds[seconds].Keys.AddRange(ranges.SelectMany(view.V3!.Keys.In).Select(entry => entry.Key.ToByteString()));
+            }
+
+            foreach (var child in node.Children ?? ChildMap.Empty)
+            {
+                AddExpiring(KeyPath.Join(path, child.Name), child.Node);
+            }
+        }
+    }
+
+    public async Task<EmptyResponse> ImportAsync(RpcCall call, ImportRequest request)
+    {
+        member.RightsOf(call).DemandAdministration();
+        RpcException.ThrowIfRefused(Refuse(request));
+        var outcome = await member.ProposeAsync(call, new V3Command.Import(request));
+        return new() { Header = member.Header(outcome.Revision) };
+    }
+
+    private static bool IsValid(KeyValue key, long revision) =>
+        key is { Key.IsEmpty: false, CreateRevision: > 0, Version: > 0 and <= HighestRevision }
+        && key.CreateRevision <= key.ModRevision
+        && key.ModRevision <= revision;
+
+    private static bool IsValid(LeaseTimeToLiveResponse lease) =>
+        lease is { ID: not 0, TTL: > 0, GrantedTTL: <= LeaseService.LongestTtlSeconds } && lease.TTL <= lease.GrantedTTL;
+
+    private RpcError? Refuse(ImportRequest request)
+    {
+        var config = member.Config;
+        if (request.Revision > HighestRevision || !request.Leases.All(IsValid) || !request.Kvs.All(key => IsValid(key, request.Revision)))
+        {
+            return V3Errors.Of(RpcCode.InvalidArgument, "the import has a revision, a key or a lease that no store can have");
+        }
+
+        if (request.Kvs.Any(key => key.Key.Length > config.MaximumKeyBytes))
+        {
+            return V3Errors.Of(RpcCode.InvalidArgument, "a key is too long: raise --max-key-bytes");
+        }
+
+        if (request.Kvs.Any(key => key.Key.Length + key.Value.Length > config.MaximumV3RequestBytes))
+        {
+            return V3Errors.Of(RpcCode.InvalidArgument, "a value is too large: raise --max-request-bytes");
+        }
+
+        bool isFull = member.Local.Store.Quota.Alarm is not null;
+        return isFull ? V3Errors.Of(RpcCode.ResourceExhausted, "the store is full: raise --quota-backend-bytes") : null;
+    }
+}
