@@ -15,6 +15,9 @@ public sealed record EtcdClientOptions
     /// <summary>How long to wait for one endpoint before the next one is tried. Zero means no limit. Long polls have no limit either.</summary>
     public TimeSpan EndpointTimeout { get; init; } = TimeSpan.FromSeconds(3);
 
+    /// <summary>When a silent connection of HTTP/2 gets a ping, and how long the answer may take. Null for no pings.</summary>
+    public (TimeSpan After, TimeSpan Timeout)? Ping { get; init; }
+
     public string? Username { get; init; }
 
     public string? Password { get; init; }

@@ -7,7 +7,7 @@ namespace Coreutil.Etcd.Client;
 /// <summary>Creates the HTTP handler of a client. It keeps connections, follows redirects, and reads the certificates for each new connection.</summary>
 public static class EtcdTls
 {
-    /// <param name="options">Only the proxy and the TLS files are used. No client has both.</param>
+    /// <param name="options">Only the pings, and either the proxy or the TLS files, are used.</param>
     /// <param name="open">Opens the connections instead of the default method.</param>
     /// <exception cref="TlsFilesException">The files cannot be used.</exception>
     public static SocketsHttpHandler CreateHandler(
@@ -22,10 +22,18 @@ public static class EtcdTls
             UseCookies = false,
             ConnectCallback = open ?? OpenAsync,
         };
-        bool hasCertificate = options is { CertFile.Length: > 0, KeyFile.Length: > 0 };
-        if (hasCertificate || options.CaFile is { Length: > 0 })
+        if (options.Ping is { } ping)
         {
-            var files = hasCertificate ? new TlsSettings(options.CertFile!, options.KeyFile!, options.CaFile ?? "", false) : new("", "", options.CaFile!, false);
+            (handler.KeepAlivePingDelay, handler.KeepAlivePingTimeout) = ping;
+            handler.KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests;
+        }
+
+        bool hasCertificate = options is { CertFile.Length: > 0, KeyFile.Length: > 0 };
+        if (hasCertificate || options.CaFile is { Length: > 0 } || options.Servers is not null)
+        {
+            var files = hasCertificate
+                ? new TlsSettings(options.CertFile!, options.KeyFile!, options.CaFile ?? "", false)
+                : new("", "", options.CaFile ?? "", false);
             handler.UseTls(files with { Servers = options.Servers }, options.OnUnusableFiles ?? (_ => { }));
         }
 

@@ -7,13 +7,15 @@ namespace Coreutil.Etcd.Client;
 public static class SrvDiscovery
 {
     /// <exception cref="SrvLookupException">Neither name has records.</exception>
-    public static async Task<ImmutableArray<string>> FindAsync(SrvResolver resolver, string domain, CancellationToken cancel)
+    /// <param name="suffix">Follows the name of the service, for a domain with several clusters.</param>
+    public static async Task<ImmutableArray<string>> FindAsync(
+        SrvResolver resolver, string domain, CancellationToken cancel, string suffix = "")
     {
         var found = ImmutableArray.CreateBuilder<string>();
         var failures = new List<string>();
         foreach (var (service, scheme) in ((string, string)[])[("_etcd-client-ssl", "https"), ("_etcd-client", "http")])
         {
-            await AddAsync(resolver, $"{service}._tcp.{domain}", scheme, found, failures, cancel);
+            await AddAsync(resolver, $"{service}{suffix}._tcp.{domain}", scheme, found, failures, cancel);
         }
 
         return failures.Count < 2 ? found.ToImmutable() : throw new SrvLookupException($"dns lookup errors: {failures[0]} and {failures[1]}");

@@ -74,7 +74,7 @@ internal sealed class GrpcShortcut(EtcdHttpClient http, TimeProvider time)
         }
     }
 
-    private static ReadOnlyMemoryContent BodyOf(IMessage message)
+    public static ReadOnlyMemoryContent BodyOf(IMessage message)
     {
         int size = message.CalculateSize();
         var frame = new ArrayBufferWriter<byte>(GrpcFrame.HeaderSize + size);

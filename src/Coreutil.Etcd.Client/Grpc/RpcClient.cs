@@ -1,0 +1,238 @@
+using Coreutil.Core.Tasks;
+using Coreutil.Etcd.Client.V3;
+using Coreutil.Etcd.Rpc;
+using Google.Protobuf;
+
+namespace Coreutil.Etcd.Client.Grpc;
+
+/// <summary>
+/// Calls any method of the v3 API over gRPC. It looks for a member that answers before it sends a request, because a write whose answer
+/// is lost cannot be repeated elsewhere. Each failure is an <see cref="RpcException"/>.
+/// </summary>
+/// <param name="patience">How long the search for a member, and then each call, may take.</param>
+public sealed class RpcClient(EtcdClientOptions options, TimeSpan patience, TimeProvider time) : IDisposable
+{
+    private const string Late = "context deadline exceeded";
+
+    private readonly EtcdHttpClient _http = new(options);
+    private readonly Turns _connecting = new();
+    private volatile Connection? _connection;
+
+    public EtcdClientOptions Options => options;
+
+    public TimeProvider Time => time;
+
+    public RpcClient With(EtcdClientOptions other) => new(other, patience, time);
+
+    /// <param name="method">As in <c>KV/Put</c>. A service outside etcdserverpb has its package before it.</param>
+    public async Task<T> CallAsync<T>(string method, IMessage request, MessageParser<T> parser, CancellationToken cancel)
+        where T : class, IMessage<T>
+    {
+        IMessage? answer = null;
+        await RunAsync(async connection => answer = await AskAsync(connection, method, request, parser, patience, cancel), cancel);
+        return (T)answer!;
+    }
+
+    public Task<EmptyResponse> CallAsync(string method, IMessage request, CancellationToken cancel) =>
+        CallAsync(method, request, EmptyResponse.Parser, cancel);
+
+    public Task<RangeResponse> RangeAsync(RangeRequest request, CancellationToken cancel) =>
+        CallAsync("KV/Range", request, RangeResponse.Parser, cancel);
+
+    /// <summary>Passes on the messages of an answer, without a time limit, until they end or <paramref name="take"/> says false.</summary>
+    public Task StreamAsync<T>(string method, IMessage request, MessageParser<T> parser, Func<T, Task<bool>> take, CancellationToken cancel)
+        where T : class, IMessage<T>
+    {
+        return RunAsync(ReadAsync, cancel);
+
+        async Task ReadAsync(Connection connection)
+        {
+            using var stream = await OpenAsync(connection, method, request, cancel);
+            bool wantsMore = true;
+            while (wantsMore && await stream.ReadAsync(parser, cancel) is T message)
+            {
+                wantsMore = await take(message);
+            }
+        }
+    }
+
+    /// <summary>Asks each endpoint once, and returns true if none answers.</summary>
+    public async Task<bool> IsShutOutAsync(CancellationToken cancel)
+    {
+        for (int asked = 0; asked < options.Endpoints.Length; asked++)
+        {
+            try
+            {
+                await CanWriteAsync(new(_http.Choice.Current, Token: ""), patience, cancel);
+                return false;
+            }
+            catch (RpcException)
+            {
+                LeaveMember();
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>Lets the next call begin its search at the next member.</summary>
+    public void LeaveMember()
+    {
+        _http.Choice.Leave(_http.Choice.Current.Number);
+        _connection = null;
+    }
+
+    /// <summary>Waits before another attempt.</summary>
+    public Task PauseAsync(CancellationToken cancel) => Task.Delay(TimeSpan.FromMilliseconds(200), time, cancel);
+
+    public void Dispose() => _http.Dispose();
+
+    private async Task RunAsync(Func<Connection, Task> call, CancellationToken cancel)
+    {
+        for (bool mayLogInAgain = _http.HasUser; ; mayLogInAgain = false)
+        {
+            var connection = await ConnectAsync(cancel);
+            try
+            {
+                await call(connection);
+                return;
+            }
+            catch (RpcException refused) when (mayLogInAgain && GatewayFailure.IsAboutToken(refused.Message))
+            {
+                _connection = null;
+            }
+            catch (RpcException failure) when (failure.Error.Code == RpcCode.Unavailable && ReferenceEquals(_connection, connection))
+            {
+                LeaveMember();
+                throw;
+            }
+        }
+    }
+
+    private async Task<Connection> ConnectAsync(CancellationToken cancel)
+    {
+        using var turn = await _connecting.TakeAsync(cancel);
+        return _connection ??= await LogInAsync(await FindMemberAsync(cancel), cancel);
+    }
+
+    /// <summary>It asks each endpoint at least once, and goes on while there is time, because scripts call a member that starts.</summary>
+    private async Task<Connection> FindMemberAsync(CancellationToken cancel)
+    {
+        int count = options.Endpoints.Length;
+        var limit = count == 1 ? patience : options.EndpointTimeout;
+        var causes = new List<string>();
+        long start = time.GetTimestamp();
+        do
+        {
+            Connection? lastResort = null;
+            causes.Clear();
+            for (int asked = 0; asked < count; asked++)
+            {
+                var candidate = new Connection(_http.Choice.Current, Token: "");
+                try
+                {
+                    if (await CanWriteAsync(candidate, limit, cancel))
+                    {
+                        return candidate;
+                    }
+
+                    lastResort ??= candidate;
+                }
+                catch (RpcException failure)
+                {
+                    causes.Add(failure.Message.Replace($"{Late}: ", "", StringComparison.Ordinal));
+                }
+
+                _http.Choice.Leave(candidate.Endpoint.Number);
+            }
+
+            if (lastResort is not null)
+            {
+                return lastResort;
+            }
+
+            await PauseAsync(cancel);
+        }
+        while (time.GetElapsedTime(start) < patience);
+        throw new RpcException(new(RpcCode.Unavailable, $"{Late}: {string.Join("; ", causes)}"));
+    }
+
+    private async Task<bool> CanWriteAsync(Connection member, TimeSpan limit, CancellationToken cancel)
+    {
+        try
+        {
+            var status = await AskAsync(member, "Maintenance/Status", new EmptyRequest(), StatusResponse.Parser, limit, cancel);
+            return status is StatusResponse { Leader: not 0, IsLearner: false };
+        }
+        catch (RpcException refused) when (refused.Error.Code != RpcCode.Unavailable)
+        {
+            // Some releases tell their status only after a login.
+            return true;
+        }
+    }
+
+    private async Task<Connection> LogInAsync(Connection member, CancellationToken cancel)
+    {
+        if (!_http.HasUser)
+        {
+            return member;
+        }
+
+        try
+        {
+            var login = new AuthenticateRequest { Name = _http.User, Password = _http.Password };
+            var answer = await AskAsync(member, "Auth/Authenticate", login, AuthenticateResponse.Parser, patience, cancel);
+            return member with { Token = ((AuthenticateResponse)answer).Token };
+        }
+        catch (RpcException refused) when (refused.Message.EndsWith("authentication is not enabled", StringComparison.Ordinal))
+        {
+            return member;
+        }
+    }
+
+    private async Task<IMessage> AskAsync(
+        Connection connection, string method, IMessage request, MessageParser parser, TimeSpan limit, CancellationToken cancel)
+    {
+        using var late = new CancellationTokenSource(limit, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, late.Token);
+        try
+        {
+            using var stream = await OpenAsync(connection, method, request, either.Token);
+            var answer = await stream.ReadAsync(parser, either.Token);
+
+            // The status follows the message.
+            await stream.ReadAsync(parser, either.Token);
+            return answer ?? throw new RpcException(new(RpcCode.Unavailable, $"{UrlOf(connection)} has ended {method} without an answer"));
+        }
+        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
+        {
+            throw new RpcException(new(RpcCode.Unavailable, $"{Late}: no answer from {EtcdHttpClient.Show(UrlOf(connection))}"));
+        }
+    }
+
+    private async Task<RpcStream> OpenAsync(Connection connection, string method, IMessage message, CancellationToken cancel)
+    {
+        string path = method.Contains('.', StringComparison.Ordinal) ? $"/{method}" : $"/etcdserverpb.{method}";
+        var body = GrpcShortcut.BodyOf(message);
+        if (message is WatchRequest)
+        {
+            // A member that is cut off from the others would keep the watch open and send nothing.
+            body.Headers.Add("hasleader", "true");
+        }
+
+        try
+        {
+            var request = new EtcdRequest(HttpMethod.Post, path) { Authorization = connection.Token };
+            var reply = await _http.SendHttp2Async(connection.Endpoint, request, body, cancel);
+            return new(reply, await reply.Content.ReadAsStreamAsync(cancel), UrlOf(connection));
+        }
+        catch (Exception failure) when (failure is HttpRequestException or IOException)
+        {
+            throw RpcStream.Broken(failure, UrlOf(connection));
+        }
+    }
+
+    private Uri UrlOf(Connection connection) => options.Endpoints[connection.Endpoint.Number];
+
+    private sealed record Connection(ChosenEndpoint Endpoint, string Token);
+}
