@@ -4,6 +4,7 @@ using Coreutil.Applets.Confd;
 using Coreutil.Applets.Discovery;
 using Coreutil.Applets.Etcd;
 using Coreutil.Applets.Etcdctl;
+using Coreutil.Applets.Etcdctl3;
 using Coreutil.Applets.Fleetctl;
 using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Applets.Fleetd;
@@ -28,6 +29,7 @@ internal static class AppletTable
         DiscoveryApplet.Declaration,
         EtcdApplet.Declaration,
         EtcdctlApplet.Declaration,
+        Etcdctl3Applet.Declaration,
         FleetdApplet.Declaration,
         FleetctlApplet.Declaration,
         SshAskApplet.Declaration,

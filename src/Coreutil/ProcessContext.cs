@@ -50,6 +50,7 @@ internal static class ProcessContext
             In = new StreamReader(StandardStreams.OpenInput(), StandardStreams.Utf8, detectEncodingFromByteOrderMarks: false),
             IsInputTerminal = StandardStreams.IsInputTerminal,
             OpenBytes = () => (StandardStreams.OpenInput(), StandardStreams.OpenOutputBytes()),
+            OpenCheckedOutput = StandardStreams.OpenCheckedOutput,
             InvokedAs = Environment.GetCommandLineArgs()[0],
             ExecutablePath = Environment.ProcessPath ?? "/proc/self/exe",
             Environment = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()

@@ -35,6 +35,9 @@ public sealed record AppletContext
     /// <summary>Standard input and output as bytes, for applets that pass data through. Do not use it together with <see cref="In"/>.</summary>
     public Func<(Stream Input, Stream Output)> OpenBytes { get; init; } = () => (Stream.Null, Stream.Null);
 
+    /// <inheritdoc cref="StandardStreams.OpenCheckedOutput"/>
+    public Func<Stream> OpenCheckedOutput { get; init; } = () => Stream.Null;
+
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>The value of a variable. Null if it is absent or empty, as in the upstream programs.</summary>

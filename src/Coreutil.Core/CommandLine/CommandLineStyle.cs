@@ -22,6 +22,8 @@ public abstract class CommandLineStyle
         {
             case CommandLineReading.Answered answered:
                 return answered.ExitCode;
+            case CommandLineReading.Chosen chosen:
+                return await chosen.RunAsync(cancel);
             case CommandLineReading.Canonical canonical:
                 var parsed = root.Parse(canonical.Arguments, new ParserConfiguration { EnablePosixBundling = false, ResponseFileTokenReplacer = null });
                 if (parsed.Action is HelpAction)

@@ -12,6 +12,14 @@ public static class StandardStreams
 
     public static Stream OpenOutputBytes() => Console.OpenStandardOutput();
 
+    /// <summary>Standard output as bytes, on which a write fails when the reader of a pipe has gone. Console hides that.</summary>
+    public static Stream OpenCheckedOutput()
+    {
+        // In a file, a FileStream would keep a position of its own, and other writers would overwrite its output.
+        var output = OpenTerminal(1, FileAccess.Write);
+        return output.CanSeek ? OpenOutputBytes() : output;
+    }
+
     public static Stream OpenInput() => Console.IsInputRedirected ? Console.OpenStandardInput() : OpenTerminal(0, FileAccess.Read);
 
     public static TextWriter OpenOutput() =>

@@ -22,18 +22,51 @@ public sealed partial class Etcdctl3Tests : IDisposable
         var (own, ownUrl) = await Daemon.StartEtcdAsync(_directory["own"], arguments: ["--enable-v3"]);
         await using var second = own;
 
-        string[] answers = await Task.WhenAll(AskAsync(realUrl), AskAsync(ownUrl));
+        string[] answers = await Task.WhenAll(RunScriptAsync(etcdctl, realUrl, "everyday"), RunScriptAsync(etcdctl, ownUrl, "everyday"));
 
         Assert.Equal(answers[0].Split('\n'), answers[1].Split('\n'));
         Assert.Contains("first enters\nfirst leaves\nsecond enters\n", answers[1], StringComparison.Ordinal);
         Assert.Contains("Authentication Disabled", answers[1], StringComparison.Ordinal);
+    }
 
-        async Task<string> AskAsync(string url)
+    // Both servers have the same URLs, and so the same IDs.
+    [Theory]
+    [InlineData("everyday", "Authentication Disabled")]
+    [InlineData("forms", "Snapshot saved")]
+    public async Task Our_etcdctl3_prints_the_same(string commands, string end)
+    {
+        var etcd = new DebianEtcd(EtcdVersion.V35) { Flags = ["--election-timeout", "100", "--heartbeat-interval", "10"] };
+
+        string expected = await AskAsync(Etcdctl3.Program, "first");
+        string printed = await AskAsync(Published.Link("etcdctl3"), "second");
+
+        Assert.Equal(expected, printed);
+        Assert.Contains(end, printed, StringComparison.Ordinal);
+
+        async Task<string> AskAsync(string program, string data)
         {
-            string script = Path.Combine(Published.Root, "tests", "Coreutil.FunctionalTests", "V3", "etcdctl3.sh");
-            var outcome = await Published.RunAsync("bash", [script, etcdctl, url], TimeSpan.FromMinutes(3));
-            return Changing().Replace(outcome.Output, "…");
+            await using var server = (await Daemon.StartAsync(etcd, _directory[data])).Daemon;
+            return await RunScriptAsync(program, etcd.Url, commands);
         }
+    }
+
+    [Fact]
+    public async Task Our_etcdctl3_reads_a_snapshot_of_upstream_etcd_alike_and_handles_closed_pipes_and_raw_arguments()
+    {
+        var (daemon, url) = await Daemon.StartAsync(new DebianEtcd(EtcdVersion.V35), _directory["data"]);
+        await using var server = daemon;
+        using var client = new V3Client(url);
+        await Task.WhenAll(Enumerable.Range(0, 50).Select(number => client.PutAsync($"k{number}", new('x', number * 200))));
+        string own = $"{Published.Link("etcdctl3")} --endpoints {url} --command-timeout 30s";
+        string status = $"snapshot status {_directory["saved"]} -w";
+
+        await Published.ShellAsync($"{own} snapshot save {_directory["saved"]}");
+
+        Assert.Equal(
+            await Published.ShellAsync($"for form in simple json table fields; do {Etcdctl3.Program} {status} $form; done"),
+            await Published.ShellAsync($"for form in simple json table fields; do {own} {status} $form; done"));
+        Assert.Equal("PUT\n", await Published.ShellAsync($"{own} watch k --prefix --rev 1 | head -1"));
+        Assert.Contains("not UTF-8", await Published.ShellAsync($@"! {own} put k $'\xff' 2>&1"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -133,14 +166,24 @@ public sealed partial class Etcdctl3Tests : IDisposable
         var old = await Published.RunAsync("curl", ["-i", "--user", "root:secret", .. tls, $"{url}/v2/keys/a"]);
 
         Assert.Equal("/a\n1\n", await Etcdctl3.RunAsync(url, [.. tls, "get", "/a"]));
+        string[] own = ["--endpoints", url["https://".Length..], "--command-timeout", "30s", .. tls, "get", "/a"];
+        Assert.Equal("/a\n1\n", (await Published.RunAsync(Published.Link("etcdctl3"), own)).Of("get"));
         Assert.Contains("permission denied", write.Error, StringComparison.Ordinal);
         Assert.Matches("(?s)^HTTP/1.1 200.*X-Etcd-Index.*\"value\":\"1\"", old.Output);
     }
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    /// <summary>Matches the library's log lines, the IDs of members and leases, and ports.</summary>
-    [GeneratedRegex(@"(?m)^\{""level"".*\n|\b[0-9a-f]{12,16}\b|(?<=127\.0\.0\.1:)\d+")]
+    private async Task<string> RunScriptAsync(string program, string url, string commands)
+    {
+        string script = Path.Combine(Published.Root, "tests", "Coreutil.FunctionalTests", "V3", "etcdctl3");
+        var variables = new Dictionary<string, string> { ["spare"] = DebianEtcd.FreeUrl(), ["saved"] = _directory["saved.db"] };
+        string[] arguments = [$"{script}.sh", program, url, $"{script}-{commands}.txt"];
+        return Changing().Replace((await Published.RunAsync("bash", arguments, TimeSpan.FromMinutes(3), variables)).Output, "");
+    }
+
+    /// <summary>Matches the library's log lines, the IDs of members and leases, ports, durations and sizes.</summary>
+    [GeneratedRegex(@"(?m)^\{""level"".*\n| *\b[0-9a-f]{12,20}\b|(?<=127\.0\.0\.1:|Size\w*"" ?: ?)\d+|(?<=ook\W+)[\d.]+[µm]?s|\d+ kB")]
     private static partial Regex Changing();
 
     [GeneratedRegex("ETCD_INITIAL_CLUSTER=\"(.*)\"")]

@@ -29,7 +29,7 @@ public sealed class KubernetesTests(ITestOutputHelper output) : IDisposable
     {
         Assert.SkipWhen(Environment.GetEnvironmentVariable("COREUTIL_KUBERNETES") is null, "./build.sh kubernetes runs this test");
         await using var cluster = await TestCluster.StartAsync(3, "--enable-v3", "--snapshot-count", "100");
-        await using var server = await StartServerAsync(cluster, hasCache);
+        await using var server = await StartServerAsync(string.Join(',', cluster.Members.Select(member => member.ClientUrl)), hasCache);
         await RunAsync("create", "namespace", "shop");
         await CheckPagesAsync();
         await CheckConflictAsync();
@@ -54,6 +54,40 @@ public sealed class KubernetesTests(ITestOutputHelper output) : IDisposable
         ];
     }
 
+    [Fact]
+    public async Task Objects_are_copied_from_upstream_etcd_with_their_versions_and_back()
+    {
+        Assert.SkipWhen(Environment.GetEnvironmentVariable("COREUTIL_KUBERNETES") is null, "./build.sh kubernetes runs this test");
+        var old = await Daemon.StartAsync(new DebianEtcd(EtcdVersion.V35), _directory["old"]);
+        await using var first = old.Daemon;
+        var own = await Daemon.StartEtcdAsync(_directory["own"], arguments: ["--enable-v3"]);
+        await using var second = own.Daemon;
+        var back = await Daemon.StartAsync(new DebianEtcd(EtcdVersion.V35), _directory["back"]);
+        await using var third = back.Daemon;
+        string objects;
+        await using (await StartServerAsync(old.Url, hasCache: true))
+        {
+            await RunAsync("create", "namespace", "shop");
+            await CheckPagesAsync();
+            objects = await RunAsync("get", "configmaps", "--output=json");
+        }
+
+        await CopyAsync(old.Url, own.Url);
+        await using (await StartServerAsync(own.Url, hasCache: true))
+        {
+            Assert.Equal(objects, await RunAsync("get", "configmaps", "--output=json"));
+            await CheckConflictAsync();
+        }
+
+        await CopyAsync(own.Url, back.Url);
+        await using var server = await StartServerAsync(back.Url, hasCache: true);
+        Assert.Equal(Listed - 1, NamesOf(await ListAsync("")).Count());
+        Assert.Equal(["page100"], NamesOf(await ListAsync("labelSelector=changed")));
+
+        async Task CopyAsync(string source, string target) =>
+            output.WriteLine((await Published.RunAsync(Published.Link("etcdctl3"), ["--endpoints", source, "copy", target])).Of("copy"));
+    }
+
     private static string Program(string name) => CacheDirectory.Of($"kubernetes/bin/{name}");
 
     private static string NameOf(JsonElement item) => item.GetProperty("metadata").GetProperty("name").GetString()!;
@@ -68,14 +102,14 @@ public sealed class KubernetesTests(ITestOutputHelper output) : IDisposable
     private async Task<JsonElement> ListAsync(string query) =>
         JsonElement.Parse(await RunAsync("get", "--raw", $"/api/v1/namespaces/shop/configmaps?{query}"));
 
-    private async Task<Daemon> StartServerAsync(TestCluster cluster, bool hasCache)
+    private async Task<Daemon> StartServerAsync(string endpoints, bool hasCache)
     {
         await File.WriteAllTextAsync(_directory["tokens"], "test,admin,1,system:masters\n", Cancel);
         await Published.ShellAsync($"openssl genrsa -out {_directory["key"]} 2048");
         return await Daemon.StartAsync(
             Program("kube-apiserver"),
             [
-                $"--etcd-servers={string.Join(',', cluster.Members.Select(member => member.ClientUrl))}", $"--watch-cache={hasCache}",
+                $"--etcd-servers={endpoints}", $"--watch-cache={hasCache}",
                 "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", $"--secure-port={_port}", "--endpoint-reconciler-type=none",
                 $"--cert-dir={_directory["certificates"]}", $"--token-auth-file={_directory["tokens"]}",
                 "--service-cluster-ip-range=10.96.0.0/24",

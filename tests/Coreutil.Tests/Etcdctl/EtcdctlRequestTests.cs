@@ -350,6 +350,12 @@ public sealed class EtcdctlRequestTests
                 return;
             }
 
+            if (context.Request.Path == "/v3/cluster/member/list")
+            {
+                context.Response.StatusCode = StatusCodes.Status404NotFound;
+                return;
+            }
+
             if (context.Request.Path == "/v2/keys/key")
             {
                 context.RequestAborted.Register(() => isKeyGivenUp.TrySetResult());

@@ -32,6 +32,7 @@ internal sealed class DeclaredSettings(string directory)
             $"{confd} -backend consul -node {url}",
             "etcd",
             "etcdctl --no-sync --username root get key",
+            "etcdctl3 version",
             "fleetd --config /dev/null",
             $"node --data-dir {directory}/node --join without-token",
         ];

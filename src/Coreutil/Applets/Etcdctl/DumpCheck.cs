@@ -5,7 +5,7 @@ namespace Coreutil.Applets.Etcdctl;
 /// <summary>The result of reading a whole dump before anything is written. The input may be several dumps, one after the other.</summary>
 /// <param name="IsProtected">Authentication was on in a source.</param>
 /// <param name="Warning">Names the first field that has no effect.</param>
-internal sealed record DumpCheck(long Records, bool IsProtected, string? Warning)
+internal sealed record DumpCheck(long Records, bool IsProtected, string? Warning, DumpDirectories Directories)
 {
     /// <exception cref="FormatException">A line is invalid, or lines are missing between the marks.</exception>
     public static async Task<DumpCheck> OfAsync(DumpReader input, CancellationToken cancel)
@@ -13,6 +13,7 @@ internal sealed record DumpCheck(long Records, bool IsProtected, string? Warning
         long records = 0;
         bool isProtected = false;
         string? warning = null;
+        var directories = new DumpDirectories();
         // The first mark of the dump that is being read, with the number of records before it.
         (long Line, long Records)? open = null;
         while (await input.ReadAsync(cancel) is { } line)
@@ -30,13 +31,14 @@ internal sealed record DumpCheck(long Records, bool IsProtected, string? Warning
                     break;
                 case TreeRecord record:
                     warning ??= DescribeUnknownField(record, input.LineNumber);
+                    directories.Note(record);
                     records++;
                     break;
             }
         }
 
         ThrowIfOpen();
-        return new DumpCheck(records, isProtected, warning);
+        return new DumpCheck(records, isProtected, warning, directories);
 
         void ThrowIfOpen()
         {

@@ -35,5 +35,6 @@ internal sealed class EtcdctlClient(EtcdHttpClient http, ApiVersion api, TimePro
 
     public void Dispose() => http.Dispose();
 
-    private async Task<bool> IsV3Async(CancellationToken cancel) => (api == ApiVersion.Auto ? await ApiDetection.FindAsync(http, cancel) : api) == ApiVersion.V3;
+    public async Task<bool> IsV3Async(CancellationToken cancel) =>
+        (api == ApiVersion.Auto ? await ApiDetection.FindAsync(http, cancel) : api) == ApiVersion.V3;
 }

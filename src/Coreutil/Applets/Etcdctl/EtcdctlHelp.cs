@@ -6,7 +6,8 @@ using Coreutil.Core.CommandLine;
 namespace Coreutil.Applets.Etcdctl;
 
 /// <summary>The help texts of <see cref="EtcdctlStyle"/>. The program, a group of commands and a single command have different forms.</summary>
-internal sealed class EtcdctlHelp(CommandLineStyle style, string programName, string version, AppletContext context, bool isStrict)
+internal sealed class EtcdctlHelp(
+    CommandLineStyle style, string programName, string version, AppletContext context, bool isStrict, HandOver handOver)
 {
     private const string Indent = "   ";
     private static readonly string[] _helpRow = [Indent + "--help, -h", "show help"];
@@ -14,9 +15,10 @@ internal sealed class EtcdctlHelp(CommandLineStyle style, string programName, st
     private static readonly string[] _helpCommandRow = [Indent + "help, h", "Shows a list of commands or help for one command"];
 
     public CommandLineReading IncorrectUsage(ImmutableArray<Command> path, GoFlagResult.Refused refused) =>
-        Refuse(path, refused.Message, refused.FlagName, "Incorrect Usage.\n\n" + Text(path));
+        handOver.Try(path, refused.FlagName) ?? Refuse(path, refused.Message, refused.FlagName, "Incorrect Usage.\n\n" + Text(path));
 
-    public CommandLineReading NoTopic(ImmutableArray<Command> path, string topic) => Refuse(path, $"unknown command '{topic}'", topic, $"No help topic for '{topic}'\n");
+    public CommandLineReading NoTopic(ImmutableArray<Command> path, string topic) =>
+        handOver.Try(path, flag: null) ?? Refuse(path, $"unknown command '{topic}'", topic, $"No help topic for '{topic}'\n");
 
     public CommandLineReading Show(ImmutableArray<Command> path) => Show(path, Text(path));
 

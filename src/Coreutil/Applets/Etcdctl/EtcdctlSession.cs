@@ -59,7 +59,7 @@ internal sealed class EtcdctlSession(AppletContext context)
         string fileVariable = variable + "_FILE";
         if (context.Variable(fileVariable) is not { } file)
         {
-            return await WithoutLimitAsync(() => PasswordPrompt.AskAsync(context, prompt, cancel));
+            return await WithoutLimitAsync(() => AskAsync(prompt, cancel));
         }
 
         try
@@ -196,6 +196,18 @@ internal sealed class EtcdctlSession(AppletContext context)
                 cancel);
         },
         cancel);
+
+    private async Task<string> AskAsync(string prompt, CancellationToken cancel)
+    {
+        try
+        {
+            return await PasswordPrompt.AskAsync(context, prompt, cancel);
+        }
+        catch (OperationCanceledException)
+        {
+            throw new EtcdctlFailure("", EtcdctlExit.Interrupted);
+        }
+    }
 
     private async Task<int> OnClientAsync(
         ParseResult parsed, Func<EtcdctlClient, CancellationToken, Task<int>> run, CancellationToken connecting, CancellationToken running)

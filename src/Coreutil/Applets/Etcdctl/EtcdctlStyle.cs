@@ -28,7 +28,7 @@ internal sealed class EtcdctlStyle(string programName, string version) : Command
 
     protected override CommandLineReading Read(Command root, AppletContext context, IReadOnlyList<string> arguments)
     {
-        var help = new EtcdctlHelp(this, programName, version, context, IsStrict(root, arguments));
+        var help = new EtcdctlHelp(this, programName, version, context, IsStrict(root, arguments), new(context, arguments));
         switch (GoFlags.Parse(arguments, name => OneOf(name, _help, _version) ?? GoFlags.Find(root, name)))
         {
             case GoFlagResult.Refused refused:

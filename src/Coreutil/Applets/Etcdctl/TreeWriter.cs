@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Coreutil.Core.Go;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
+using Coreutil.Etcd.Client.V3;
 
 namespace Coreutil.Applets.Etcdctl;
 
@@ -44,7 +45,7 @@ internal sealed class TreeWriter(IKeysApi keys, TimeProvider time)
 
         if (record.IsDirectory)
         {
-            await WriteAsync(record, cancel);
+            await WriteAsync(record, exact: null, cancel);
             return;
         }
 
@@ -61,12 +62,16 @@ internal sealed class TreeWriter(IKeysApi keys, TimeProvider time)
             {
                 foreach (var record in row)
                 {
-                    await WriteAsync(record, limit);
+                    await WriteAsync(record, exact: null, limit);
                 }
             });
         _batch.Clear();
         _characters = 0;
     }
+
+    /// <summary>Writes a key that has the name of a directory. It must follow the keys below it, which v2 would refuse after it.</summary>
+    public Task WriteBesideDirectoryAsync(TreeRecord record, ExactKeys exact, CancellationToken cancel) =>
+        WriteAsync(record, exact, cancel);
 
     /// <summary>The v2 API takes "a//b" for "/a/b", so both belong to one row.</summary>
     private static string QueueOrKeyOf(string key)
@@ -75,7 +80,7 @@ internal sealed class TreeWriter(IKeysApi keys, TimeProvider time)
         return QueueEntry.NumberOf(clean) is null ? clean : clean[..(clean.LastIndexOf('/') + 1)];
     }
 
-    private async Task WriteAsync(TreeRecord record, CancellationToken cancel)
+    private async Task WriteAsync(TreeRecord record, ExactKeys? exact, CancellationToken cancel)
     {
         var now = time.GetUtcNow();
         if (LimitsOf(record.Key).Append(record).Any(limit => limit.Expiration <= now))
@@ -87,7 +92,7 @@ internal sealed class TreeWriter(IKeysApi keys, TimeProvider time)
 
         try
         {
-            await (record.IsDirectory ? SetDirectoryAsync(record, record.TtlAt(now), cancel) : SetKeyAsync(record, now, cancel));
+            await (record.IsDirectory ? SetDirectoryAsync(record, record.TtlAt(now), cancel) : SetKeyAsync(record, exact, now, cancel));
             Interlocked.Increment(ref _written);
         }
         catch (Exception failure) when (failure is not OperationCanceledException)
@@ -97,10 +102,11 @@ internal sealed class TreeWriter(IKeysApi keys, TimeProvider time)
         }
     }
 
-    private Task<KeyResponse> SetKeyAsync(TreeRecord record, DateTimeOffset now, CancellationToken cancel)
+    private Task SetKeyAsync(TreeRecord record, ExactKeys? exact, DateTimeOffset now, CancellationToken cancel)
     {
         var ttl = LimitsOf(record.Key).Append(record).Min(limit => limit.TtlAt(now));
-        return keys.SetAsync(record.Key, record.Value, new SetOptions(ttl), cancel);
+        return exact?.PutAsync(record.Key, record.Value!, ttl, cancel)
+            ?? keys.SetAsync(record.Key, record.Value, new SetOptions(ttl), cancel);
     }
 
     /// <summary>Creates a directory, also in place of a key. If it exists, it gets the new TTL and keeps its content.</summary>

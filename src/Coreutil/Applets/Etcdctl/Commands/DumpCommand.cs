@@ -26,7 +26,8 @@ internal static class DumpCommand
 
     /// <summary>Returns the number of records.</summary>
     internal static async Task<long> WriteAsync(
-        IKeysApi keys, TextWriter output, string[] roots, bool hasDeadlines, ProgressLine? progress, CancellationToken cancel)
+        IKeysApi keys, TextWriter output, string[] roots, bool hasDeadlines, ProgressLine? progress, CancellationToken cancel,
+        DumpGaps? gaps = null)
     {
         long count = 0;
         foreach (string root in roots)
@@ -42,6 +43,7 @@ internal static class DumpCommand
             foreach (var record in TreeRecord.Of((await reading).Node))
             {
                 await output.WriteLineAsync((hasDeadlines ? record : record with { Expiration = null }).ToJson().AsMemory(), cancel);
+                gaps?.Note(record);
                 count++;
             }
         }
@@ -58,14 +60,21 @@ internal static class DumpCommand
             await context.Out.WriteLineAsync(new DumpMark.Start(isProtected).ToJson());
         }
 
-        long count = await WriteAsync(client.Keys, context.Out, named.Length > 0 ? named : ["/"], isChecked, context.Progress, cancel);
+        string[] roots = named.Length > 0 ? named : ["/"];
+        var gaps = await DumpGaps.BeginAsync(client, cancel);
+        long count = await WriteAsync(client.Keys, context.Out, roots, isChecked, context.Progress, cancel, gaps);
         if (isChecked)
         {
             await context.Out.WriteLineAsync(new DumpMark.End(count).ToJson());
         }
 
-        // No client can tell whether there are hidden keys. A script that dumps every night would get this line every night.
-        if (context.ErrorTerminal is not null)
+        foreach (string warning in await gaps.FindAsync(roots, cancel))
+        {
+            await context.Error.WriteLineAsync($"etcdctl: warning: {warning}");
+        }
+
+        // The v2 API does not tell whether there are hidden keys. A script that dumps every night would get this line every night.
+        if (context.ErrorTerminal is not null && !gaps.CanList)
         {
             await context.Error.WriteLineAsync("etcdctl: a key or directory whose name begins with _ is dumped only if you name it");
         }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Terminals;
+using Coreutil.Etcd.Client.V3;
 
 namespace Coreutil.Applets.Etcdctl.Commands;
 
@@ -19,22 +20,41 @@ internal static class LoadCommand
     }
 
     /// <summary>Checks the whole dump, and then writes it.</summary>
-    internal static async Task<DumpCheck> LoadAsync(TreeWriter writer, DumpReader input, ProgressLine? progress, CancellationToken cancel)
+    /// <param name="findExact">Asked at the first key that has the name of a directory. Its result is null without the v3 API.</param>
+    internal static async Task<DumpCheck> LoadAsync(
+        TreeWriter writer, DumpReader input, ProgressLine? progress, CancellationToken cancel,
+        Func<string, Task<ExactKeys?>>? findExact = null)
     {
         try
         {
             var dump = await DumpCheck.OfAsync(input, cancel);
             input.Rewind();
             using var step = progress?.Begin(() => $"Loaded {writer.Written} of {dump.Records} records");
+            Task<ExactKeys?>? finding = null;
+            var last = new List<Func<Task>>();
             while (await input.ReadAsync(cancel) is { } line)
             {
-                if (line is TreeRecord record)
+                if (line is not TreeRecord record)
                 {
-                    await writer.AddAsync(record, cancel);
+                    continue;
                 }
+
+                bool isInConflict = dump.Directories.ConflictWith(record);
+                if (isInConflict && findExact is not null && await (finding ??= findExact(record.Key)) is { } exact)
+                {
+                    last.Add(() => writer.WriteBesideDirectoryAsync(record, exact, cancel));
+                    continue;
+                }
+
+                await writer.AddAsync(record, cancel);
             }
 
             await writer.FlushAsync(cancel);
+            foreach (var write in last)
+            {
+                await write();
+            }
+
             return dump;
         }
         catch (Exception malformed) when (malformed is FormatException or IOException)
@@ -54,7 +74,7 @@ internal static class LoadCommand
         DumpCheck dump;
         try
         {
-            dump = await LoadAsync(writer, input, context.Progress, cancel);
+            dump = await LoadAsync(writer, input, context.Progress, cancel, key => FindExactAsync(client, key, context.Error, cancel));
         }
         finally
         {
@@ -86,6 +106,18 @@ internal static class LoadCommand
             }
         });
         return ExitCode.Success;
+    }
+
+    private static async Task<ExactKeys?> FindExactAsync(EtcdctlClient client, string key, TextWriter error, CancellationToken cancel)
+    {
+        var gateway = new Gateway(client.Http);
+        if (await client.IsV3Async(cancel) || await gateway.FindStoreAsync(cancel) == GatewayStore.Shared)
+        {
+            return new(gateway);
+        }
+
+        await error.WriteLineAsync($"etcdctl: warning: {key} is both a key and a directory, which needs the v3 API: see etcdctl enable-v3");
+        return null;
     }
 
     private static async Task ReportAsync(TreeWriter writer, TextWriter error)

@@ -1,12 +1,11 @@
 using System.Buffers.Binary;
 using System.Text;
-using Coreutil.Core.CommandLine;
 using Coreutil.Core.Linux;
 
-namespace Coreutil.Applets.Etcdctl;
+namespace Coreutil.Core.CommandLine;
 
 /// <summary>Asks for a password. A terminal does not show it.</summary>
-internal static class PasswordPrompt
+public static class PasswordPrompt
 {
     private const int StandardInput = 0;
     private const int Now = 0;
@@ -16,7 +15,7 @@ internal static class PasswordPrompt
     private const int LocalFlags = 12;
     private const int Size = 64;
 
-    /// <exception cref="EtcdctlFailure">A signal ended the input. The terminal has its old settings again.</exception>
+    /// <exception cref="OperationCanceledException">A signal ended the input. The terminal has its old settings again.</exception>
     public static async Task<string> AskAsync(AppletContext context, string prompt, CancellationToken cancel)
     {
         context.Out.Write(prompt);
@@ -34,10 +33,6 @@ internal static class PasswordPrompt
         {
             return (await ReadLineAsync(context.OpenBytes().Input, cancel)).Trim();
         }
-        catch (OperationCanceledException)
-        {
-            throw new EtcdctlFailure("", EtcdctlExit.Interrupted);
-        }
         finally
         {
             if (isTerminal)
@@ -53,7 +48,7 @@ internal static class PasswordPrompt
     /// Reads one line, byte by byte, because the rest of the input may be a value. At the end of the input, the password is empty, and the server decides. A
     /// read from a terminal cannot be cancelled. It is abandoned and ends with the process.
     /// </summary>
-    private static async Task<string> ReadLineAsync(Stream input, CancellationToken cancel)
+    public static async Task<string> ReadLineAsync(Stream input, CancellationToken cancel)
     {
         var line = new List<byte>();
         byte[] next = new byte[1];

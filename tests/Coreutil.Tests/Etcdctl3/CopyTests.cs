@@ -1,0 +1,174 @@
+using System.Net;
+using Coreutil.Core.Terminals;
+using Coreutil.Etcd.Client.Grpc;
+using Coreutil.Etcd.Rpc;
+using Coreutil.Tests.Etcd.Client;
+using Coreutil.Tests.Etcd.Server;
+using Coreutil.Tests.Shared;
+using Google.Protobuf;
+
+namespace Coreutil.Tests.Etcdctl3;
+
+public sealed class CopyTests : Etcdctl3Bench
+{
+    [Fact]
+    public async Task Keys_and_leases_go_in_with_their_revisions_survive_a_restart_and_go_back()
+    {
+        await using RealEtcd source = await StartUpstreamAsync(), back = await StartUpstreamAsync();
+        await StartAsync();
+        using V3Client old = ClientOf(source.Url), last = ClientOf(back.Url);
+        await old.GrantAsync(600, id: 7);
+        await Task.WhenAll(Enumerable.Range(0, 300).Select(number => old.PutAsync($"/many/{number % 200}")));
+        await old.PutAsync(new() { Key = ByteString.CopyFrom(0xff, 0), Value = ByteString.CopyFrom(new byte[1 << 20]) });
+        await CtlAsync(source.Url, "put /many 1", "put /many/ 2", "put lock/z first --lease 7", "put lock/a second --lease 7");
+        var before = await old.RangeAsync(ByteRange.All.ToRead());
+        using var early = await Client.WatchAsync(ByteRange.All.ToWatch(0));
+        await early.ReadAsync();
+
+        Assert.Contains("Keys: 205, leases: 1", await CtlAsync(source.Url, $"copy {Own}"), StringComparison.Ordinal);
+
+        Assert.True((await early.ReadAsync()).Canceled);
+        AssertFails(await RunAsync(source.Url, $"etcdctl3 copy {Own}"), 1, "it is not empty");
+        await Member.StopAsync();
+        await StartAsync();
+        using var restarted = Connect();
+        var after = await restarted.RangeAsync(ByteRange.All.ToRead());
+        Assert.Equal(before.Kvs, after.Kvs);
+        Assert.True(after.Header.Revision > before.Header.Revision + 1_000_000_000);
+        Assert.Matches(@"TTL\(600s\), remaining\(5\d\ds\)", await CtlAsync(Own, "lease timetolive 7"));
+        AssertFails(await RunAsync(Own, $"etcdctl3 watch /many --rev {before.Header.Revision + 1}"), 5, "compacted");
+
+        await CtlAsync(Own, $"copy {back.Url}");
+
+        Assert.Equal(before.Kvs.Select(ContentOf), (await last.RangeAsync(ByteRange.All.ToRead())).Kvs.Select(ContentOf));
+        Assert.Equal("first\nsecond\n", await CtlAsync(back.Url, "get lock/ --prefix --sort-by create --print-value-only"));
+
+        static KeyValue ContentOf(KeyValue key) => new() { Key = key.Key, Value = key.Value, Lease = key.Lease };
+    }
+
+    [Theory]
+    [InlineData(EtcdVersion.V34)]
+    [InlineData(EtcdVersion.V35)]
+    public async Task A_store_with_logins_stays_closed_in_both_directions_despite_a_role_named_guest(EtcdVersion version)
+    {
+        await using RealEtcd source = await StartUpstreamAsync(version), back = await StartUpstreamAsync(version);
+        await StartAsync();
+        await CtlAsync(
+            source.Url, "put /a 1", "user add root:secret", "user add ann:hers", "role add guest",
+            "role grant-permission guest read / --prefix", "user grant-role ann guest", "auth enable");
+        AssertFails(await RunAsync(source.Url, $"etcdctl3 copy {Own}"), 1, "a copy needs root");
+
+        string report = await CtlAsync(source.Url, $"--user root:secret copy {Own}");
+        await CtlAsync(Own, $"--user root:secret copy {back.Url}");
+
+        Assert.Matches("(?s)guest is now guest-users.*the passwords of ann\\.", report);
+        Assert.Equal(HttpStatusCode.Unauthorized, (await SendAsync("GET", "/v2/keys/a")).Status);
+        foreach (var target in (Uri[])[Own, back.Url])
+        {
+            AssertFails(await RunAsync(target, "etcdctl3 get /a"), 1, "user name is empty");
+            AssertFails(await RunAsync(target, "etcdctl3 --user ann: get /a"), 2, "authentication failed");
+            await RunAsync(target, "etcdctl3 --user root:secret user passwd ann --interactive=false", "new\n");
+            Assert.Equal("/a\n1\n", await CtlAsync(target, "--user ann:new get /a"));
+        }
+    }
+
+    [Fact]
+    public async Task A_target_without_the_protected_keys_needs_consent_and_a_TTL_becomes_a_lease()
+    {
+        await Member.StartAsync(Config with { ProtectedKeys = ["/fleet"] });
+        await SendAsync("PUT", "/v2/keys/d?dir=true&ttl=600");
+        await Member.SetAsync("/d/k", "v");
+        await using var target = await StartUpstreamAsync();
+        using var client = ClientOf(target.Url);
+
+        AssertFails(await RunAsync(Own, $"etcdctl3 copy {target.Url}"), 1, "only the source protects /fleet");
+        await CtlAsync(Own, $"copy {target.Url} --allow-open");
+
+        Assert.Matches(@"remaining\(5\d\ds\)", await CtlAsync(target.Url, $"lease timetolive {(await client.GetAsync("/d/k"))!.Lease:x}"));
+        Assert.Equal(RpcCode.PermissionDenied, (await RefusalOfAsync(Client.CallAsync("coreutil.Copy/Import", new ImportRequest()))).Code);
+    }
+
+    [Fact]
+    public async Task A_source_that_demands_certificates_is_not_copied_into_an_open_target()
+    {
+        await StartAsync();
+        var files = new EtcdCertificates(PathOf(""));
+        var secured = new DebianEtcd { Url = DebianEtcd.FreeUrl("https"), Flags = files.ServerFlags };
+        await using var source = await RealEtcd.StartAsync(secured);
+        string tls = $"--cacert {files["ca.pem"]} --cert {files["server.pem"]} --key {files["server.key"]}";
+
+        AssertFails(await RunAsync(source.Url, $"etcdctl3 {tls} copy {Own}"), 1, "only the source demands a client certificate");
+        await CtlAsync(Own, "user add root:secret", "auth enable");
+        await CtlAsync(source.Url, $"{tls} copy {Own} --dest-user root:secret");
+    }
+
+    [Theory]
+    [InlineData(true, 6, "Too late for the copy: PUT \"late\" at revision 3")]
+    [InlineData(false, 1, "the target differs from the source")]
+    public async Task A_write_during_the_copy_is_reported(bool isInSource, int code, string message)
+    {
+        await using var target = new LoneMember();
+        await Task.WhenAll(StartAsync(), target.StartAsync(target.Config with { EnablesV3 = true }));
+        await Client.PutAsync("a");
+        using var writer = ClientOf(isInSource ? Own : target.Url);
+        string errors = "";
+
+        var run = await RunAsync(Own, $"etcdctl3 --debug copy {target.Url}", error: RelayWriter.To(WriteAtImport));
+
+        AssertFails(run with { Error = run.Output + errors }, code, message);
+        Assert.Equal(isInSource ? "" : "late\nv\n", await CtlAsync(target.Url, "get late"));
+
+        void WriteAtImport(string text)
+        {
+            errors += text;
+            if (text.Contains("Copy/Import", StringComparison.Ordinal))
+            {
+                Task.Run(() => writer.PutAsync("late")).Wait();
+            }
+        }
+    }
+
+    [Fact]
+    public async Task A_lease_that_expires_during_the_copy_is_no_difference()
+    {
+        await using var target = await StartUpstreamAsync();
+        await StartAsync();
+        await Client.PutAsync("kept");
+        await Member.Keys.SetAsync("/short", "v", new(TimeSpan.FromSeconds(2)), Cancel);
+
+        var run = await RunAsync(Own, $"etcdctl3 --debug copy {target.Url}", error: RelayWriter.To(WaitAtPut));
+
+        Assert.Equal(0, run.Code);
+        Assert.Contains("Keys: 1, leases: 0", run.Output, StringComparison.Ordinal);
+
+        void WaitAtPut(string text)
+        {
+            if (text.Contains("KV/Put", StringComparison.Ordinal))
+            {
+                Task.Run(() => UntilAsync(HasEndedInBothAsync)).Wait();
+            }
+        }
+
+        async Task<bool> HasEndedInBothAsync() =>
+            await Client.GetAsync("/short") is null && await CtlAsync(target.Url, "lease list") == "found 0 leases\n";
+    }
+
+    [Fact]
+    public async Task An_import_keeps_the_remaining_time_and_neither_replaces_a_key_nor_takes_one_of_the_future()
+    {
+        await StartAsync();
+        var key = new KeyValue { Key = V3Client.Bytes("k"), CreateRevision = 5, ModRevision = 9, Version = 2, Lease = 7 };
+        var orphan = new KeyValue(key) { Key = V3Client.Bytes("orphan"), Lease = 8 };
+        var lease = new LeaseTimeToLiveResponse { ID = 7, TTL = 299, GrantedTTL = 900 };
+
+        Assert.Equal(RpcCode.InvalidArgument, (await RefusalOfAsync(ImportAsync(new() { Revision = 8, Kvs = { key } }))).Code);
+        await ImportAsync(new() { Revision = 9, Leases = { lease }, Kvs = { key, orphan } });
+        Assert.Equal(RpcCode.FailedPrecondition, (await RefusalOfAsync(ImportAsync(new() { Revision = 9, Kvs = { key } }))).Code);
+
+        Assert.Matches(@"TTL\(900s\), remaining\(2\d\ds\)", await CtlAsync(Own, "lease timetolive 7"));
+        await Client.RevokeAsync(7);
+        Assert.Empty((await Client.RangeAsync(ByteRange.All.ToRead())).Kvs);
+
+        Task ImportAsync(ImportRequest request) => Client.CallAsync("coreutil.Copy/Import", request);
+    }
+}

@@ -1,0 +1,33 @@
+namespace Coreutil.Tests.Etcdctl3;
+
+public sealed class HandOverTests : Etcdctl3Bench
+{
+    [Fact]
+    public async Task Only_a_call_that_etcdctl_2_refuses_gets_the_meaning_of_etcdctl_3()
+    {
+        await StartAsync();
+
+        Assert.Equal(new(0, "OK\n", ""), await RunAsync(Own, "etcdctl put /a 1"));
+        Assert.Equal(new(0, "/a\n1\n", ""), await RunAsync(Own, "etcdctl get / --prefix"));
+        Assert.Equal(new(0, "/a\n1\n", ""), await RunAsync(Own, $"etcdctl get /a --endpoints {Own}"));
+        Assert.Equal(new(0, "1\n", ""), await RunAsync(Own, "etcdctl --timeout 1m --total-timeout 1m get /a /b"));
+        Assert.Equal(new(0, "1\n", ""), await RunAsync(Own, "etcdctl --strict del /a"));
+        Assert.StartsWith("Incorrect Usage", (await RunAsync(Own, "etcdctl get put --frob")).Output, StringComparison.Ordinal);
+    }
+
+    // The member is not started.
+    [Theory]
+    [InlineData("endpoint health --command-timeout 1ms", 1, "is unhealthy")]
+    [InlineData("put k v --command-timeout 1ms", 1, "context deadline exceeded")]
+    [InlineData("--cacert /missing.pem get a", 128, "/missing.pem")]
+    [InlineData("--cacert x ls", 1, "unknown command \"ls\"")]
+    [InlineData("--frob snapshot save b.db", 1, "frob")]
+    [InlineData("snapshot safe b.db", 1, "unknown command \"safe\"")]
+    [InlineData("snapshot", 1, "a command is missing")]
+    [InlineData("member promote", 128, "promote takes ID")]
+    [InlineData("check perf", 1, "no command check")]
+    [InlineData("make-mirror target", 1, "etcdctl3 copy")]
+    [InlineData("watch -i", 4, "no interactive watch")]
+    public async Task A_call_of_etcdctl_3_that_does_nothing_fails(string line, int code, string reason) =>
+        AssertFails(await RunAsync(Own, $"etcdctl {line}"), code, reason);
+}
