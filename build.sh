@@ -231,6 +231,7 @@ soak() {
 kubernetes() {
   [ "$(id -u)" = 0 ] || fail "kubernetes needs root, because it creates network namespaces"
   need iproute2=ip openssl=openssl
+  provide_etcd
   from_conda kubernetes kubernetes-server kubernetes-client || exit 1
   COREUTIL_KUBERNETES=1 run_long '*.KubernetesTests'
 }

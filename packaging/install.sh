@@ -13,7 +13,7 @@ Of several versions in a directory, the highest one is installed.
 The files go to /usr, or to /opt if /usr is read-only.
 
   --sha256 SUM    the archive's checksum (default: read from SOURCE.sha256)
-  --without-etcd  leave out etcd and etcdctl, for a host with another etcd
+  --without-etcd  leave out etcd, etcdctl and etcdctl3, for a host with another etcd
   --root DIR      work below DIR, and touch no service
   --arch NAME     x86-64 or arm64, if DIR is for another kind of machine
   --uninstall     stop the services and remove the programs; the data stays

@@ -6,7 +6,7 @@ program=$(realpath "$1") usr=$(realpath -m "$2")/usr
 cd "$(dirname "$0")/.."
 # The directories of a package need their usual mode, whatever umask the user has.
 umask 022
-links=(etcd etcdctl fleetd fleetctl confd coreos-cloudinit unitctl)
+links=(etcd etcdctl etcdctl3 fleetd fleetctl confd coreos-cloudinit unitctl)
 
 # The links are in /usr/bin, because units of the CoreOS era call /usr/bin/etcdctl.
 install -D -m 755 "$program" "$usr/bin/coreutil"
