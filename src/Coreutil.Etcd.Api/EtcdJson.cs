@@ -13,6 +13,8 @@ public static class EtcdJson
     private static readonly JsonWriterOptions _options = new() { Encoder = GoJsonEncoder.Instance, SkipValidation = true, MaxDepth = MaximumDepth };
     private static readonly JsonReaderOptions _readerOptions = new() { MaxDepth = MaximumDepth };
 
+    public static JsonWriterOptions WriterOptions => _options;
+
     // The writer would check other names for escapes at each use.
     private static readonly JsonEncodedText _key = JsonEncodedText.Encode("key"u8, GoJsonEncoder.Instance);
     private static readonly JsonEncodedText _value = JsonEncodedText.Encode("value"u8, GoJsonEncoder.Instance);

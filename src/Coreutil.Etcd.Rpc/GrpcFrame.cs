@@ -14,11 +14,16 @@ public static class GrpcFrame
     /// <param name="size">The result of <see cref="IMessage.CalculateSize"/>, which callers need too.</param>
     public static void Write(IBufferWriter<byte> output, IMessage message, int size)
     {
+        WriteHeader(output, size);
+        message.WriteTo(output);
+    }
+
+    public static void WriteHeader(IBufferWriter<byte> output, int size)
+    {
         var header = output.GetSpan(HeaderSize);
         header[0] = 0;
         BinaryPrimitives.WriteInt32BigEndian(header[1..], size);
         output.Advance(HeaderSize);
-        message.WriteTo(output);
     }
 
     /// <summary>Returns null until the whole header has arrived.</summary>

@@ -38,7 +38,7 @@ public static class ProtoJsonWriter
 
     public static int NumberOf(Enum named) => Convert.ToInt32(named, CultureInfo.InvariantCulture);
 
-    private static void WriteValue(Utf8JsonWriter json, FieldDescriptor field, object? value)
+    internal static void WriteValue(Utf8JsonWriter json, FieldDescriptor field, object? value)
     {
         switch (value)
         {

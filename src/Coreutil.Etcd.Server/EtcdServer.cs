@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
+using Coreutil.Etcd.Server.Heap;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Membership;
@@ -22,6 +23,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
 {
     /// <summary>Upstream etcd's number. A member that lacks fewer entries than this needs no snapshot.</summary>
     private const ulong MaximumEntriesKept = 5000;
+    private const long MaximumBytesKept = 16 << 20;
 
     /// <summary>How long a stopping member waits for requests that it may never answer, for example without a quorum.</summary>
     private static readonly TimeSpan _longestRequest = TimeSpan.FromSeconds(5);
@@ -276,6 +278,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
             return content;
         }
 
+        DefaultQuota.NoteFounding(_data!.SnapshotPath);
         var (state, entries) = plan.FirstLog;
         log.Append(state, entries);
         return content with { State = state, Entries = entries };
@@ -289,13 +292,14 @@ public sealed partial class EtcdServer : IAsyncDisposable
         LogIdentity(_log, _config.Name, _config.EffectiveDataDirectory, self.IdText, new NodeId(identity.Cluster).ToString());
         var id = new NodeId(identity.Member);
         var history = EventWindow.For(_config.EventWindow, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
-        var machine = new StoreStateMachine(snapshot, history, _time, isSnapshotOfFormat2, _config.HistoryBytes);
+        var memory = new MemberMemory(_config.Heap, _time, _log);
+        var machine = new StoreStateMachine(snapshot, history, _time, isSnapshotOfFormat2, _config.HistoryBytes, memory);
         var metrics = new MemberMetrics();
         var policy = new SnapshotPolicy(_config.SnapshotCount, _config.MaximumSnapshots, _config.MaximumWals)
         {
             FollowsStoreSize = _config.SnapshotsFollowStoreSize,
         };
-        _snapshots = new SnapshotKeeper(_data!.SnapshotPath, policy, snapshot.Position.Index, metrics, _time, _log);
+        _snapshots = new SnapshotKeeper(_data!.SnapshotPath, policy, snapshot.Position.Index, memory.Gauge, metrics, _time, _log);
 
         // The snapshot may name a member that the log removes.
         var tls = _config.PeerRules is null ? _config.PeerTls : _config.PeerTls with { Ready = _rulesHold.Task };
@@ -307,12 +311,22 @@ public sealed partial class EtcdServer : IAsyncDisposable
         var node = NodeOf(id, snapshot, content);
         var loop = new ConsensusLoop(node, storage, machine, _snapshots, transport, metrics, times, machine.Clock, _log);
         transport.Connect(loop.TryPost);
-        var member = new LocalMember(self, identity.Cluster, new ReplicatedStore(loop, machine, _config.QuotaBytes), transport);
+        var store = new ReplicatedStore(loop, machine, FindQuota());
+        machine.OnImport = () => RaiseQuota(store.Quota);
+        var member = new LocalMember(self, identity.Cluster, store, transport);
         var ports = new MemberPorts(
             _config, member, machine.Watchers, machine.Statistics, metrics, _data.WalPath, _data.SnapshotPath, _log,
             _draining.Token, _stopping.Token);
         machine.OnMark = ports.Corruption.OnMark;
         return (member, ports);
+    }
+
+    private long FindQuota() => _config.QuotaBytes ?? DefaultQuota.Of(_data!.SnapshotPath);
+
+    private void RaiseQuota(StoreQuota quota)
+    {
+        DefaultQuota.ForgetFounding(_data!.SnapshotPath);
+        quota.Maximum = FindQuota();
     }
 
     private RaftNode NodeOf(NodeId id, StoreSnapshot snapshot, WalContent content)
@@ -321,6 +335,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
         {
             ElectionTicks = Math.Max(1, (int)(_config.ElectionTimeout / _config.HeartbeatInterval)),
             EntriesKeptBehindSnapshot = Math.Min(MaximumEntriesKept, _config.SnapshotCount),
+            BytesKeptBehindSnapshot = Math.Min(MaximumBytesKept, _config.Heap.Limit / 32),
         };
         var covered = new SnapshotMetadata(snapshot.Position, ClusterRecords.MemberSetOf(snapshot.View));
         return new RaftNode(config, new Random(), content.State, covered, content.Entries);

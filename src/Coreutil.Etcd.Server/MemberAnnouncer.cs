@@ -26,7 +26,8 @@ internal sealed partial class MemberAnnouncer(LocalMember member, ILogger log)
 
     private async Task<bool> AnnounceAsync(CancellationToken cancel)
     {
-        var view = member.Store.View;
+        // This method can wait while a snapshot replaces the store, so it must not hold the keys.
+        var view = StoreView.Empty with { Cluster = member.Store.View.Cluster };
         if (ClusterRecords.Members(view).All(known => known.Id != member.Self.Id))
         {
             // This member is joining and has not received the entry that added it yet, or it has been removed again.

@@ -248,7 +248,7 @@ internal sealed partial class ConsensusLoop
 
     private void TakeSnapshot(Input.SnapshotReceived snapshot)
     {
-        _arrivedSnapshot = (snapshot.StagedPath, snapshot.Content);
+        _arrivedSnapshot = snapshot;
         node.Step(snapshot.Message);
         Turn();
         // If the core has not installed the snapshot by now, it does not need it.

@@ -1,4 +1,5 @@
 using Coreutil.Etcd.Server.Threads;
+using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 
 namespace Coreutil.Etcd.Server.Consensus;
@@ -85,14 +86,14 @@ internal sealed partial class ConsensusLoop
         Interlocked.Exchange(ref _persistingSince, started);
         if (ready.Snapshot is { } snapshot)
         {
-            if (_arrivedSnapshot is not { } arrived || arrived.Content.Position != snapshot.Position)
+            if (_arrivedSnapshot is not { } arrived || arrived.Message.Snapshot.Position != snapshot.Position)
             {
                 throw new InvalidOperationException($"the core installs a snapshot at {snapshot.Index} that has not arrived");
             }
 
             storage.Install(ready, snapshots.PathOf(snapshot.Position), arrived.StagedPath);
             snapshots.OnInstalled(snapshot.Position);
-            machine.Restore(arrived.Content);
+            Restore(arrived.Content, snapshots.PathOf(snapshot.Position));
             SetApplied(snapshot.Position);
             _pending.OnEntriesSkipped();
             peers.Follow(machine.Members);
@@ -100,6 +101,7 @@ internal sealed partial class ConsensusLoop
         }
         else
         {
+            snapshots.WaitIfOvertaken();
             storage.Append(ready);
         }
 
@@ -110,6 +112,19 @@ internal sealed partial class ConsensusLoop
         {
             LogSlowDisk(logger, (long)took.TotalMilliseconds, (long)times.Election.TotalMilliseconds);
         }
+    }
+
+    private void Restore(ISnapshot? content, string path)
+    {
+        if (content is not null)
+        {
+            machine.Restore(content);
+            return;
+        }
+
+        // The writer of a snapshot would keep the old state in memory.
+        snapshots.Wait();
+        machine.Replace(() => ReadSnapshot(path) ?? throw new WalException($"{path} was intact and is damaged now: check the disk"));
     }
 
     private void Apply(ReadOnlySpan<Entry> committed)

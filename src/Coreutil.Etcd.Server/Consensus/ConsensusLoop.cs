@@ -34,7 +34,7 @@ internal sealed partial class ConsensusLoop(
     private readonly TaskCompletionSource _recovered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _removed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private ConsensusStatus _status = new(RaftRole.Follower, null, 0, time.GetUtcNow());
-    private (string StagedPath, ISnapshot Content)? _arrivedSnapshot;
+    private Input.SnapshotReceived? _arrivedSnapshot;
     private ulong _nextId = (ulong)time.GetUtcNow().UtcTicks;
     private LogPosition _applied = node.Snapshot.Position;
     private ulong _appliedIndex = node.Snapshot.Index;
@@ -139,12 +139,16 @@ internal sealed partial class ConsensusLoop(
         return TryWrite(input);
     }
 
+    /// <inheritdoc cref="IStateMachine.HasRoomBeside"/>
+    public bool HasRoomForSnapshot(long fileBytes) => machine.HasRoomBeside(fileBytes);
+
     /// <summary>Reads a snapshot file for <see cref="InstallSnapshotAsync"/>. Null if it is damaged.</summary>
     public ISnapshot? ReadSnapshot(string path) => SnapshotFile.Read(path, machine.ReadSnapshot);
 
     /// <summary>Returns when the loop no longer needs the staged file. The loop may still install it after the sender has disconnected.</summary>
+    /// <param name="content">Null if the file is verified, but not read.</param>
     public async Task<bool> InstallSnapshotAsync(
-        Message.InstallSnapshot message, string stagedPath, ISnapshot content, CancellationToken cancel)
+        Message.InstallSnapshot message, string stagedPath, ISnapshot? content, CancellationToken cancel)
     {
         var waiting = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         await PostAsync(new Input.SnapshotReceived(message, stagedPath, content, waiting), cancel);

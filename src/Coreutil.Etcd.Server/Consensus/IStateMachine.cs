@@ -43,6 +43,12 @@ internal interface IStateMachine
     /// <summary>Replaces the state with a result of <see cref="ReadSnapshot"/>.</summary>
     void Restore(ISnapshot snapshot);
 
+    /// <summary>True if a snapshot of this size can be read while the present state is in memory. Any thread may call it.</summary>
+    bool HasRoomBeside(long fileBytes);
+
+    /// <summary>Like <see cref="Restore"/>, but frees the present state before it reads the snapshot.</summary>
+    void Replace(Func<ISnapshot> read);
+
     /// <summary>Ends all watches, because no entries arrive without a leader. Returns their number.</summary>
     int EndWatches();
 }

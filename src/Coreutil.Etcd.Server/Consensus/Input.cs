@@ -19,7 +19,8 @@ internal abstract record Input
     public sealed record Received(Message Message) : Input;
 
     /// <summary>A complete snapshot has arrived and is on the disk under its staged name.</summary>
-    public sealed record SnapshotReceived(Message.InstallSnapshot Message, string StagedPath, ISnapshot Content, TaskCompletionSource<bool> Waiting) : Input;
+    public sealed record SnapshotReceived(
+        Message.InstallSnapshot Message, string StagedPath, ISnapshot? Content, TaskCompletionSource<bool> Waiting) : Input;
 
     /// <summary>Requests that could not be forwarded. No other member has seen them.</summary>
     public sealed record Unsent(Message.Propose Message) : Input;

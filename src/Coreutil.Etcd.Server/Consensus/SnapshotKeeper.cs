@@ -1,3 +1,4 @@
+using Coreutil.Etcd.Server.Heap;
 using Coreutil.Etcd.Server.Metrics;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
@@ -30,7 +31,8 @@ internal sealed record SnapshotPolicy(ulong Count, int SnapshotsKept, int Segmen
 /// Writes a snapshot after a number of applied entries. A separate thread writes it from an immutable view, so entries are applied meanwhile.
 /// When the file is on the disk, the keeper says which entries are no longer needed.
 /// </summary>
-internal sealed partial class SnapshotKeeper(string directory, SnapshotPolicy policy, ulong coveredIndex, MemberMetrics metrics, TimeProvider time, ILogger logger)
+internal sealed partial class SnapshotKeeper(
+    string directory, SnapshotPolicy policy, ulong coveredIndex, HeapGauge heap, MemberMetrics metrics, TimeProvider time, ILogger logger)
 {
     private ulong _coveredIndex = coveredIndex;
     private ulong _dueIndex = coveredIndex + policy.Count;
@@ -38,7 +40,7 @@ internal sealed partial class SnapshotKeeper(string directory, SnapshotPolicy po
     private Task<SnapshotMetadata?> _writing = Task.FromResult<SnapshotMetadata?>(null);
 
     /// <summary>How many bytes of entries a leader keeps for slow members. While one loads a snapshot, clients may write the store's size again.</summary>
-    public long BytesForPeers(long storeBytes) => policy.BytesBeside(storeBytes);
+    public long BytesForPeers(long storeBytes) => IsCrowded(storeBytes) ? heap.Limit / 32 : policy.BytesBeside(storeBytes);
 
     public int SegmentsKept => policy.SegmentsKept > 0 ? policy.SegmentsKept : int.MaxValue;
 
@@ -56,7 +58,8 @@ internal sealed partial class SnapshotKeeper(string directory, SnapshotPolicy po
         var written = _writing.GetAwaiter().GetResult();
         bool isNews = written is not null && written.Index > _coveredIndex;
         _coveredIndex = Math.Max(written?.Index ?? 0, _coveredIndex);
-        if (policy.IsDue(applied.Index >= _dueIndex, _bytes, storeBytes))
+        bool isLogInTheWay = _bytes >= heap.Limit / 16 && IsCrowded(storeBytes);
+        if (isLogInTheWay || policy.IsDue(applied.Index >= _dueIndex, _bytes, storeBytes))
         {
             // This also holds after a failure: the next attempt comes after the same number of entries, and the log keeps all of them until then.
             _dueIndex = applied.Index + policy.Count;
@@ -79,6 +82,23 @@ internal sealed partial class SnapshotKeeper(string directory, SnapshotPolicy po
 
     /// <summary>Waits for a snapshot being written, so that a clean stop leaves no temporary file.</summary>
     public Task StopAsync() => _writing;
+
+    /// <summary>Blocks until no snapshot is being written.</summary>
+    public void Wait() => _writing.GetAwaiter().GetResult();
+
+    /// <summary>
+    /// Slows the log down to the speed of the snapshots when memory is short. Until a snapshot is written, the entries since the previous
+    /// one and the values that were replaced meanwhile stay in memory, and a follower cannot refuse entries.
+    /// </summary>
+    public void WaitIfOvertaken()
+    {
+        if (heap.Is(Pressure.Full) || (heap.Is(Pressure.Short) && _bytes >= heap.Limit / 32))
+        {
+            Wait();
+        }
+    }
+
+    private bool IsCrowded(long storeBytes) => heap.Is(Pressure.Short) || storeBytes > heap.Limit / 2;
 
     private Task<SnapshotMetadata?> BeginWrite(ISnapshot snapshot, SnapshotMetadata applied)
     {

@@ -1,3 +1,4 @@
+using Coreutil.Etcd.Server.Heap;
 using Coreutil.Etcd.Server.Settings;
 using Microsoft.AspNetCore.Http;
 

@@ -16,13 +16,14 @@ internal sealed class KeyStore(StoreView start)
 
     private TtlQueue _deadlines = TtlQueue.Of(start.Keys);
     private StoreView _view = start;
-    private volatile StoreView _published = start;
+    private volatile StoreView? _published = start;
+    private TaskCompletionSource? _restored;
 
     /// <summary>The sum of all moves of the cluster's time.</summary>
     public TimeSpan TimeShift { get; private set; } = start.TimeShift;
 
     /// <summary>The store as readers see it. It is replaced as a whole after each command.</summary>
-    public StoreView View => _published;
+    public StoreView View => _published ?? WaitForView();
 
     /// <summary>When the next key expires. Null if no key has a TTL.</summary>
     public DateTimeOffset? NextDeadline => _deadlines.Next;
@@ -33,6 +34,23 @@ internal sealed class KeyStore(StoreView start)
         _deadlines = TtlQueue.Of(view.Keys);
         _published = _view = view;
         TimeShift = view.TimeShift;
+    }
+
+    /// <summary>Lets go of the store before it reads the next one. Readers wait meanwhile, because they must see no empty store.</summary>
+    public void Replace(Func<StoreView> read)
+    {
+        _restored = new();
+        _published = null;
+        (_view, _deadlines) = (StoreView.Empty, new());
+        try
+        {
+            Restore(read());
+            _restored.SetResult();
+        }
+        finally
+        {
+            _restored.TrySetCanceled();
+        }
     }
 
     public StoreOutcome Apply(StoreCommand command)
@@ -55,6 +73,12 @@ internal sealed class KeyStore(StoreView start)
         (_view, var outcome) = V3Commands.Apply(_view, command, _deadlines, now);
         _published = _view;
         return outcome;
+    }
+
+    private StoreView WaitForView()
+    {
+        _restored!.Task.GetAwaiter().GetResult();
+        return View;
     }
 
     private StoreOutcome ChangeTree(StoreCommand command)
@@ -216,11 +240,14 @@ internal sealed class KeyStore(StoreView start)
             var components = KeyPath.Parse(key).Components;
             var node = keys.Find(components)!;
             long ticks = Math.Clamp(node.Deadline!.Value.UtcTicks + by.Ticks, DateTimeOffset.MinValue.UtcTicks + 1, DateTimeOffset.MaxValue.UtcTicks);
-            keys = keys.With(components, node with { Deadline = new DateTimeOffset(ticks, TimeSpan.Zero) });
+            var moved = node with { Deadline = new DateTimeOffset(ticks, TimeSpan.Zero) };
+            keys = keys.With(components, moved);
+            _deadlines.Replace(key, node.Deadline, moved.Deadline);
         }
 
         var v3 = _view.V3 is { } present ? present with { Leases = present.Leases.MovedBy(by) } : null;
-        Restore((_view with { Keys = keys, V3 = v3 }).WithTimeShift(TimeShift + by));
+        TimeShift += by;
+        _view = (_view with { Keys = keys, V3 = v3 }).WithTimeShift(TimeShift);
         return new StoreOutcome([], null, _view.Index);
     }
 

@@ -1,5 +1,6 @@
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
+using Coreutil.Etcd.Server.Heap;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.V3;
 using Coreutil.Raft;
@@ -13,6 +14,8 @@ internal sealed class ReplicatedStore(ConsensusLoop loop, StoreStateMachine mach
 
     /// <summary>The store with all entries that this member has applied.</summary>
     public StoreView View => machine.Store.View;
+
+    public MemberMemory Memory => machine.Memory;
 
     public WatchHub V3Watches => machine.V3Watches;
 
@@ -35,7 +38,32 @@ internal sealed class ReplicatedStore(ConsensusLoop loop, StoreStateMachine mach
             return StoreResult.Refused(full);
         }
 
+        using var room = await TakeRoomAsync(CostOf(command), cancel);
+        if (room is null)
+        {
+            return StoreResult.Refused(WriteBudget.NoRoom);
+        }
+
         return StoreResult.Of(await loop.ProposeAsync(QueueOrder.Marked(command, View), cancel));
+    }
+
+    /// <summary>Waits until the heap has room for a write. Returns null if it has none.</summary>
+    /// <param name="cost">0 for a write that adds nothing to the store.</param>
+    public ValueTask<WriteBudget.Share?> TakeRoomAsync(long cost, CancellationToken cancel)
+    {
+        // The change in the history, the event of v2, and the copied pages.
+        const long DeleteOverhead = 100;
+        var v3 = View.V3;
+        long large = Memory.Gauge.Limit / 16;
+
+        // No compaction drops the last revision, so the keys of a large delete stay until the next write.
+        bool freesHistory = v3 is not null && v3.History.Bytes > large && v3.History[^1].After is null && cost < large;
+        if (cost == 0 || freesHistory)
+        {
+            return new(default(WriteBudget.Share));
+        }
+
+        return Memory.Writes.TakeAsync(cost, DeleteOverhead * (v3?.Keys.Count ?? 0), cancel);
     }
 
     /// <summary>Changes the members. A timeout is reported as for a command.</summary>
@@ -47,4 +75,19 @@ internal sealed class ReplicatedStore(ConsensusLoop loop, StoreStateMachine mach
     /// </summary>
     public async Task<EtcdError?> ReadIndexAsync(CancellationToken cancel) =>
         await loop.ReadIndexAsync(cancel) is { } failure ? StoreResult.Of(ProposalResult.Failed(failure)).Outcome.Refusal : null;
+
+    private long CostOf(StoreCommand command)
+    {
+        // The refusal of a comparison has the present value as text, and then as JSON.
+        const long RefusalFactor = 6;
+        var compared = command.PrevValue.Length > 0 ? View.Root(command.Space).Find(KeyPath.Parse(command.Key).Components) : null;
+        long ofRefusal = compared is null || compared.Content == command.PrevValue ? 0 : RefusalFactor * compared.Content.Length;
+        bool isDelete = command.Action is StoreAction.Delete or StoreAction.CompareAndDelete;
+        if (isDelete || command.IsRefresh || command.Space == StoreSpace.Cluster)
+        {
+            return ofRefusal;
+        }
+
+        return ofRefusal + WriteBudget.CostOf(command.Key.Length + command.Value.Length, command.Key.AsSpan().Count('/'));
+    }
 }

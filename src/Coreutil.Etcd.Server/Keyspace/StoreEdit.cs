@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Runtime.InteropServices;
 using Coreutil.Etcd.Rpc;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.V3;
@@ -11,9 +10,9 @@ namespace Coreutil.Etcd.Server.Keyspace;
 /// </summary>
 internal sealed class StoreEdit(StoreView start, TtlQueue deadlines, DateTimeOffset now)
 {
-    private readonly List<KeyChange> _changes = [];
     private readonly TreeEdit _tree = new(start, deadlines, now);
     private long _revision = start.V3!.Revision;
+    private bool _hasChanges;
 
     public KeyIndex Keys { get; private set; } = start.V3!.Keys;
 
@@ -22,10 +21,10 @@ internal sealed class StoreEdit(StoreView start, TtlQueue deadlines, DateTimeOff
     public RevisionLog History { get; set; } = start.V3!.History;
 
     /// <summary>The revision of the store with the changes so far.</summary>
-    public long Revision => _changes.Count > 0 ? _revision + 1 : _revision;
+    public long Revision => _hasChanges ? _revision + 1 : _revision;
 
     /// <summary>The events for the watchers of v2.</summary>
-    public ImmutableArray<StoreEvent> Events => _tree.Events;
+    public TreeEvents Events => _tree.Events;
 
     /// <summary>Returns why the tree cannot take the key, or null.</summary>
     public RpcError? RefusePut(byte[] key)
@@ -51,7 +50,7 @@ internal sealed class StoreEdit(StoreView start, TtlQueue deadlines, DateTimeOff
         Record(before, key, value, lease, isInTree);
         if (isInTree)
         {
-            _tree.Set(path!.Value, file, new(value), Leases.Find(lease), keepsTtl ? file?.Deadline : null);
+            _tree.Set(key, path!.Value, file, new(value), Leases.Find(lease), keepsTtl ? file?.Deadline : null);
         }
 
         return before;
@@ -69,7 +68,7 @@ internal sealed class StoreEdit(StoreView start, TtlQueue deadlines, DateTimeOff
         }
 
         var path = TreeKeys.PathOf(key);
-        _tree.Remove(path, action, Leases);
+        _tree.Remove(key, path, action, Leases);
         for (int depth = path.Length - 1; depth > 0 && _tree.TryPrune(path.Components[..depth]); depth--)
         {
             Reveal(path.Prefix(depth));
@@ -94,12 +93,8 @@ internal sealed class StoreEdit(StoreView start, TtlQueue deadlines, DateTimeOff
     /// <summary>Gives the changes so far their revision. Later ones get the next.</summary>
     public void EndRevision()
     {
-        if (_changes.Count > 0)
-        {
-            History = History.Append(CollectionsMarshal.AsSpan(_changes));
-            _revision++;
-            _changes.Clear();
-        }
+        _revision = Revision;
+        _hasChanges = false;
     }
 
     /// <summary>Puts a key with the revisions that it had in another store. <see cref="SkipPast"/> must follow.</summary>
@@ -178,14 +173,20 @@ internal sealed class StoreEdit(StoreView start, TtlQueue deadlines, DateTimeOff
         }
 
         Keys = Keys.With(entry);
-        _changes.Add(new(revision, before, entry));
+        AddToHistory(new(revision, before, entry));
     }
 
     private void Forget(KeyEntry entry)
     {
         Detach(entry);
         Keys = Keys.Without(entry.Key);
-        _changes.Add(new(_revision + 1, entry, null));
+        AddToHistory(new(_revision + 1, entry, null));
+    }
+
+    private void AddToHistory(KeyChange change)
+    {
+        History = History.Append([change]);
+        _hasChanges = true;
     }
 
     private void Detach(KeyEntry entry)
@@ -201,8 +202,9 @@ internal sealed class StoreEdit(StoreView start, TtlQueue deadlines, DateTimeOff
     {
         if (!isPresent && TreeKeys.FindFileAbove(_tree.Root, path) is var (above, _))
         {
-            _tree.Remove(above, "delete", Leases);
-            Keys = Keys.With(Keys.Find(TreeKeys.KeyOf(above.Text))! with { IsInTree = false });
+            var hidden = Keys.Find(TreeKeys.KeyOf(above.Text))!;
+            _tree.Remove(hidden.Key, above, "delete", Leases);
+            Keys = Keys.With(hidden with { IsInTree = false });
         }
 
         return _tree.Root.Find(path.Components);
@@ -213,7 +215,7 @@ internal sealed class StoreEdit(StoreView start, TtlQueue deadlines, DateTimeOff
     {
         if (Keys.Find(TreeKeys.KeyOf(directory)) is { IsInTree: false } hidden)
         {
-            _tree.Set(KeyPath.Parse(directory), existing: null, new(hidden.Value), Leases.Find(hidden.Lease), deadline: null);
+            _tree.Set(hidden.Key, KeyPath.Parse(directory), existing: null, new(hidden.Value), Leases.Find(hidden.Lease), deadline: null);
             Keys = Keys.With(hidden with { IsInTree = true });
         }
     }

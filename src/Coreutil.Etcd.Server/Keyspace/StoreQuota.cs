@@ -14,11 +14,11 @@ internal sealed class StoreQuota(KeyStore store, long maximum)
     private const int TinyValue = 16;
 
     /// <summary>The number of bytes from <c>--quota-backend-bytes</c>.</summary>
-    public long Maximum => maximum;
+    public long Maximum { get; set; } = maximum;
 
     /// <summary>Null while the store has room.</summary>
-    public string? Alarm => store.View.Bytes is var bytes && bytes > maximum
-        ? $"the store is full: it takes {bytes} bytes of memory, and --quota-backend-bytes allows {maximum}; delete keys"
+    public string? Alarm => store.View.Bytes is var bytes && bytes > Maximum
+        ? $"the store is full: it takes {bytes} bytes of memory, and --quota-backend-bytes allows {Maximum}; delete keys"
         : null;
 
     /// <summary>
@@ -41,7 +41,7 @@ internal sealed class StoreQuota(KeyStore store, long maximum)
     /// <param name="presentLength">The length of the key's value. Null for a new key.</param>
     public bool Allows(int keyLength, int valueLength, int? presentLength)
     {
-        bool isInReserve = keyLength + valueLength <= SmallWrite && store.View.Bytes <= maximum + (maximum / ReserveDivisor);
+        bool isInReserve = keyLength + valueLength <= SmallWrite && store.View.Bytes <= Maximum + (Maximum / ReserveDivisor);
         bool isNoLarger = presentLength is { } length && Math.Max(length, TinyValue) >= valueLength;
         return isInReserve || isNoLarger;
     }

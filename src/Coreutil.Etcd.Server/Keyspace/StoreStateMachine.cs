@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
+using Coreutil.Etcd.Server.Heap;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.V3;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Etcd.Server.Keyspace;
 
@@ -24,18 +26,22 @@ internal sealed class StoreStateMachine : IStateMachine
     /// <param name="isStartOfFormat2">The last command that <paramref name="start"/> covers has format 2.</param>
     /// <param name="revisionBytes">The budget for the history of the v3 API.</param>
     public StoreStateMachine(
-        StoreSnapshot start, EventWindow history, TimeProvider time, bool isStartOfFormat2 = false, long revisionBytes = long.MaxValue)
+        StoreSnapshot start, EventWindow history, TimeProvider time, bool isStartOfFormat2 = false, long revisionBytes = long.MaxValue,
+        MemberMemory? memory = null)
     {
+        Memory = memory ?? new(ProcessHeap.Instance, time, NullLogger.Instance);
         Format2Index = isStartOfFormat2 ? start.View.Index : 0;
         Store = new KeyStore(start.View);
         Watchers = new WatcherHub(history, start.HistoryStartsAfter, start.History);
         Clock = new ClusterClock(time, Store.TimeShift);
         _expiry = new ExpirySchedule(Store, Clock);
-        _upkeep = new V3Upkeep(Clock, revisionBytes);
+        _upkeep = new V3Upkeep(Clock, revisionBytes, Memory.Gauge);
         V3Watches = new WatchHub(start.View.V3);
     }
 
     public KeyStore Store { get; }
+
+    public MemberMemory Memory { get; }
 
     public WatcherHub Watchers { get; }
 
@@ -50,6 +56,9 @@ internal sealed class StoreStateMachine : IStateMachine
 
     /// <summary>Called for each mark in the log, with its raft index and the store at that position.</summary>
     public Action<ulong, StoreView>? OnMark { get; set; }
+
+    /// <summary>Called for each part of the copy of another store.</summary>
+    public Action? OnImport { get; set; }
 
     /// <summary>
     /// The store's index after the last command of format 2, or 0. Release d8eabb7 has made all changes up to this index.
@@ -76,30 +85,14 @@ internal sealed class StoreStateMachine : IStateMachine
 
     public object Apply(ulong raftIndex, CommandEnvelope command)
     {
-        if (command.Format >= V3Command.Format)
-        {
-            return ApplyV3(command);
-        }
+        // The entry of the log, the event, and the copied pages of the trees.
+        const int Overhead = 512;
+        var (before, keysBefore) = (Bytes, Store.View.Bytes);
+        object outcome = command.Format >= V3Command.Format ? ApplyV3(command) : ApplyV2(raftIndex, command);
+        Memory.Gauge.CountChange(Overhead + Math.Max(command.Body.Length, Math.Abs(Bytes - before)));
 
-        var decoded = StoreCommandCodec.Read(command).InTimeMovedBy(Store.TimeShift);
-        Clock.Observe(decoded.Now);
-        var outcome = Store.Apply(decoded);
-        if (decoded.Action == StoreAction.MoveTime)
-        {
-            Clock.Follow(Store.TimeShift);
-        }
-        else if (decoded.Action == StoreAction.Mark)
-        {
-            OnMark?.Invoke(raftIndex, Store.View);
-        }
-
-        if (command.Format == CommandEnvelope.FormatWithoutShift)
-        {
-            Format2Index = outcome.Index;
-        }
-
-        Statistics.Count(decoded, outcome);
-        Publish(outcome.Events);
+        // A delete of v3 only moves its keys into the history, but its events need memory.
+        Memory.Gauge.CountAllocation(Math.Max(0, keysBefore - Store.View.Bytes));
         return outcome;
     }
 
@@ -135,7 +128,7 @@ internal sealed class StoreStateMachine : IStateMachine
         _hasV3Turn = !_hasV3Turn;
         return _hasV3Turn ? TakeOfV3() ?? _expiry.TryTake() : _expiry.TryTake() ?? TakeOfV3();
 
-        ICommand? TakeOfV3() => Store.View.V3 is { } view ? _upkeep.TryTake(view, term) : null;
+        ICommand? TakeOfV3() => Store.View.V3 is { } view ? _upkeep.TryTake(view, Bytes, term) : null;
     }
 
     public ISnapshot TakeSnapshot(LogPosition position) =>
@@ -143,17 +136,34 @@ internal sealed class StoreStateMachine : IStateMachine
 
     public ISnapshot ReadSnapshot(LogPosition position, Stream content) => SnapshotCodec.Read(position, content);
 
-    /// <summary>All watches of v2 end, because this member does not know the skipped events.</summary>
+    public bool HasRoomBeside(long fileBytes)
+    {
+        // The smallest keys take this many times their size in a file.
+        const int MostGrowth = 8;
+        return Bytes < Memory.Gauge.Limit / 16 || Bytes + (MostGrowth * fileBytes) < Memory.Gauge.Limit / 2;
+    }
+
     public void Restore(ISnapshot snapshot)
     {
         var restored = (StoreSnapshot)snapshot;
+        long replaced = Bytes;
         Store.Restore(restored.View);
-        Clock.Follow(Store.TimeShift);
-        Watchers.Restore(restored.HistoryStartsAfter, restored.History);
-        if (restored.View.V3 is { } v3)
+        Follow(restored);
+        Memory.Gauge.CountChange(replaced);
+    }
+
+    public void Replace(Func<ISnapshot> read)
+    {
+        var restored = StoreSnapshot.Empty;
+        Memory.Answers.EndAll();
+        V3Watches.Release();
+        Store.Replace(() =>
         {
-            V3Watches.Restore(v3);
-        }
+            Memory.Gauge.Collect();
+            restored = (StoreSnapshot)read();
+            return restored.View;
+        });
+        Follow(restored);
     }
 
     public int EndWatches()
@@ -162,6 +172,41 @@ internal sealed class StoreStateMachine : IStateMachine
         Watchers.EndAll();
         _ = Interlocked.Exchange(ref _leaderMissed, new()).CancelAsync();
         return count;
+    }
+
+    /// <summary>All watches of v2 end, because this member does not know the skipped events.</summary>
+    private void Follow(StoreSnapshot restored)
+    {
+        Clock.Follow(Store.TimeShift);
+        Watchers.Restore(restored.HistoryStartsAfter, restored.History);
+        if (restored.View.V3 is { } v3)
+        {
+            V3Watches.Restore(v3);
+        }
+    }
+
+    private StoreOutcome ApplyV2(ulong raftIndex, CommandEnvelope command)
+    {
+        var decoded = StoreCommandCodec.Read(command).InTimeMovedBy(Store.TimeShift);
+        Clock.Observe(decoded.Now);
+        var outcome = Store.Apply(decoded);
+        if (decoded.Action == StoreAction.MoveTime)
+        {
+            Clock.Follow(Store.TimeShift);
+        }
+        else if (decoded.Action == StoreAction.Mark)
+        {
+            OnMark?.Invoke(raftIndex, Store.View);
+        }
+
+        if (command.Format == CommandEnvelope.FormatWithoutShift)
+        {
+            Format2Index = outcome.Index;
+        }
+
+        Statistics.Count(decoded, outcome);
+        Publish(outcome.Events);
+        return outcome;
     }
 
     private V3Outcome ApplyV3(CommandEnvelope command)
@@ -174,13 +219,14 @@ internal sealed class StoreStateMachine : IStateMachine
         {
             // Imported keys are not in the history, so the open watches must find that they have missed something.
             V3Watches.Restore(Store.View.V3!);
+            OnImport?.Invoke();
         }
 
         Publish(outcome.Events);
         return outcome;
     }
 
-    private void Publish(ImmutableArray<StoreEvent> events)
+    private void Publish(IEnumerable<StoreEvent> events)
     {
         foreach (var occurred in events)
         {

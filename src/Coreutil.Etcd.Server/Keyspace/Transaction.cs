@@ -17,6 +17,7 @@ internal sealed class Transaction(V3View start, StoreEdit? edit)
     private readonly Queue<bool> _verdicts = [];
 
     private readonly List<(RangeQuery Query, RangeResponse Response)> _ranges = [];
+    private readonly List<(IEnumerable<KeyEntry> Entries, DeleteRangeResponse Response)> _deletes = [];
 
     private long Revision => edit?.Revision ?? start.Revision;
 
@@ -29,7 +30,7 @@ internal sealed class Transaction(V3View start, StoreEdit? edit)
         }
 
         var response = Execute(request);
-        return new(null) { Answer = new(response, Revision, _ranges) };
+        return new(null) { Answer = new(response, Revision, _ranges, _deletes) };
     }
 
     private void Choose(TxnRequest request)
@@ -113,37 +114,19 @@ internal sealed class Transaction(V3View start, StoreEdit? edit)
     private DeleteRangeResponse Delete(DeleteRangeRequest delete)
     {
         var response = new DeleteRangeResponse();
-        foreach (var entry in edit!.Keys.In(KeyRange.Of(delete.Key, delete.RangeEnd)))
+        var entries = edit!.Keys.In(KeyRange.Of(delete.Key, delete.RangeEnd));
+        foreach (var entry in entries)
         {
             edit.Delete(entry.Key, "delete");
             response.Deleted++;
-            if (delete.PrevKv)
-            {
-                response.PrevKvs.Add(entry.ToMessage());
-            }
+        }
+
+        if (delete.PrevKv)
+        {
+            _deletes.Add((entries, response));
         }
 
         response.Header = new() { Revision = Revision };
-        return response;
-    }
-}
-
-/// <summary>
-/// The answer of a transaction, whose ranges are not read yet. Only the member with the client reads them, and outside the consensus loop.
-/// </summary>
-internal sealed class TxnAnswer(TxnResponse response, long revision, List<(RangeQuery Query, RangeResponse Response)> ranges)
-{
-    private const int MostQuickRanges = 4;
-
-    public long Revision => revision;
-
-    /// <inheritdoc cref="RangeQuery.IsQuick"/>
-    public bool IsQuick => ranges.Count <= MostQuickRanges && ranges.TrueForAll(range => range.Query.IsQuick);
-
-    /// <summary>Reads the ranges. Call it once.</summary>
-    public TxnResponse Complete()
-    {
-        ranges.ForEach(range => range.Query.Fill(range.Response));
         return response;
     }
 }

@@ -37,7 +37,10 @@ internal static class TreeKeys
         return true;
     }
 
-    public static KeyPath PathOf(ReadOnlySpan<byte> key) => KeyPath.Parse((IsBare(key) ? BarePrefix : "") + RawText.Decode(key));
+    public static KeyPath PathOf(ReadOnlySpan<byte> key) => KeyPath.Parse(TextOf(key));
+
+    /// <summary>Returns the text of the key's path.</summary>
+    public static string TextOf(ReadOnlySpan<byte> key) => (IsBare(key) ? BarePrefix : "") + RawText.Decode(key);
 
     public static byte[] KeyOf(string path) =>
         RawText.Encode(path.StartsWith(BarePrefix, StringComparison.Ordinal) ? path[BarePrefix.Length..] : path);

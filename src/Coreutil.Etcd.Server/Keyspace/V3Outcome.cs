@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Coreutil.Etcd.Rpc;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.V3;
@@ -19,5 +18,5 @@ internal sealed record V3Outcome(RpcError? Refusal)
     public long TtlSeconds { get; init; }
 
     /// <summary>The events for the watchers of v2.</summary>
-    public ImmutableArray<StoreEvent> Events { get; init; } = [];
+    public IEnumerable<StoreEvent> Events { get; init; } = [];
 }

@@ -98,9 +98,9 @@ internal static class V3SnapshotCodec
 
     private static KeyChange[] ReadChanges(ref FieldReader reader, KeyIndex present, StoreNode tree)
     {
-        var changes = new List<KeyChange>();
+        var changes = new KeyChange[reader.Count()];
         var earlier = new Dictionary<byte[], KeyEntry?>(ByteKeys.Comparer);
-        for (int count = reader.Count(); count > 0; count--)
+        for (int place = changes.Length - 1; place >= 0; place--)
         {
             long revision = (long)reader.Number();
             byte[] key = reader.Bytes().Array;
@@ -111,12 +111,18 @@ internal static class V3SnapshotCodec
                 throw Damage($"a change of revision {revision} does not fit the later ones");
             }
 
-            earlier[key] = sides.HasFlag(Sides.Before) ? ReadEntry(ref reader, after?.Key ?? key, tree) : null;
-            changes.Add(new(revision, earlier[key], after));
+            var before = sides.HasFlag(Sides.Before) ? ReadEntry(ref reader, after?.Key ?? key, tree) : null;
+            if (before is not null && after is not null && ByteKeys.Comparer.Equals(before.Value, after.Value))
+            {
+                // A refresh and a put with ignore_value have shared the value, so the writer may have had no room for copies.
+                before = before with { Value = after.Value };
+            }
+
+            changes[place] = new(revision, before, after);
+            earlier[changes[place].Key] = before;
         }
 
-        changes.Reverse();
-        return [.. changes];
+        return changes;
     }
 
     private static KeyEntry ReadEntry(ref FieldReader reader, byte[] key, StoreNode tree)

@@ -28,6 +28,10 @@ internal sealed partial class CorruptionCheck(LocalMember member, TimeSpan inter
     private readonly Channel<(ulong Index, StoreView View)> _marks =
         Channel.CreateBounded<(ulong, StoreView)>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest, SingleReader = true });
 
+    /// <summary>A comparison can wait long for other members, so it gets only the checksum.</summary>
+    private readonly Channel<(ulong Index, string Checksum)> _computed =
+        Channel.CreateBounded<(ulong, string)>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest });
+
     private ImmutableSortedDictionary<ulong, string> _checksums = ImmutableSortedDictionary<ulong, string>.Empty;
 
     /// <summary>Null while all members hold the same data.</summary>
@@ -43,7 +47,8 @@ internal sealed partial class CorruptionCheck(LocalMember member, TimeSpan inter
     /// <summary>The consensus loop applied a mark.</summary>
     public void OnMark(ulong index, StoreView view) => _marks.Writer.TryWrite((index, view));
 
-    public Task RunAsync(CancellationToken cancel) => Task.WhenAll(CompareAsync(cancel), interval > TimeSpan.Zero ? MarkAsync(cancel) : Task.CompletedTask);
+    public Task RunAsync(CancellationToken cancel) =>
+        Task.WhenAll(ComputeAsync(cancel), CompareAsync(cancel), interval > TimeSpan.Zero ? MarkAsync(cancel) : Task.CompletedTask);
 
     private async Task MarkAsync(CancellationToken cancel)
     {
@@ -64,13 +69,30 @@ internal sealed partial class CorruptionCheck(LocalMember member, TimeSpan inter
         }
     }
 
+    private async Task ComputeAsync(CancellationToken cancel)
+    {
+        while (await _marks.Reader.WaitToReadAsync(cancel))
+        {
+            await Task.Run(ComputeNewest, cancel);
+        }
+    }
+
+    /// <summary>A variable of an asynchronous method would keep the view in memory until the next mark.</summary>
+    private void ComputeNewest()
+    {
+        if (_marks.Reader.TryRead(out var mark))
+        {
+            string own = StoreSnapshot.ChecksumOf(mark.View);
+            _checksums = _checksums.Add(mark.Index, own);
+            _checksums = _checksums.RemoveRange(_checksums.Keys.SkipLast(ChecksumsKept));
+            _computed.Writer.TryWrite((mark.Index, own));
+        }
+    }
+
     private async Task CompareAsync(CancellationToken cancel)
     {
-        await foreach (var (index, view) in _marks.Reader.ReadAllAsync(cancel))
+        await foreach (var (index, own) in _computed.Reader.ReadAllAsync(cancel))
         {
-            string own = await Task.Run(() => StoreSnapshot.ChecksumOf(view), cancel);
-            _checksums = _checksums.Add(index, own);
-            _checksums = _checksums.RemoveRange(_checksums.Keys.SkipLast(ChecksumsKept));
             var others = await Task.WhenAll(member.Transport.Peers.Select(async peer => (peer.Id.Value, Checksum: await AskAsync(peer, index, cancel))));
             ImmutableArray<(string Name, string Checksum)> known =
             [

@@ -1,3 +1,4 @@
+using System.Text;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Etcd.Server.V2;
@@ -32,6 +33,13 @@ internal sealed partial class V3Switch(LocalMember member, EtcdConfig config, IL
             return obstacle;
         }
 
+        long indexBytes = IndexBytesOf(member.Store.View.Keys, pathBytes: 0);
+        using var room = await member.Store.TakeRoomAsync(indexBytes, cancel);
+        if (room is null)
+        {
+            return $"the index of the keys needs {indexBytes} bytes, which this member lacks: delete keys, or give it more memory";
+        }
+
         var secret = await member.Store.ProposeAsync(V3Records.CreateSecret(member.Loop.Time.GetUtcNow()), cancel);
         if (secret.Outcome.Refusal is { Code: not EtcdErrorCode.NodeExist } refusal)
         {
@@ -64,6 +72,11 @@ internal sealed partial class V3Switch(LocalMember member, EtcdConfig config, IL
             await Task.Delay(pause, member.Loop.Time, cancel);
         }
     }
+
+    /// <summary>The tree has the name of a directory once, and the index of v3 has it in each key.</summary>
+    private static long IndexBytesOf(StoreNode node, int pathBytes) =>
+        node.Children?.Sum(child => IndexBytesOf(child.Node, pathBytes + 1 + Encoding.UTF8.GetByteCount(child.Name)))
+        ?? (KeyEntry.Overhead + pathBytes);
 
     private static TimeSpan Longer(TimeSpan pause) => 2 * pause < _longestPause ? 2 * pause : _longestPause;
 

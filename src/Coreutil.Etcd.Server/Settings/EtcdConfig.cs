@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Core.Tls;
+using Coreutil.Etcd.Server.Heap;
 
 namespace Coreutil.Etcd.Server.Settings;
 
@@ -119,8 +120,8 @@ public sealed record EtcdConfig
 
     public int MaximumKeyBytes { get; init; } = 32 << 10;
 
-    /// <summary>The approximate memory of the store above which writes are refused. The default is half of the memory available to the process.</summary>
-    public long QuotaBytes { get; init; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2;
+    /// <summary>The approximate memory of the store above which writes are refused. Null derives it from the available memory.</summary>
+    public long? QuotaBytes { get; init; }
 
     /// <summary>How often the members compare their stores. Zero disables the comparison.</summary>
     public TimeSpan CorruptionCheckInterval { get; init; } = TimeSpan.FromMinutes(10);
@@ -153,6 +154,8 @@ public sealed record EtcdConfig
     public ImmutableArray<int> InheritedPeerSockets { get; init; } = [];
 
     public string EffectiveDataDirectory => DataDirectory.Length > 0 ? DataDirectory : Name + ".etcd";
+
+    internal IHeap Heap { get; init; } = ProcessHeap.Instance;
 }
 
 /// <param name="IsRenewedByUse">The time counts from the last use at this member, and not from the login.</param>

@@ -65,6 +65,7 @@ internal static partial class ForcedCluster
             LogRemark(logger, remark);
         }
 
+        DefaultQuota.ForgetFounding(data.SnapshotPath);
         SnapshotFile.CleanUp(data.SnapshotPath, stored.DamagedSnapshots);
         SnapshotFile.Write(data.SnapshotPath, machine.TakeSnapshot(log.Last));
         WriteLog(data.WalPath, kept, identity, new HardState(Math.Max(log.State.Term, log.Last.Term), null, log.Last.Index), log.Last);

@@ -16,8 +16,11 @@ internal readonly record struct EventWindow(int Events, long Bytes, long SpareBy
 
     /// <param name="events">The value of <c>--event-window</c>, or null.</param>
     /// <param name="memory">The memory of the machine.</param>
-    public static EventWindow For(int? events, long memory) =>
-        new(events ?? UpstreamEvents, Math.Clamp(memory / 64, 16L << 20, 256L << 20), SpareBytes: events is null ? 16 << 20 : 0);
+    public static EventWindow For(int? events, long memory)
+    {
+        long usual = Math.Min(16 << 20, memory / 16);
+        return new(events ?? UpstreamEvents, Math.Clamp(memory / 64, usual, 256L << 20), SpareBytes: events is null ? usual : 0);
+    }
 
     public bool IsExceededBy(int events, long bytes) => bytes > (events > Events ? SpareBytes : Bytes);
 }

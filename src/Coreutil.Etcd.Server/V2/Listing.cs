@@ -15,8 +15,7 @@ internal sealed class Listing : AnswerParts
         : base("get")
     {
         (_now, _leases) = (now, leases);
-        // A flat listing lets go of the lower levels. A slow client would otherwise keep them in memory.
-        Begin(key, directory, isRecursive ? directory.Children : directory.Children!.Select(child => (child.Name, Emptied(child.Node))).ToArray());
+        Begin(key, directory, isRecursive ? directory.Children : Flatten(directory.Children!));
     }
 
     protected override bool WriteNext()
@@ -51,6 +50,14 @@ internal sealed class Listing : AnswerParts
         {
             WriteLeaf(shown);
         }
+    }
+
+    /// <summary>A copy lets go of the lower levels, which a slow client would keep in memory. Too many children are not copied.</summary>
+    private static IEnumerable<(string Name, StoreNode Node)> Flatten(ChildMap children)
+    {
+        const int MostCopied = 1000;
+        var flat = children.Select(child => (child.Name, Emptied(child.Node)));
+        return children.Count <= MostCopied ? flat.ToArray() : flat;
     }
 
     private static StoreNode Emptied(StoreNode node) => node.IsDirectory ? node with { Children = ChildMap.Empty } : node;

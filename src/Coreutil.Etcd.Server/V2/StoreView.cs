@@ -80,7 +80,10 @@ internal sealed record StoreView(StoreNode Keys, StoreNode Cluster, StoreNode Au
     /// <summary>A node without its children, as events show it.</summary>
     /// <param name="leases">A file with a lease shows the time that is left of it as its TTL.</param>
     public static KeyNode Describe(string key, StoreNode node, DateTimeOffset now, LeaseTable? leases = null) =>
-        Describe(key, node, now, node.Lease == 0 ? node.Deadline : leases?.Find(node.Lease)?.EndSeenAt(now));
+        Describe(key, node, now, ExpirationOf(node, now, leases));
+
+    public static DateTimeOffset? ExpirationOf(StoreNode node, DateTimeOffset now, LeaseTable? leases) =>
+        node.Lease == 0 ? node.Deadline : leases?.Find(node.Lease)?.EndSeenAt(now);
 
     public static KeyNode Describe(string key, StoreNode node, DateTimeOffset now, DateTimeOffset? expiration) => new()
     {

@@ -8,7 +8,7 @@ namespace Coreutil.Etcd.Server.V3;
 internal sealed record KeyEntry(byte[] Key, byte[] Value, long CreateRevision, long ModRevision, long Version, long Lease)
 {
     /// <summary>The approximate memory of an entry, its arrays and its place in the index, without their bytes.</summary>
-    private const int Overhead = 140;
+    public const int Overhead = 140;
 
     /// <summary>True if the tree of the v2 API has a file for this key. Both then share the array of the value.</summary>
     public bool IsInTree { get; init; }

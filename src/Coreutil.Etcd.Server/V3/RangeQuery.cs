@@ -9,6 +9,9 @@ internal sealed class RangeQuery(V3View view, RangeRequest request)
     /// <summary>A query that looks at more entries or changes takes too long for a socket loop.</summary>
     private const int MostQuickSteps = 200;
 
+    /// <summary>The arrays of a sort, for each entry.</summary>
+    private const int SortOverhead = 32;
+
     private readonly KeyRange _range = KeyRange.Of(request.Key, request.RangeEnd);
 
     public bool IsQuick
@@ -21,6 +24,11 @@ internal sealed class RangeQuery(V3View view, RangeRequest request)
         }
     }
 
+    /// <summary>The most memory that the order of the keys takes.</summary>
+    public long SortBytes => IsSorted ? (long)SortOverhead * view.CountAt(request.Revision, _range) : 0;
+
+    private bool IsSorted => request.SortTarget != SortTarget.Key || request.SortOrder == SortOrder.Descend;
+
     private bool HasFilter => request is not { MinModRevision: 0, MaxModRevision: 0, MinCreateRevision: 0, MaxCreateRevision: 0 };
 
     /// <summary>As in upstream etcd, a sort target without an order sorts only the first keys.</summary>
@@ -28,28 +36,22 @@ internal sealed class RangeQuery(V3View view, RangeRequest request)
         HasFilter || (request.SortOrder, request.SortTarget) is not ((SortOrder.None, _) or (SortOrder.Ascend, SortTarget.Key));
 
     /// <summary>Fills all fields but the header. The view must allow the request's revision.</summary>
-    public void Fill(RangeResponse response)
+    /// <param name="lists">Takes the keys if there may be more than <paramref name="mostBuilt"/>.</param>
+    public void Fill(RangeResponse response, LazyLists lists, int mostBuilt)
     {
-        var keys = view.KeysAt(request.Revision, _range);
+        var all = view.EntriesAt(request.Revision, _range);
+        int count = _range.IsOneKey ? all.Count() : view.CountAt(request.Revision, _range);
+        response.Count = count;
         if (request.CountOnly)
         {
-            response.Count = keys.CountIn(_range);
             return;
         }
 
-        // One entry beyond the limit shows that there are more.
-        int limit = request.Limit > 0 ? (int)Math.Min(request.Limit, int.MaxValue - 1) : int.MaxValue - 1;
-        var entries = NeedsAllKeys ? keys.In(_range).Where(IsSelected) : keys.In(_range).Take(limit + 1);
-        foreach (var entry in Sort(entries).Take(limit + 1))
-        {
-            response.More = response.Kvs.Count == limit;
-            if (!response.More)
-            {
-                response.Kvs.Add(entry.ToMessage(hasValue: !request.KeysOnly));
-            }
-        }
-
-        response.Count = response.More || HasFilter ? keys.CountIn(_range) : response.Kvs.Count;
+        int limit = request.Limit > 0 ? (int)Math.Min(request.Limit, count) : count;
+        var entries = NeedsAllKeys ? all.Where(IsSelected) : all.Take(limit + 1);
+        response.More = count > limit && (!HasFilter || entries.Skip(limit).Any());
+        var messages = Sort(entries).Take(limit).Select(entry => entry.ToMessage(hasValue: !request.KeysOnly));
+        lists.Fill(response.Kvs, messages, isLong: limit > mostBuilt);
     }
 
     private static bool IsBetween(long revision, long minimum, long maximum) =>

@@ -1,4 +1,5 @@
 using Coreutil.Etcd.Rpc;
+using Coreutil.Etcd.Server.Heap;
 
 namespace Coreutil.Etcd.Server.V3;
 
@@ -17,6 +18,7 @@ internal static class V3Errors
     public static readonly RpcError FutureRevision = Of(RpcCode.OutOfRange, "mvcc: required revision is a future revision");
     public static readonly RpcError NoSpace = Of(RpcCode.ResourceExhausted, "mvcc: database space exceeded");
     public static readonly RpcError TooManyRequests = Of(RpcCode.ResourceExhausted, "too many requests");
+    public static readonly RpcError NoMemory = Of(RpcCode.ResourceExhausted, WriteBudget.NoRoom);
 
     public static readonly RpcError LeaseNotFound = Of(RpcCode.NotFound, "requested lease not found");
     public static readonly RpcError LeaseExists = Of(RpcCode.FailedPrecondition, "lease already exists");

@@ -28,34 +28,51 @@ internal sealed record V3View(long Revision, KeyIndex Keys, LeaseTable Leases, R
         return revision > 0 && revision < History.CompactedRevision ? V3Errors.Compacted : null;
     }
 
-    /// <summary>Returns an index in which the range is as it was at a readable revision. It undoes the later changes.</summary>
-    public KeyIndex KeysAt(long revision, KeyRange range)
-    {
-        if (revision <= 0 || revision >= Revision)
-        {
-            return Keys;
-        }
+    /// <summary>Returns the range as it was at a readable revision. Only the entries that are taken cost time.</summary>
+    public IEnumerable<KeyEntry> EntriesAt(long revision, KeyRange range) =>
+        IsPresent(revision) ? Keys.In(range) : Undo(Keys.In(range), History.FirstChangesIn(range, History.PlaceOf(revision + 1)));
 
-        var keys = Keys;
-        var undone = new HashSet<byte[]>(ByteKeys.Comparer);
-        for (int place = History.PlaceOf(revision + 1); place < History.Count; place++)
+    public int CountAt(long revision, KeyRange range)
+    {
+        int count = Keys.CountIn(range);
+        for (int place = IsPresent(revision) ? History.Count : History.PlaceOf(revision + 1); place < History.Count; place++)
         {
             var change = History[place];
-            if (!range.Contains(change.Key) || !undone.Add(change.Key))
+            if ((change.Before is null || change.After is null) && range.Contains(change.Key))
             {
-                continue;
+                count += change.After is null ? 1 : -1;
+            }
+        }
+
+        return count;
+    }
+
+    /// <summary>Both sequences are in the order of their keys.</summary>
+    private static IEnumerable<KeyEntry> Undo(IEnumerable<KeyEntry> present, IEnumerable<KeyChange> changes)
+    {
+        using var entries = present.GetEnumerator();
+        bool hasEntry = entries.MoveNext();
+        foreach (var change in changes)
+        {
+            for (; hasEntry && ByteKeys.Compare(entries.Current.Key, change.Key) is <= 0 and var order; hasEntry = entries.MoveNext())
+            {
+                if (order < 0)
+                {
+                    yield return entries.Current;
+                }
             }
 
             if (change.Before is { } before)
             {
-                keys = keys.With(before);
-            }
-            else if (keys.Find(change.Key) is not null)
-            {
-                keys = keys.Without(change.Key);
+                yield return before;
             }
         }
 
-        return keys;
+        for (; hasEntry; hasEntry = entries.MoveNext())
+        {
+            yield return entries.Current;
+        }
     }
+
+    private bool IsPresent(long revision) => revision <= 0 || revision >= Revision;
 }

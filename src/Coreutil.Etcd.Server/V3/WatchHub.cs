@@ -2,21 +2,12 @@ using System.Threading.Channels;
 
 namespace Coreutil.Etcd.Server.V3;
 
-/// <summary>The changes that a watch has taken. No revision is split.</summary>
-/// <param name="Revision">The watch has all its changes through this revision.</param>
-/// <param name="CompactedRevision">Not 0 if the history no longer has the watch's next revision.</param>
-internal sealed record WatchBatch(List<KeyChange> Changes, long Revision, long CompactedRevision = 0);
-
 /// <summary>
 /// Tells the watches of v3 when the history has changes for them. A watch has no queue and reads the history itself, so a slow one costs
 /// no memory. The watches are found by the common prefixes of their ranges, so a change costs nothing for the watches of other keys.
 /// </summary>
 internal sealed class WatchHub(V3View? start)
 {
-    /// <summary>A batch ends with the revision that reaches one of these.</summary>
-    private const int BatchBytes = 256 << 10;
-    private const int BatchSteps = 100_000;
-
     private readonly Lock _lock = new();
     private readonly Dictionary<byte[], HashSet<Watch>> _byPrefix = new(ByteKeys.Comparer);
 
@@ -80,6 +71,15 @@ internal sealed class WatchHub(V3View? start)
         }
     }
 
+    /// <summary>Lets go of all keys until <see cref="Restore"/>. A watch that is behind finds its revision compacted.</summary>
+    public void Release()
+    {
+        lock (_lock)
+        {
+            _view = _view is { Revision: var last } ? new(last, KeyIndex.Empty, LeaseTable.Empty, RevisionLog.From(last + 1)) : null;
+        }
+    }
+
     /// <summary>Takes the view of a snapshot. It has the history, so the watches go on unless that is compacted.</summary>
     public void Restore(V3View view)
     {
@@ -98,13 +98,12 @@ internal sealed class WatchHub(V3View? start)
     public WatchBatch Take(Watch watch)
     {
         // A watch that is behind keeps its position until this method moves it.
-        var view = Volatile.Read(ref _view)!;
-        if (watch.NextRevision < view.History.CompactedRevision)
+        var batch = WatchBatch.Of(Volatile.Read(ref _view)!, watch.Range, watch.NextRevision);
+        if (batch.CompactedRevision != 0)
         {
-            return new([], view.Revision, view.History.CompactedRevision);
+            return batch;
         }
 
-        var batch = Collect(view, watch);
         lock (_lock)
         {
             watch.AdvanceTo(batch.Revision + 1);
@@ -134,9 +133,9 @@ internal sealed class WatchHub(V3View? start)
             for (; ; )
             {
                 var batch = Take(await behind.Reader.ReadAsync(cancel));
-                if (batch.Changes.Count > 0 || batch.CompactedRevision != 0)
+                if (batch.Count > 0 || batch.CompactedRevision != 0)
                 {
-                    return batch.Changes is [var first, ..] ? first.Revision : batch.Revision;
+                    return batch.Count > 0 ? batch.Changes.First().Revision : batch.Revision;
                 }
             }
         }
@@ -144,30 +143,6 @@ internal sealed class WatchHub(V3View? start)
         {
             Array.ForEach(watches, Remove);
         }
-    }
-
-    private static WatchBatch Collect(V3View view, Watch watch)
-    {
-        List<KeyChange> changes = [];
-        int first = view.History.PlaceOf(watch.NextRevision);
-        long bytes = 0;
-        for (int place = first; place < view.History.Count; place++)
-        {
-            var change = view.History[place];
-            bool isFull = bytes >= BatchBytes || place - first >= BatchSteps;
-            if (isFull && change.Revision > view.History[place - 1].Revision)
-            {
-                return new(changes, change.Revision - 1);
-            }
-
-            if (watch.Range.Contains(change.Key))
-            {
-                changes.Add(change);
-                bytes += change.Bytes + (change.After?.Bytes ?? 0);
-            }
-        }
-
-        return new(changes, view.Revision);
     }
 
     private void Notify(KeyChange change)

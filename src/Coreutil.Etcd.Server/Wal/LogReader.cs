@@ -163,8 +163,9 @@ internal sealed class LogReader
                     run.OnSnapshotInstalled();
                     break;
                 case WalRecordType.Command or WalRecordType.LeaderStart or WalRecordType.MembershipChange:
-                    run.Add(record.ToEntry());
-                    _check?.Invoke(name, run.Entries[^1]);
+                    var entry = record.ToEntry();
+                    _check?.Invoke(name, entry);
+                    run.Add(entry, After.Index);
                     break;
                 default:
                     throw new WalException(

@@ -21,7 +21,8 @@ internal sealed class LogRun(string? damage, HardState before)
 
     public HardState LatestState => State ?? before;
 
-    public void Add(Entry entry)
+    /// <param name="covered">The index of the snapshot. Earlier entries are not kept, because the log may have any number.</param>
+    public void Add(Entry entry, ulong covered)
     {
         // A conflicting entry is removed together with all entries after it (Raft §5.3).
         while (_entries.Count > 0 && _entries[^1].Index >= entry.Index)
@@ -29,7 +30,12 @@ internal sealed class LogRun(string? damage, HardState before)
             _entries.RemoveAt(_entries.Count - 1);
         }
 
-        _entries.Add(entry);
+        if (entry.Index >= covered)
+        {
+            // The payload is a slice, which would keep its whole segment in memory.
+            _entries.Add(entry with { Payload = entry.Payload.ToArray() });
+        }
+
         _decidesFrom = Math.Min(_decidesFrom, entry.Index);
     }
 

@@ -65,9 +65,6 @@ internal static class SnapshotFile
         sync.Directory(directory);
     }
 
-    /// <summary>Writes the content of a snapshot file.</summary>
-    public static void Write(Stream output, ISnapshot snapshot) => WriteParts(snapshot, output.Write);
-
     /// <summary>The checksum with which the file of this snapshot would end.</summary>
     public static string ChecksumOf(ISnapshot snapshot) => WriteParts(snapshot, _ => { }).ToString("x8", CultureInfo.InvariantCulture);
 

@@ -4,7 +4,7 @@ namespace Coreutil.Tests.Architecture;
 public sealed class ConsensusBoundaryTests
 {
     private const string Prefix = "using Coreutil.Etcd.Server.";
-    private static readonly string[] _belowTheStore = ["Consensus", "Metrics", "Peers", "Threads", "Wal"];
+    private static readonly string[] _belowTheStore = ["Consensus", "Heap", "Metrics", "Peers", "Threads", "Wal"];
 
     [Fact]
     public void Consensus_log_and_peers_use_no_folder_that_knows_the_store()

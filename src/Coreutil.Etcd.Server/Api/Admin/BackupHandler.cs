@@ -1,5 +1,6 @@
 using Coreutil.Etcd.Server.Api.V2;
 using Coreutil.Etcd.Server.Auth;
+using Coreutil.Etcd.Server.Heap;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Wal;
@@ -42,11 +43,14 @@ internal sealed class BackupHandler(ReplicatedStore store, AccessCheck access)
                 return;
             }
 
+            using var open = await store.Memory.Answers.BeginAsync(context, workBytes: 0, context.RequestAborted);
             var snapshot = StoreSnapshot.ForBackup(new LogPosition(store.Loop.Term, store.Loop.AppliedIndex), store.View);
             context.Features.Get<IHttpBodyControlFeature>()?.AllowSynchronousIO = true;
             context.Features.Get<IHttpMinResponseDataRateFeature>()?.MinDataRate = LargeListings.SlowestReader;
             context.Response.ContentType = "application/octet-stream";
-            await Task.Factory.StartNew(() => Write(context.Response.Body, snapshot), context.RequestAborted, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            await Task.Factory.StartNew(
+                () => Write(context.Response.Body, snapshot, open.Client),
+                context.RequestAborted, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         }
         catch (Exception gone) when (gone is IOException or OperationCanceledException)
         {
@@ -58,9 +62,14 @@ internal sealed class BackupHandler(ReplicatedStore store, AccessCheck access)
         }
     }
 
-    private static void Write(Stream body, StoreSnapshot snapshot)
+    private static void Write(Stream body, StoreSnapshot snapshot, AwaitedClient client)
     {
         using var buffered = new BufferedStream(body, Buffer);
-        SnapshotFile.Write(buffered, snapshot);
+        SnapshotFile.WriteParts(snapshot, part =>
+        {
+            client.BeginWait();
+            buffered.Write(part);
+            client.EndWait();
+        });
     }
 }

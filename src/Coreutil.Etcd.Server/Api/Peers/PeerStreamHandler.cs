@@ -145,8 +145,11 @@ internal sealed partial class PeerStreamHandler(
                 bytes = file.Length;
             }
 
-            // Read the whole snapshot before it replaces any data of this member.
-            if (member.Loop.ReadSnapshot(staged) is not { } content || content.Position != message.Snapshot.Position)
+            // Verify the whole snapshot before it replaces any data of this member.
+            bool hasRoom = member.Loop.HasRoomForSnapshot(bytes);
+            var content = hasRoom ? member.Loop.ReadSnapshot(staged) : null;
+            var position = hasRoom ? content?.Position : SnapshotFile.PositionOf(staged);
+            if (position != message.Snapshot.Position)
             {
                 throw new MalformedMessageException($"the snapshot at index {message.Snapshot.Index} is incomplete");
             }

@@ -1,6 +1,7 @@
 using System.Text;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Auth;
+using Coreutil.Etcd.Server.Heap;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Metrics;
@@ -187,7 +188,7 @@ internal sealed class KeysHandler(
             : SendAsync(context, StatusCodes.Status200OK, new KeyEvent("get", StoreView.Describe(path.Text, node, now, view.V3?.Leases)));
     }
 
-    private static Task SendAsync(HttpContext context, StoreResult result)
+    private Task SendAsync(HttpContext context, StoreResult result)
     {
         if (result.Outcome.Refusal is { } refusal)
         {
@@ -201,13 +202,15 @@ internal sealed class KeysHandler(
     }
 
     /// <summary>The cause of a failed comparison contains both values.</summary>
-    private static async Task SendAsync(HttpContext context, EtcdError refusal)
+    private async Task SendAsync(HttpContext context, EtcdError refusal)
     {
+        using var open = refusal.Cause.Length > BodyBudget.SmallBody ? await BeginLargeAsync(context, 4L * refusal.Cause.Length) : null;
         await LongWork.BeginIfLargeAsync(refusal.Cause.Length);
+        open?.Client.BeginWait();
         await Reply.ErrorAsync(context, refusal);
     }
 
-    private static async Task SendAsync(HttpContext context, int status, KeyEvent occurred)
+    private async Task SendAsync(HttpContext context, int status, KeyEvent occurred)
     {
         await LongWork.BeginIfLargeAsync(occurred.ValueBytes);
 
@@ -225,7 +228,7 @@ internal sealed class KeysHandler(
     }
 
     /// <summary>An answer of one part has a Content-Length. A longer one is sent in chunks, as in upstream etcd.</summary>
-    private static async Task SendAsync(HttpContext context, int status, AnswerParts answer, LargeListings.Turn? turn)
+    private async Task SendAsync(HttpContext context, int status, AnswerParts answer, LargeListings.Turn? turn)
     {
         using var owned = answer;
         var first = answer.NextPart();
@@ -241,10 +244,13 @@ internal sealed class KeysHandler(
             return;
         }
 
+        using var open = await BeginLargeAsync(context, workBytes: 0);
         for (var part = first; ; part = answer.NextPart())
         {
             turn?.Client.BeginWait();
+            open.Client.BeginWait();
             await context.Response.Body.WriteAsync(part, context.RequestAborted);
+            open.Client.EndWait();
             turn?.Client.EndWait();
             if (answer.IsComplete)
             {
@@ -255,6 +261,9 @@ internal sealed class KeysHandler(
             await LongWork.BeginAsync();
         }
     }
+
+    private ValueTask<OpenAnswers.Answer> BeginLargeAsync(HttpContext context, long workBytes) =>
+        member.Store.Memory.Answers.BeginAsync(context, workBytes, context.RequestAborted);
 
     /// <param name="Share">The room of a large body. The request keeps it until the store has decided.</param>
     private readonly record struct Parsed(KeysRequest? Request, EtcdError? Refusal, BodyBudget.Share? Share = null);

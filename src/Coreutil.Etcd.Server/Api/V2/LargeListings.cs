@@ -1,4 +1,4 @@
-using Coreutil.Etcd.Server.Http;
+using Coreutil.Etcd.Server.Heap;
 using Coreutil.Etcd.Server.V2;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;

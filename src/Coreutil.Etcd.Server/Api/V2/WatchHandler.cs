@@ -1,5 +1,6 @@
 using System.Buffers;
 using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Server.Heap;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Metrics;
@@ -32,6 +33,12 @@ internal sealed class WatchHandler(int maximumWatches, ReplicatedStore store, Wa
         {
             await Reply.ErrorAsync(context, new EtcdError(
                 EtcdErrorCode.RaftInternal, $"too many watches: this member allows {maximumWatches} (--max-watches)", 0));
+            return;
+        }
+
+        if (!store.Memory.TryAddWatch(key.Length))
+        {
+            await Reply.ErrorAsync(context, new EtcdError(EtcdErrorCode.RaftInternal, MemberMemory.NoRoomForWatch, 0));
             return;
         }
 
@@ -73,12 +80,14 @@ internal sealed class WatchHandler(int maximumWatches, ReplicatedStore store, Wa
     {
         StoreNode? rights = null;
         var (output, gone) = (context.Response.BodyWriter, context.RequestAborted);
+        using var flow = new AnswerFlow(store.Memory.Answers, context);
         await context.Response.StartAsync(draining);
         for (long written = 0; !gone.IsCancellationRequested;)
         {
             if (watcher.Take() is not { } notice)
             {
-                await output.FlushAsync(draining);
+                await FlushAsync(context, flow);
+                flow.EndLarge();
                 if (!await watcher.WaitAsync())
                 {
                     return;
@@ -95,7 +104,7 @@ internal sealed class WatchHandler(int maximumWatches, ReplicatedStore store, Wa
 
             if (notice.IsLarge)
             {
-                written += await SendInPartsAsync(context, notice.Event);
+                written += await SendInPartsAsync(context, flow, notice.Event);
             }
             else
             {
@@ -106,7 +115,7 @@ internal sealed class WatchHandler(int maximumWatches, ReplicatedStore store, Wa
 
             if (output.UnflushedBytes >= PacketBytes)
             {
-                await output.FlushAsync(draining);
+                await FlushAsync(context, flow);
             }
 
             if (!isStream && (!watcher.IsReplaying || written >= BatchBytes))
@@ -116,9 +125,22 @@ internal sealed class WatchHandler(int maximumWatches, ReplicatedStore store, Wa
         }
     }
 
-    /// <summary>Returns the number of bytes.</summary>
-    private async Task<long> SendInPartsAsync(HttpContext context, KeyEvent occurred)
+    /// <summary>While the client does not read, its events pile up.</summary>
+    private async ValueTask FlushAsync(HttpContext context, AnswerFlow flow)
     {
+        var flush = context.Response.BodyWriter.FlushAsync(draining);
+        if (!flush.IsCompleted)
+        {
+            await flow.BeginLargeAsync(workBytes: 0, context.RequestAborted);
+        }
+
+        await flow.WaitAsync(flush);
+    }
+
+    /// <summary>Returns the number of bytes.</summary>
+    private async Task<long> SendInPartsAsync(HttpContext context, AnswerFlow flow, KeyEvent occurred)
+    {
+        await flow.BeginLargeAsync(workBytes: 0, context.RequestAborted);
         using var parts = new EventParts(occurred);
         long written = 0;
         try
@@ -127,7 +149,7 @@ internal sealed class WatchHandler(int maximumWatches, ReplicatedStore store, Wa
             {
                 var part = parts.NextPart(PartBytes);
                 written += part.Length;
-                await context.Response.BodyWriter.WriteAsync(part, draining);
+                await flow.WaitAsync(context.Response.BodyWriter.WriteAsync(part, draining));
 
                 // Other requests get the thread between two parts.
                 await LongWork.BeginAsync();

@@ -1,4 +1,5 @@
 using Coreutil.Etcd.Rpc;
+using Coreutil.Etcd.Server.Heap;
 using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Sockets;
 using Coreutil.Etcd.Server.V2;
@@ -11,12 +12,14 @@ internal sealed class CopyService(V3Member member)
 {
     /// <summary>It leaves the counters room for ever.</summary>
     private const long HighestRevision = long.MaxValue / 2;
+    private const int ListedKeyBytes = 48;
 
     public async Task<DescribeResponse> DescribeAsync(RpcCall call, EmptyRequest request)
     {
         await member.ReadAsync(call);
         member.RightsOf(call).DemandRead(KeyRange.All);
         await LongWork.BeginAsync();
+        await call.BeginLargeAsync(workBytes: (long)ListedKeyBytes * member.View.Keys.Count, call.Cancel);
         var view = member.Local.Store.View;
         var now = member.Loop.Time.GetUtcNow();
         var bySeconds = new Dictionary<long, LeaseTimeToLiveResponse>();
@@ -49,7 +52,9 @@ internal sealed class CopyService(V3Member member)
     {
         member.RightsOf(call).DemandAdministration();
         RpcException.ThrowIfRefused(Refuse(request));
-        var outcome = await member.ProposeAsync(call, new V3Command.Import(request));
+        int components = request.Leases.Count + request.Kvs.Sum(key => 1 + key.Key.Span.Count((byte)'/'));
+        long cost = WriteBudget.CostOf(request.CalculateSize(), components);
+        var outcome = await member.ProposeAsync(call, new V3Command.Import(request), cost);
         return new() { Header = member.Header(outcome.Revision) };
     }
 

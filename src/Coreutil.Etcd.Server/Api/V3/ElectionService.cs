@@ -82,7 +82,7 @@ internal sealed class ElectionService(V3Member member, KvService keys, LeaseServ
             {
                 DemandCandidates(call, request.Name);
                 told = leader.ModRevision;
-                call.Write(response);
+                await call.WriteAsync(response, call.Lists, call.Cancel);
                 await call.FlushAsync(call.Cancel);
             }
 
@@ -123,7 +123,7 @@ internal sealed class ElectionService(V3Member member, KvService keys, LeaseServ
     {
         var view = member.View;
         long readable = view.RefuseRead(revision) is null ? revision : view.Revision;
-        var leader = view.KeysAt(readable, candidates).In(candidates).MinBy(entry => entry.CreateRevision);
+        var leader = view.EntriesAt(readable, candidates).MinBy(entry => entry.CreateRevision);
         return new() { Header = member.Header(readable), Kv = leader?.ToMessage() };
     }
 

@@ -25,7 +25,7 @@ internal sealed class GatewayCall(HttpContext http, MessageLimits limits, bool i
 
     public override bool RequiresLeader => Http.Request.Headers["Grpc-Metadata-hasleader"] == "true";
 
-    public override void Write(IMessage message, int size) => Send(json =>
+    protected override void Write(IMessage message, int size) => Send(json =>
     {
         if (!isStream)
         {
@@ -71,6 +71,12 @@ internal sealed class GatewayCall(HttpContext http, MessageLimits limits, bool i
 
             json.WriteEndObject();
         });
+    }
+
+    protected override IEnumerable<int> PrepareSteps(IMessage message, LazyLists? lists)
+    {
+        BeginAnswer(length: null);
+        return WriteSteps(message, lists);
     }
 
     protected override long? FindEnd(ReadOnlySequence<byte> input, bool isLast)
@@ -119,14 +125,33 @@ internal sealed class GatewayCall(HttpContext http, MessageLimits limits, bool i
     /// <summary>An empty body is a message without fields.</summary>
     protected override T WithoutMessage<T>(MessageParser<T> parser) => parser.ParseFrom(ByteString.Empty);
 
-    private void Send(Action<Utf8JsonWriter> write)
+    private IEnumerable<int> WriteSteps(IMessage message, LazyLists? lists)
     {
-        byte[] json = EtcdJson.Write(write, endsLine: isStream);
+        Output.Write(isStream ? "{\"result\":"u8 : []);
+        using var json = new Utf8JsonWriter(Output, EtcdJson.WriterOptions);
+        foreach (int step in new JsonParts(json).Write(message, lists))
+        {
+            json.Flush();
+            yield return step;
+        }
+
+        json.Flush();
+        Output.Write(isStream ? "}\n"u8 : []);
+    }
+
+    private void BeginAnswer(long? length)
+    {
         if (!_hasWritten)
         {
             (_hasWritten, Http.Response.ContentType) = (true, Reply.Json);
-            Http.Response.ContentLength = isStream ? null : json.Length;
+            Http.Response.ContentLength = length;
         }
+    }
+
+    private void Send(Action<Utf8JsonWriter> write)
+    {
+        byte[] json = EtcdJson.Write(write, endsLine: isStream);
+        BeginAnswer(isStream ? null : json.Length);
 
         // Before the answer has begun, Kestrel has no buffer unless it is asked for a size.
         json.CopyTo(Output.GetSpan(json.Length));

@@ -26,17 +26,6 @@ internal sealed class GrpcCall(HttpContext http, MessageLimits limits, CallCount
         response.Headers.GrpcMessage = Escape(error.Message);
     }
 
-    public override void Write(IMessage message, int size)
-    {
-        if (!_hasWritten)
-        {
-            (_hasWritten, Http.Response.ContentType) = (true, GrpcFrame.ContentType);
-        }
-
-        counts.SentBytes.Add(size);
-        GrpcFrame.Write(Output, message, size);
-    }
-
     public override void End(RpcError? error)
     {
         if (!_hasWritten)
@@ -50,6 +39,21 @@ internal sealed class GrpcCall(HttpContext http, MessageLimits limits, CallCount
         {
             Http.Response.AppendTrailer("grpc-message", Escape(error.Message));
         }
+    }
+
+    protected override void Write(IMessage message, int size)
+    {
+        BeginMessage(size);
+        GrpcFrame.Write(Output, message, size);
+    }
+
+    protected override IEnumerable<int> PrepareSteps(IMessage message, LazyLists? lists)
+    {
+        var parts = new ProtoParts(Output);
+        int size = parts.SizeOf(message, lists);
+        BeginMessage(size);
+        GrpcFrame.WriteHeader(Output, size);
+        return parts.Write(message, lists);
     }
 
     protected override long? FindEnd(ReadOnlySequence<byte> input, bool isLast)
@@ -94,6 +98,16 @@ internal sealed class GrpcCall(HttpContext http, MessageLimits limits, CallCount
 
     protected override T WithoutMessage<T>(MessageParser<T> parser) =>
         throw new RpcException(new(RpcCode.Internal, "grpc: the request has no message"));
+
+    private void BeginMessage(int size)
+    {
+        if (!_hasWritten)
+        {
+            (_hasWritten, Http.Response.ContentType) = (true, GrpcFrame.ContentType);
+        }
+
+        counts.SentBytes.Add(size);
+    }
 
     /// <summary>gRPC escapes the percent sign and each byte that is no printable ASCII.</summary>
     private static string Escape(string message) => string.Concat(

@@ -1,4 +1,5 @@
 using Coreutil.Etcd.Rpc;
+using Coreutil.Etcd.Server.Heap;
 using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Sockets;
 using Coreutil.Etcd.Server.V3;
@@ -53,9 +54,10 @@ internal sealed class KvService(V3Member member)
         if (!answer.IsQuick)
         {
             await LongWork.BeginAsync();
+            await call.BeginLargeAsync(answer.SortBytes, call.Cancel);
         }
 
-        var response = answer.Complete();
+        var response = answer.Complete(call.Lists);
         response.Header = member.Header(answer.Revision);
         return response;
     }
@@ -67,6 +69,15 @@ internal sealed class KvService(V3Member member)
         var outcome = await member.ProposeAsync(call, new V3Command.Compact(request.Revision));
         return new() { Header = member.Header(outcome.Revision) };
     }
+
+    private static long CostOf(TxnRequest request) => Math.Max(request.Success.Sum(CostOf), request.Failure.Sum(CostOf));
+
+    private static long CostOf(RequestOp operation) => operation switch
+    {
+        { RequestTxn: { } nested } => CostOf(nested),
+        { RequestPut: { } put } => WriteBudget.CostOf(put.Key.Length + put.Value.Length, 1 + put.Key.Span.Count((byte)'/')),
+        _ => 0,
+    };
 
     private async Task<TxnAnswer> ReadAsync(RpcCall call, TxnRequest request)
     {
@@ -96,7 +107,7 @@ internal sealed class KvService(V3Member member)
             throw new RpcException(V3Errors.NoSpace);
         }
 
-        return (await member.ProposeAsync(call, new V3Command.Txn(request))).Answer!;
+        return (await member.ProposeAsync(call, new V3Command.Txn(request), CostOf(request))).Answer!;
     }
 
     private bool Fits(PutRequest? put) =>

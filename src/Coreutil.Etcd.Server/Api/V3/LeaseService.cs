@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Coreutil.Etcd.Rpc;
+using Coreutil.Etcd.Server.Heap;
 using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Sockets;
 using Coreutil.Etcd.Server.V3;
@@ -13,6 +14,7 @@ internal sealed class LeaseService(V3Member member)
     public const long LongestTtlSeconds = 9_000_000_000;
 
     private const int RevokeAttempts = 5;
+    private const int LongList = 256;
 
     /// <summary>A lease must outlast an election.</summary>
     private long ShortestTtlSeconds => (long)Math.Ceiling(1.5 * member.Config.ElectionTimeout.TotalSeconds);
@@ -24,7 +26,7 @@ internal sealed class LeaseService(V3Member member)
         var quota = member.Local.Store.Quota;
         RpcException.ThrowIfRefused(quota.Alarm is null || quota.Allows(0, 0, presentLength: null) ? null : V3Errors.NoSpace);
         var grant = new V3Command.Grant(request.ID != 0 ? request.ID : RandomId(), Math.Max(request.TTL, ShortestTtlSeconds));
-        var outcome = await member.ProposeAsync(call, grant);
+        var outcome = await member.ProposeAsync(call, grant, WriteBudget.CostOf(bytes: 0, components: 1));
         return new() { Header = member.Header(outcome.Revision), ID = grant.Id, TTL = grant.TtlSeconds };
     }
 
@@ -89,7 +91,8 @@ internal sealed class LeaseService(V3Member member)
         {
             rights.DemandRead(lease);
             await LongWork.BeginAsync();
-            response.Keys.AddRange(lease.Keys.In(KeyRange.All).Select(entry => entry.Key.ToByteString()));
+            var keys = lease.Keys.In(KeyRange.All).Select(entry => entry.Key.ToByteString());
+            call.Lists.Fill(response.Keys, keys, isLong: lease.Keys.Count > LongList);
         }
 
         return response;
@@ -101,7 +104,9 @@ internal sealed class LeaseService(V3Member member)
         var view = await member.ReadAsync(call);
         await LongWork.BeginAsync();
         var leases = view.Leases.All.Select(lease => new LeaseStatus { ID = lease.Id });
-        return new() { Header = member.Header(view.Revision), Leases = { leases } };
+        var response = new LeaseLeasesResponse { Header = member.Header(view.Revision) };
+        call.Lists.Fill(response.Leases, leases, isLong: view.Leases.Count > LongList);
+        return response;
     }
 
     /// <summary>It is positive, because clients write it into the names of keys.</summary>

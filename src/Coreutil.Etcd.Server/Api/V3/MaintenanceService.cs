@@ -73,7 +73,7 @@ internal sealed class MaintenanceService(V3Member member, CorruptionCheck corrup
         RpcException.ThrowIfRefused(view.RefuseRead(request.Revision));
         uint hash = 0;
         using var bytes = new RentedBuffer();
-        foreach (var entry in view.KeysAt(request.Revision, KeyRange.All).In(KeyRange.All))
+        foreach (var entry in view.EntriesAt(request.Revision, KeyRange.All))
         {
             bytes.Clear();
             var message = entry.ToMessage();

@@ -1,5 +1,4 @@
 using Coreutil.Etcd.Server.Metrics;
-using Coreutil.Etcd.Server.Sockets;
 using Google.Protobuf;
 
 namespace Coreutil.Etcd.Server.Api.V3;
@@ -26,9 +25,8 @@ internal sealed record RpcMethod(string Name, string[] Paths, Func<RpcCall, Task
         where TResponse : IMessage => new(name, paths, async call =>
         {
             var response = await answer(call, await call.ReadOneAsync(parser));
-            int size = response.CalculateSize();
-            await LongWork.BeginIfLargeAsync(size);
-            call.Write(response, size);
+            call.EndRequest();
+            await call.WriteAsync(response, call.Lists, call.Cancel);
         });
 
     public static RpcMethod Stream(string name, string[] paths, Func<RpcCall, Task> run) =>

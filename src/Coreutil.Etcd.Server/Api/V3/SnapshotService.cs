@@ -52,8 +52,8 @@ internal sealed class SnapshotService(V3Member member)
             for (int count; (count = await input.ReadAsync(part, call.Cancel)) > 0;)
             {
                 var header = member.Header(snapshot.View.V3!.Revision);
-                call.Write(new SnapshotResponse { Header = header, Blob = UnsafeByteOperations.UnsafeWrap(part.AsMemory(0, count)) });
-                await call.FlushAsync(call.Cancel);
+                var blob = UnsafeByteOperations.UnsafeWrap(part.AsMemory(0, count));
+                await call.WriteAsync(new SnapshotResponse { Header = header, Blob = blob }, call.Lists, call.Cancel);
             }
 
             await writing;

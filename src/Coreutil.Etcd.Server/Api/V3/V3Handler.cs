@@ -27,7 +27,8 @@ internal sealed class V3Handler(V3Member member, Func<RpcMethod[]> listMethods, 
 
     private readonly MessageLimits _limits = new(
         (int)Math.Min((long)member.Config.MaximumV3RequestBytes + GrpcOverhead, int.MaxValue / 4),
-        BodyBudget.For(member.Config, member.Loop.Time));
+        BodyBudget.For(member.Config, member.Loop.Time),
+        member.Local.Store.Memory.Answers);
 
     private readonly Lazy<Dictionary<string, RpcMethod>> _byName = new(() => listMethods()
         .SelectMany(method => method.Paths.Append($"/{method.Name}"), (method, path) => (path, method))
@@ -138,6 +139,11 @@ internal sealed class V3Handler(V3Member member, Func<RpcMethod[]> listMethods, 
             code = RpcCode.Ok;
             call.End(null);
         }
+        catch (Exception ended) when (ended is RpcException or OperationCanceledException && call.IsInsideMessage)
+        {
+            code = RpcCode.Canceled;
+            call.Http.Abort();
+        }
         catch (RpcException refused)
         {
             code = refused.Error.Code;
@@ -156,6 +162,7 @@ internal sealed class V3Handler(V3Member member, Func<RpcMethod[]> listMethods, 
         }
         finally
         {
+            call.Dispose();
             method.Counts.CountEnd(code, member.Loop.Time.GetElapsedTime(started));
         }
     }

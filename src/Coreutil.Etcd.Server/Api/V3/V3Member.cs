@@ -55,9 +55,12 @@ internal sealed class V3Member(EtcdConfig config, LocalMember local, V3Access ac
         return View;
     }
 
-    public async Task<V3Outcome> ProposeAsync(RpcCall call, V3Command command)
+    /// <param name="cost">The memory that the command needs. 0 if it adds nothing to the store.</param>
+    public async Task<V3Outcome> ProposeAsync(RpcCall call, V3Command command, long cost = 0)
     {
-        var result = await Loop.ProposeAsync(command, GivenUp(call));
+        var givenUp = GivenUp(call);
+        using var room = await local.Store.TakeRoomAsync(cost, givenUp) ?? throw new RpcException(V3Errors.NoMemory);
+        var result = await Loop.ProposeAsync(command, givenUp);
         ThrowIfFailed(result.Failure);
         var outcome = (V3Outcome)result.Outcome!;
         RpcException.ThrowIfRefused(outcome.Refusal);

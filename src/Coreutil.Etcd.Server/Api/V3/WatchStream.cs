@@ -2,6 +2,7 @@ using System.Threading.Channels;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Rpc;
 using Coreutil.Etcd.Server.Auth;
+using Coreutil.Etcd.Server.Heap;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.V3;
 using Google.Protobuf;
@@ -72,11 +73,11 @@ internal sealed class WatchStream(V3Member member, RpcCall call)
         while (await _behind.Reader.WaitToReadAsync(cancel))
         {
             using var turn = await _turns.TakeAsync(cancel);
-            for (int left = _open.Count + 1; left > 0 && call.UnflushedBytes < PacketBytes && _behind.Reader.TryRead(out var watch); left--)
+            for (int left = _open.Count + 1; left > 0 && call.WrittenBytes < PacketBytes && _behind.Reader.TryRead(out var watch); left--)
             {
                 if (_open.TryGetValue(watch.Id, out var subscription) && subscription.Watch == watch)
                 {
-                    WriteEvents(subscription);
+                    await WriteEventsAsync(subscription, cancel);
                 }
             }
 
@@ -114,10 +115,7 @@ internal sealed class WatchStream(V3Member member, RpcCall call)
             call.Write(new WatchResponse { Header = member.Header(revision), WatchId = NoWatch });
         }
 
-        if (call.UnflushedBytes > 0)
-        {
-            await call.FlushAsync(cancel);
-        }
+        await call.FlushAsync(cancel);
     }
 
     private WatchResponse Create(WatchCreateRequest request)
@@ -167,6 +165,7 @@ internal sealed class WatchStream(V3Member member, RpcCall call)
         { StartRevision: < 0 } => V3Errors.Compacted.Message,
         _ when Math.Max(request.Key.Length, request.RangeEnd.Length) > member.Config.MaximumKeyBytes => V3Errors.RequestTooLarge.Message,
         _ when member.Watches.Count >= member.Config.MaximumWatches => V3Errors.TooManyRequests.Message,
+        _ when !member.Local.Store.Memory.TryAddWatch(request.CalculateSize()) => $"etcdserver: {MemberMemory.NoRoomForWatch}",
         _ => null,
     };
 
@@ -178,7 +177,7 @@ internal sealed class WatchStream(V3Member member, RpcCall call)
         call.Write(response);
     }
 
-    private void WriteEvents(Subscription subscription)
+    private async ValueTask WriteEventsAsync(Subscription subscription, CancellationToken cancel)
     {
         var batch = member.Watches.Take(subscription.Watch);
 
@@ -197,10 +196,10 @@ internal sealed class WatchStream(V3Member member, RpcCall call)
             return;
         }
 
-        foreach (var response in WatchEvents.Of(batch.Changes, subscription.Request, member.Config.MaximumV3RequestBytes))
+        foreach (var (response, lists) in new WatchEvents(batch, subscription.Request).ToMessages(member.Config.MaximumV3RequestBytes))
         {
             (response.Header, response.WatchId) = (member.Header(batch.Revision), subscription.Watch.Id);
-            call.Write(response);
+            await call.WriteAsync(response, lists, cancel);
             subscription.IsQuiet = false;
         }
     }

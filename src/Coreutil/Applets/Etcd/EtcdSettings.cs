@@ -205,7 +205,7 @@ internal sealed partial record EtcdSettings(EtcdConfig Config, Joining Joining, 
             FindV3Obstacle = V3Obstacles.Find,
             MaximumKeyBytes = Count(given, "max-key-bytes"),
             MaximumWatches = Count(given, "max-watches"),
-            QuotaBytes = Size(given, "quota-backend-bytes") ?? usual.QuotaBytes,
+            QuotaBytes = Size(given, "quota-backend-bytes"),
             CorruptionCheckInterval = Milliseconds(given, "corruption-check-interval"),
             ListenBridges = List(given, "listen-bridges").All(Bridge.IsPattern)
                 ? List(given, "listen-bridges")

@@ -88,7 +88,7 @@ public sealed class EtcdSettingsTests
         Assert.Equal(("n", "d", "w", 11ul), (config.Name, config.DataDirectory, config.WalDirectory, config.SnapshotCount));
         Assert.Equal((12, 130), (config.HeartbeatInterval.TotalMilliseconds, config.ElectionTimeout.TotalMilliseconds));
         Assert.Equal((14, 15, 16), (config.MaximumSnapshots, config.MaximumWals, config.EventWindow));
-        Assert.Equal((17, 18, 19, 20), (config.MaximumRequestBytes, config.MaximumKeyBytes, config.MaximumWatches, config.QuotaBytes));
+        Assert.Equal((17, 18, 19, 20), (config.MaximumRequestBytes, config.MaximumKeyBytes, config.MaximumWatches, config.QuotaBytes ?? 0));
         Assert.Equal(["c", "d"], config.HostWhitelist);
         Assert.Equal(["/e", "/f"], config.ProtectedKeys);
         Assert.Equal(26, config.CorruptionCheckInterval.TotalMilliseconds);

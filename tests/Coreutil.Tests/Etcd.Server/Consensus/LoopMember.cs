@@ -44,7 +44,8 @@ internal sealed class LoopMember : IAsyncDisposable
         var machine = new StoreStateMachine(snapshot, EventWindow.Of(1000), Time);
         (Store, Watchers, Clock, Statistics) = (machine.Store, machine.Watchers, machine.Clock, machine.Statistics);
         Peers = new ScriptedPeers(AfterPowerLoss);
-        _keeper = new SnapshotKeeper(snapshots, new SnapshotPolicy(snapshotCount, SnapshotsKept: 2, SegmentsKept: 1), snapshot.Position.Index, Metrics, Time, NullLogger.Instance);
+        var policy = new SnapshotPolicy(snapshotCount, SnapshotsKept: 2, SegmentsKept: 1);
+        _keeper = new SnapshotKeeper(snapshots, policy, snapshot.Position.Index, machine.Memory.Gauge, Metrics, Time, NullLogger.Instance);
         Loop = new ConsensusLoop(
             node, new LogStorage(log, content.State, NullLogger.Instance, _stop.Token), machine, _keeper, Peers, Metrics,
             Times, Clock, NullLogger.Instance);

@@ -1,4 +1,5 @@
 using Coreutil.Etcd.Server.Consensus;
+using Coreutil.Etcd.Server.Heap;
 using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Metrics;
 using Coreutil.Etcd.Server.Wal;
@@ -18,7 +19,9 @@ public sealed class SnapshotKeeperTests : IDisposable
     public SnapshotKeeperTests()
     {
         _directory = Path.Combine(_parent, "snap");
-        _keeper = new(_directory, new SnapshotPolicy(Count: 10, SnapshotsKept: 2, SegmentsKept: 5), 0, new MemberMetrics(), TimeProvider.System, NullLogger.Instance);
+        var policy = new SnapshotPolicy(Count: 10, SnapshotsKept: 2, SegmentsKept: 5);
+        var heap = new HeapGauge(ProcessHeap.Instance, TimeProvider.System);
+        _keeper = new(_directory, policy, 0, heap, new MemberMetrics(), TimeProvider.System, NullLogger.Instance);
     }
 
     public void Dispose() => Directory.Delete(_parent, recursive: true);

@@ -5,6 +5,7 @@ using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.V3;
+using Coreutil.Tests.Etcd.Server.Heap;
 using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Etcd.Server.V3;
@@ -62,7 +63,8 @@ internal sealed class StoreSimulation(int seed)
         CatchUp();
     }
 
-    private static StoreStateMachine NewMember() => new(StoreSnapshot.Empty, StoreSnapshot.HistoryWindow, TimeProvider.System);
+    private static StoreStateMachine NewMember() =>
+        new(StoreSnapshot.Empty, StoreSnapshot.HistoryWindow, TimeProvider.System, memory: new FakeHeap().ToMemory(TimeProvider.System));
 
     private static IEnumerable<(string Path, StoreNode Node)> NodesOf(string path, StoreNode node) =>
         (node.Children?.SelectMany(child => NodesOf(KeyPath.Join(path, child.Name), child.Node)) ?? []).Prepend((path, node));
@@ -162,7 +164,8 @@ internal sealed class StoreSimulation(int seed)
         var (revision, keys) = _past.ElementAt(_random.Next(_past.Count));
         if (View.RefuseRead(revision) is null)
         {
-            Assert.Equal(MessagesOf(keys.In(KeyRange.All)), MessagesOf(View.KeysAt(revision, KeyRange.All).In(KeyRange.All)));
+            Assert.Equal(MessagesOf(keys.In(KeyRange.All)), MessagesOf(View.EntriesAt(revision, KeyRange.All)));
+            Assert.Equal(keys.Count, View.CountAt(revision, KeyRange.All));
         }
     }
 
@@ -173,13 +176,20 @@ internal sealed class StoreSimulation(int seed)
             using var file = new MemoryStream();
             _first.TakeSnapshot(default).WriteContent(file.Write);
             file.Position = 0;
-            _second.Restore(_second.ReadSnapshot(default, file));
+            if (_random.Next(2) == 0)
+            {
+                _second.Restore(_second.ReadSnapshot(default, file));
+            }
+            else
+            {
+                _second.Replace(() => _second.ReadSnapshot(default, file));
+            }
         }
 
         Assert.Equal(StoreSnapshot.ChecksumOf(_first.Store.View), StoreSnapshot.ChecksumOf(_second.Store.View));
         while (_behind.Reader.TryRead(out var watch))
         {
-            _second.V3Watches.Take(watch).Changes.ForEach(Follow);
+            _second.V3Watches.Take(watch).Changes.ToList().ForEach(Follow);
         }
 
         Assert.Equal(View.Revision, _watchedRevision);

@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Http;
 
-namespace Coreutil.Etcd.Server.Http;
+namespace Coreutil.Etcd.Server.Heap;
 
 /// <summary>The client of a request that holds memory for which others may wait.</summary>
 internal sealed class AwaitedClient(HttpContext context, TimeProvider time)

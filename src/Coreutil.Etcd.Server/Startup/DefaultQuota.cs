@@ -1,0 +1,20 @@
+using Coreutil.Core.Files;
+
+namespace Coreutil.Etcd.Server.Startup;
+
+/// <summary>
+/// The quota without <c>--quota-backend-bytes</c>. The founders of an empty cluster give the keys a third of the memory. Any other store
+/// may have grown under an earlier release or elsewhere, so it gets half.
+/// </summary>
+internal static class DefaultQuota
+{
+    private const string FileName = "founded-empty";
+
+    public static long Of(string snapshotDirectory) =>
+        GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / (File.Exists(Path.Combine(snapshotDirectory, FileName)) ? 3 : 2);
+
+    public static void NoteFounding(string snapshotDirectory) => AtomicFile.WriteAllText(Path.Combine(snapshotDirectory, FileName), "");
+
+    /// <summary>Call it when the store is restored or imported.</summary>
+    public static void ForgetFounding(string snapshotDirectory) => File.Delete(Path.Combine(snapshotDirectory, FileName));
+}

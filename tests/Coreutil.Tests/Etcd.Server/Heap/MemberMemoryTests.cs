@@ -1,0 +1,131 @@
+using Coreutil.Etcd.Server.Heap;
+using Coreutil.Tests.Etcd.Server.Http;
+using static Coreutil.Tests.Etcd.Server.Heap.FakeHeap;
+
+namespace Coreutil.Tests.Etcd.Server.Heap;
+
+/// <summary>The rules of src/Coreutil.Etcd.Server/Heap/README.md.</summary>
+public sealed class MemberMemoryTests
+{
+    private readonly SteppedTime _time = new();
+    private readonly FakeHeap _heap = new();
+    private readonly MemberMemory _memory;
+
+    public MemberMemoryTests() => _memory = _heap.ToMemory(_time);
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Theory]
+    [InlineData(40, 34, 0, 0, false)]
+    [InlineData(40, 45, 0, 1, false)]
+    [InlineData(40, 0, 55, 1, false)]
+    [InlineData(95, 0, 0, 1, true)]
+    public void A_collection_is_forced_once_near_the_limit_and_garbage_is_no_pressure(
+        int live, int garbage, int gaps, int collections, bool isShort)
+    {
+        (_heap.Garbage, _heap.Gaps) = (garbage, gaps);
+
+        Use(live);
+        Use(live);
+
+        Assert.Equal((collections, isShort), (_heap.Collections, _memory.Gauge.Is(Pressure.Short)));
+    }
+
+    [Fact]
+    public async Task A_large_write_waits_and_is_refused_while_small_ones_pass_and_passes_when_memory_is_free()
+    {
+        Use(82);
+        var refused = TakeAsync(Megabyte);
+        Assert.False(refused.IsCompleted);
+        Assert.NotNull(await TakeAsync(1000).Soon());
+        Assert.Null(await PassUntilAsync(refused));
+
+        var repeated = TakeAsync(Megabyte);
+        (_heap.Live, _heap.Garbage) = (60, 22);
+
+        Assert.NotNull(await PassUntilAsync(repeated));
+    }
+
+    [Fact]
+    public async Task Writes_in_progress_count_and_room_stays_for_the_delete_of_all_keys()
+    {
+        Use(50);
+        Assert.Null(await PassUntilAsync(TakeAsync(20 * Megabyte, spareBytes: 20 * Megabyte)));
+        var first = await TakeAsync(20 * Megabyte).Soon();
+        var second = TakeAsync(20 * Megabyte);
+        Assert.False(second.IsCompleted);
+
+        first!.Value.Dispose();
+
+        Assert.NotNull(await PassUntilAsync(second));
+    }
+
+    [Theory]
+    [InlineData(60, true, true, 10, false)]
+    [InlineData(77, true, true, 10, true)]
+    [InlineData(77, false, true, 10, false)]
+    [InlineData(77, true, false, 10, false)]
+    [InlineData(82, false, true, 10, true)]
+    [InlineData(82, true, false, 10, true)]
+    [InlineData(82, true, false, 1, false)]
+    [InlineData(90, true, false, 1, true)]
+    [InlineData(90, false, false, 10, false)]
+    public async Task An_answer_is_ended_only_if_its_memory_is_needed(int live, bool isOld, bool isStalled, int seconds, bool isEnded)
+    {
+        var (request, finished) = (new AbortableRequest(), new AbortableRequest());
+        (await _memory.Answers.BeginAsync(finished.Context, 0, Cancel)).Dispose();
+        using var answer = await _memory.Answers.BeginAsync(request.Context, 0, Cancel);
+        _memory.Gauge.CountChange(isOld ? 10 * Megabyte : 0);
+        if (isStalled)
+        {
+            answer.Client.BeginWait();
+        }
+
+        _time.Advance(TimeSpan.FromSeconds(seconds));
+        _heap.Garbage = 20;
+        Use(live);
+
+        Assert.Equal((isEnded, false), (request.IsAborted, finished.IsAborted));
+    }
+
+    [Theory]
+    [InlineData(90, 0)]
+    [InlineData(10, 5 * Megabyte)]
+    public async Task An_answer_without_room_waits_for_one_that_is_read_but_not_for_a_stalled_one(int live, int workBytes)
+    {
+        Use(live);
+        var request = new AbortableRequest();
+        using var first = await _memory.Answers.BeginAsync(request.Context, workBytes, Cancel);
+        var second = _memory.Answers.BeginAsync(new AbortableRequest().Context, workBytes, Cancel).AsTask();
+        _time.Advance(TimeSpan.FromSeconds(10));
+        await _time.UntilAwaitedAsync(TimeSpan.FromMilliseconds(50));
+        Assert.False(second.IsCompleted || request.IsAborted);
+
+        first.Client.BeginWait();
+
+        using var begun = await PassUntilAsync(second);
+        Assert.True(request.IsAborted);
+    }
+
+    private void Use(int live)
+    {
+        _heap.Live = live;
+        _memory.Gauge.CountAllocation(Megabyte);
+    }
+
+    private Task<WriteBudget.Share?> TakeAsync(long cost, long spareBytes = 0) =>
+        _memory.Writes.TakeAsync(cost, spareBytes, Cancel).AsTask();
+
+    /// <summary>Moves the clock only while the task waits for it.</summary>
+    private async Task<T> PassUntilAsync<T>(Task<T> task)
+    {
+        var limited = task.Soon();
+        while (!limited.IsCompleted)
+        {
+            _time.Advance(TimeSpan.FromSeconds(_time.Awaited.Length));
+            await Task.Delay(1, Cancel);
+        }
+
+        return await limited;
+    }
+}

@@ -1,0 +1,48 @@
+using System.Text;
+using Coreutil.Etcd.Server.V3;
+
+namespace Coreutil.Tests.Etcd.Server.V3;
+
+public sealed class RevisionLogTests
+{
+    [Theory]
+    [InlineData(5)]
+    [InlineData(2000)]
+    public void The_index_of_a_long_history_finds_the_same_changes_and_past_keys_as_a_scan(int keys)
+    {
+        var random = new Random(keys);
+        List<V3View> views = [new(0, KeyIndex.Empty, LeaseTable.Empty, RevisionLog.From(-1))];
+        while (views.Count < 5000)
+        {
+            views.Add(Change(views[^1], NextKey(), isDelete: random.Next(3) == 0));
+        }
+
+        for (int round = 0; round < 200; round++)
+        {
+            // An old view shares its last chunk with newer ones.
+            var view = views[random.Next(1, views.Count)];
+            var history = view.History;
+            int revision = (int)random.NextInt64(Math.Max(1, history.CompactedRevision), view.Revision + 1);
+            KeyRange[] ranges = [KeyRange.All, KeyRange.Only(NextKey()), new(NextKey(), NextKey()), new(NextKey(), null)];
+            var range = ranges[round % ranges.Length];
+            int start = history.PlaceOf(revision);
+            int end = random.Next(start, history.Count + 1);
+
+            var scanned = Enumerable.Range(start, end - start).Where(place => range.Contains(history[place].Key));
+            Assert.True(scanned.SequenceEqual(history.PlacesIn(range, start, end)), $"round {round}");
+            Assert.True(views[revision].Keys.In(range).SequenceEqual(view.EntriesAt(revision, range)), $"round {round}");
+            Assert.Equal(views[revision].Keys.CountIn(range), view.CountAt(revision, range));
+        }
+
+        byte[] NextKey() => Encoding.ASCII.GetBytes($"{random.Next(keys)}");
+    }
+
+    private static V3View Change(V3View view, byte[] key, bool isDelete)
+    {
+        long revision = view.Revision + 1;
+        var before = view.Keys.Find(key);
+        var after = isDelete && before is not null ? null : new KeyEntry(key, [], revision, revision, 1, 0);
+        var history = (revision % 900 == 0 ? view.History.Compact(revision / 3) : view.History).Append([new(revision, before, after)]);
+        return new(revision, after is null ? view.Keys.Without(key) : view.Keys.With(after), view.Leases, history);
+    }
+}
