@@ -63,6 +63,8 @@ Long tests:
       give unitd random unit files and notifications, and check that it still answers
   soak [--rounds N]
       kill etcd under load many times, and check that no acknowledged write is lost; let 10000 watchers return at once
+  soak --target memory
+      send the largest requests to full members in a cgroup of 512 MiB and on an imitated machine of 1 GB (needs root, TMPDIR on a disk)
   kubernetes
       run kube-apiserver and kubectl on three members, and kill them in turn (needs root and micromamba)
   upgrade VERSION|COMMIT
@@ -223,9 +225,16 @@ fuzz() {
 }
 
 soak() {
-  local rounds
-  options rounds=100 -- "$@"
-  COREUTIL_SOAK=1 COREUTIL_CRASH_ROUNDS=$rounds run_long '*EtcdCrashTests' '*.Etcd.WatchTests'
+  local target rounds
+  options target=crashes rounds=100 -- "$@"
+  case $target in
+    crashes) COREUTIL_SOAK=1 COREUTIL_CRASH_ROUNDS=$rounds run_long '*EtcdCrashTests' '*.Etcd.WatchTests' ;;
+    memory)
+      [ "$(id -u)" = 0 ] || fail "soak --target memory needs root, because it creates cgroups"
+      [ "$(stat -f -c %T "${TMPDIR:-/tmp}")" != tmpfs ] || fail "files in ${TMPDIR:-/tmp} count as memory: set TMPDIR=/var/tmp"
+      COREUTIL_SOAK=1 run_long '*.MemorySoakTests' ;;
+    *) fail "soak has no target '$target'; targets: crashes memory" ;;
+  esac
 }
 
 kubernetes() {
