@@ -14,6 +14,7 @@ internal sealed class V3(Bench bench, Contender etcd, Cluster cluster) : IDispos
     private const int ValueBytes = 256;
     private const int KeysPerTransaction = 100;
     private const int WatchesPerStream = 100;
+    private const int PageKeys = 500;
     private const string Key = "/bench/key";
 
     private readonly V3Client _client = new(cluster.Leader.Url);
@@ -34,6 +35,7 @@ internal sealed class V3(Bench bench, Contender etcd, Cluster cluster) : IDispos
             With(bench, etcd, members: 1, v3 => v3.MeasureCalls("1 member"));
             With(bench, etcd, members: 3, v3 => v3.MeasureCalls("3 members"));
             With(bench, etcd, members: 1, v3 => v3.MeasureWatchesAsync(bench.Scale.Watchers[^1]).GetAwaiter().GetResult());
+            With(bench, etcd, members: 1, v3 => v3.MeasureHistoryAsync(bench.Scale.PastKeys).GetAwaiter().GetResult());
         }
 
         foreach (var etcd in bench.Turns(etcds, mostRounds: 1))
@@ -115,6 +117,64 @@ internal sealed class V3(Bench bench, Contender etcd, Cluster cluster) : IDispos
             }
         }));
     }
+
+    private async Task MeasureHistoryAsync(int keys)
+    {
+        long first = await _client.PutAsync(Key);
+        Write(keys, keys);
+        await MeasureResumeAsync(bench.Scale.Watchers[^1], first);
+        long past = await _client.PutAsync(Key);
+        Write(keys, keys);
+        await MeasurePagesAsync(keys, past);
+    }
+
+    /// <summary>Each watch has one event at the end of the history, which shows that it has caught up.</summary>
+    private async Task MeasureResumeAsync(int count, long revision)
+    {
+        string[][] streams = [.. Enumerable.Range(0, count).Select(number => $"/resumed/{number}/").Chunk(WatchesPerStream)];
+        foreach (string[] prefixes in streams)
+        {
+            await _client.TransactAsync(new() { Success = { prefixes.Select(prefix => V3Client.Put($"{prefix}key")) } });
+        }
+
+        double cpu = cluster.CpuSeconds;
+        await Task.WhenAll(streams.Select(ResumeAsync));
+        RecordCpu($"v3: CPU to resume {count:N0} watches from an old revision", cpu);
+
+        async Task ResumeAsync(string[] prefixes)
+        {
+            using var client = new V3Client(cluster.Leader.Url);
+            using var stream = await client.WatchAsync(WatchOf(prefixes[0]));
+            Array.ForEach(prefixes[1..], prefix => stream.Send(new WatchRequest { CreateRequest = WatchOf(prefix) }));
+            for (int events = 0; events < prefixes.Length;)
+            {
+                var response = await stream.ReadAsync();
+                Bench.Require(!response.Canceled, $"{etcd.Name} has cancelled a resumed watch");
+                events += response.Events.Count;
+            }
+        }
+
+        WatchCreateRequest WatchOf(string prefix) =>
+            new() { Key = V3Client.Bytes(prefix), RangeEnd = V3Client.EndOf(prefix), StartRevision = revision };
+    }
+
+    private async Task MeasurePagesAsync(int keys, long revision)
+    {
+        var request = new RangeRequest { Key = V3Client.Bytes("/fill/"), RangeEnd = V3Client.EndOf("/fill/"), Limit = PageKeys };
+        request.Revision = revision;
+        double cpu = cluster.CpuSeconds;
+        for (int left = keys; left > 0; left -= PageKeys)
+        {
+            var page = await _client.RangeAsync(request);
+            Bench.Require(page.Count == left && page.Kvs.All(key => key.Version == 1), $"{etcd.Name} has sent a wrong page");
+            request.Key = ByteString.CopyFrom([.. page.Kvs[^1].Key.Span, 0]);
+        }
+
+        RecordCpu($"v3: CPU for {keys / PageKeys:N0} pages of a past revision", cpu);
+    }
+
+    /// <summary>The kernel counts in ticks of 10 ms, and a ratio needs at least one.</summary>
+    private void RecordCpu(string row, double before) => bench.Record(etcd, row, Math.Max(10, (cluster.CpuSeconds - before) * 1e3), "ms");
 
     private void MeasureMemory(int keys, int overwrites)
     {

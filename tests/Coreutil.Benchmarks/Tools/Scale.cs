@@ -18,6 +18,7 @@ internal sealed record Scale
         Watchers = [10, 50],
         Keys = [500, 2_000],
         Overwrites = 5_000,
+        PastKeys = 1_000,
         Routes = 10,
         WebSockets = 50,
         UploadMegabytes = 20,
@@ -55,6 +56,9 @@ internal sealed record Scale
     public int[] Keys { get; init; } = [3_000, 30_000, 300_000];
 
     public int Overwrites { get; init; } = 1_000_000;
+
+    /// <summary>The keys whose changes make the history for resumed watches and past pages.</summary>
+    public int PastKeys { get; init; } = 100_000;
 
     public int Routes { get; init; } = 1_000;
 
