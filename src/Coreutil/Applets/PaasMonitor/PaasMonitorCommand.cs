@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Net;
 using System.Text.Json;
 using Coreutil.Core.CommandLine;
 using Coreutil.Http;
@@ -23,7 +22,7 @@ internal static class PaasMonitorCommand
         HttpServer server;
         try
         {
-            server = await HttpServer.StartAsync(kestrel => kestrel.Listen(IPAddress.Any, request.Port), pages.AnswerAsync, cancel);
+            server = await HttpServer.StartAsync(kestrel => kestrel.ListenAnyIP(request.Port), pages.AnswerAsync, cancel);
         }
         catch (IOException busy)
         {
