@@ -18,6 +18,9 @@ internal sealed class V3Access(ReplicatedStore store, AuthStore auth, ImmutableA
 {
     private const int MostKnownTokens = 1000;
 
+    private static readonly RpcError _ofWorker =
+        V3Errors.Of(RpcCode.PermissionDenied, "permission denied: a worker may not administer etcd, so run the command on a member");
+
     private readonly TokenExpiry? _expiry = lifetime is null ? null : new(lifetime);
     private readonly ImmutableArray<GuardedKeys> _protected = [.. protectedKeys.Select(key => Guard(KeyPath.Parse(key), isWorker: false))];
     private volatile Known _known = new(StoreNode.Root, IsEnabled: false);
@@ -54,6 +57,7 @@ internal sealed class V3Access(ReplicatedStore store, AuthStore auth, ImmutableA
             Guarded = guest.Guarded.Insert(0, Guard(worker.Guarded, isWorker: true)),
             MayCompact = false,
             MayInspect = false,
+            Denial = known.IsEnabled ? guest.Denial : _ofWorker,
             MayAdminister = false,
         };
     }
