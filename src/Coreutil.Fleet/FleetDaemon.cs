@@ -1,10 +1,11 @@
-using System.Net;
 using Coreutil.Core.Files;
+using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Api.Server;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Metrics;
 using Coreutil.Fleet.Settings;
 using Coreutil.Units;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Fleet;
@@ -15,24 +16,41 @@ namespace Coreutil.Fleet;
 /// </summary>
 public sealed class FleetDaemon : IAsyncDisposable
 {
+    /// <summary>The paths of <see cref="AnswerMachine"/> begin with this. They are the machines' own protocol, and no public API.</summary>
+    public const string MachinePath = "/coreutil/";
+
+    private static readonly TimeSpan _sideRetry = TimeSpan.FromSeconds(2);
+
     private readonly IUnitManager _manager;
     private readonly ILogger _log;
     private readonly TimeProvider _time;
     private readonly FileStream _lock;
     private readonly SemaphoreSlim _turn = new(1);
+    private readonly MetricsPort _metrics;
+    private readonly CancellationTokenSource _ending = new();
     private RosterWatch? _roster;
     private FleetConfig _config;
 
     // The configuration of the open sockets. After a partly failed reload it differs from _config.
     private FleetConfig _opened;
     private FleetApiServer? _sockets;
-    private MetricsListener? _metrics;
+    private string[] _sideFaults = [];
+    private Task _retrying = Task.CompletedTask;
     private TaskCompletionSource<FleetServer> _server = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private TaskCompletionSource _replaced = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _isDisposed;
 
-    private FleetDaemon(FleetConfig config, IUnitManager manager, FileStream locked, ILogger log, TimeProvider time) =>
+    private FleetDaemon(FleetConfig config, IUnitManager manager, FileStream locked, ILogger log, TimeProvider time)
+    {
         (_config, _opened, _manager, _lock, _log, _time) = (config, config, manager, locked, log, time);
+        _metrics = new(config.MetricsListen, ReadMetricsAsync);
+    }
+
+    /// <summary>Null if the configuration has no <c>roster_file</c>.</summary>
+    public RosterWatch? Roster => _roster;
+
+    /// <summary>Answers what a machine of the roster asks for itself. The answer may outlast the removal of that machine.</summary>
+    public Func<HttpContext, Host, Task>? AnswerMachine { get; set; }
 
     /// <summary>True if the daemon has ended because this machine was removed from the cluster.</summary>
     public bool IsRemoved =>
@@ -55,9 +73,10 @@ public sealed class FleetDaemon : IAsyncDisposable
             TellIgnored(config, log);
             daemon._roster = ReadRoster(config);
             daemon._sockets = await FleetApiServer.StartAsync(config, daemon.AnswerAsync, log, cancel, daemon._roster);
-            await daemon.ListenForMetricsAsync(config.MetricsListen, cancel);
+            await daemon.OpenSideFeaturesAsync();
             await prepare(cancel);
             daemon._server.SetResult(FleetServer.Start(config, manager, log, time, roster: daemon._roster));
+            daemon._retrying = daemon.RetrySideFeaturesAsync(daemon._ending.Token);
             return daemon;
         }
         catch (FleetStartException)
@@ -99,10 +118,14 @@ public sealed class FleetDaemon : IAsyncDisposable
             if (await TryPrepareAsync(KeepBound(config)) is var (server, used))
             {
                 await ReplaceAsync(server, used, cancel);
-                await MoveMetricsAsync(config.MetricsListen);
+                if (await _metrics.TryMoveAsync(config.MetricsListen) is { } refusal)
+                {
+                    _log.ReloadRefused(refusal);
+                }
             }
 
-            return FleetApiServer.IsSame(_opened, config) && Equals(_metrics?.Endpoint, config.MetricsListen);
+            await OpenSideFeaturesAsync();
+            return FleetApiServer.IsSame(_opened, config) && Equals(_metrics.Wanted, config.MetricsListen);
         }
         finally
         {
@@ -121,6 +144,8 @@ public sealed class FleetDaemon : IAsyncDisposable
         }
 
         _isDisposed = true;
+        await _ending.CancelAsync();
+        await _retrying.EndAsync();
         await _turn.WaitAsync();
         if (_sockets is not null)
         {
@@ -128,7 +153,7 @@ public sealed class FleetDaemon : IAsyncDisposable
             _sockets = null;
         }
 
-        await ListenForMetricsAsync(null, CancellationToken.None);
+        await _metrics.CloseAsync();
 
         // A host that shuts down stops its units anyway. They may start elsewhere as soon as they have stopped.
         bool isStaying = _config.LeaveRunning && !await _manager.IsHostStoppingAsync(CancellationToken.None);
@@ -182,8 +207,16 @@ public sealed class FleetDaemon : IAsyncDisposable
         }
     }
 
-    private async Task AnswerAsync(Microsoft.AspNetCore.Http.HttpContext http)
+    private async Task AnswerAsync(HttpContext http)
     {
+        bool isOfMachine = http.Request.Method == "POST" && $"{http.Request.Path}".StartsWith(MachinePath, StringComparison.Ordinal);
+        if (isOfMachine && AnswerMachine is { } answer && http.Features.Get<Host>() is { } caller)
+        {
+            FleetApiServer.KeepForLastAnswer(http);
+            await answer(http, caller);
+            return;
+        }
+
         var server = await _server.Task.WaitAsync(http.RequestAborted);
         await server.AnswerAsync(http);
     }
@@ -194,38 +227,41 @@ public sealed class FleetDaemon : IAsyncDisposable
         return await server.ReadMetricsAsync(patience, cancel);
     }
 
-    /// <summary>Closes the socket for metrics, and opens one at the address unless that is null.</summary>
-    private async Task ListenForMetricsAsync(IPEndPoint? address, CancellationToken cancel)
+    /// <summary>The units need neither the metrics nor the group of a socket, so a failure of these is only logged.</summary>
+    private async Task OpenSideFeaturesAsync()
     {
-        if (_metrics is not null)
+        string?[] results = [await _metrics.TryOpenAsync(), _sockets?.TrySetRights()];
+        string[] faults = [.. results.OfType<string>()];
+        foreach (string fault in faults.Except(_sideFaults))
         {
-            await _metrics.DisposeAsync();
-            _metrics = null;
+            _log.SideFeatureFails(fault);
         }
 
-        if (address is not null)
+        if (faults.Length == 0 && _sideFaults.Length > 0)
         {
-            _metrics = await MetricsListener.StartAsync(address, ReadMetricsAsync, cancel);
+            _log.SideFeaturesWork();
         }
+
+        _sideFaults = faults;
     }
 
-    /// <summary>Moves the socket for metrics at a reload. If the new address cannot be used, the old one is opened again.</summary>
-    private async Task MoveMetricsAsync(IPEndPoint? address)
+    private async Task RetrySideFeaturesAsync(CancellationToken cancel)
     {
-        var before = _metrics?.Endpoint;
-        if (Equals(before, address))
+        for (; ; )
         {
-            return;
-        }
+            Task next;
+            await _turn.WaitAsync(cancel);
+            try
+            {
+                await OpenSideFeaturesAsync();
+                next = _sideFaults.Length > 0 ? Task.Delay(_sideRetry, _time, cancel) : _replaced.Task;
+            }
+            finally
+            {
+                _turn.Release();
+            }
 
-        try
-        {
-            await ListenForMetricsAsync(address, CancellationToken.None);
-        }
-        catch (FleetStartException refused)
-        {
-            _log.ReloadRefused(refused.Message);
-            await ListenForMetricsAsync(before, CancellationToken.None);
+            await next.WaitAsync(cancel);
         }
     }
 
@@ -296,9 +332,10 @@ public sealed class FleetDaemon : IAsyncDisposable
             await _sockets.DisposeAsync();
         }
 
-        await ListenForMetricsAsync(null, CancellationToken.None);
+        await _metrics.CloseAsync();
         await _lock.DisposeAsync();
         _turn.Dispose();
+        _ending.Dispose();
     }
 
     // Two daemons with the same directory would each treat the other's registration as its own.
@@ -324,7 +361,7 @@ public sealed class FleetDaemon : IAsyncDisposable
     {
         try
         {
-            return config.RosterFile is { } file ? new(RosterFile.Read(file).Own) : null;
+            return config.RosterFile is { } file ? new(RosterFile.Read(file)) : null;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

@@ -116,7 +116,11 @@ internal sealed class FleetMember
         var data = new DataRecord(Path.Combine(config.StateDirectory, "data-of"), _time);
         Presence = new(Registry, Watch, Describe, config.AgentTtl, _time, _log) { Beats = beats };
         _checks = new(_time, ground.Check);
-        var health = new UnitHealth(_checks, new(ground.Keys, paths, _id, config.AgentTtl, _time), _id, () => Presence.PublicIp, _time, _log);
+        var announcements = new Announcements(ground.Keys, paths, _id, config.AgentTtl, _time);
+        var health = new UnitHealth(_checks, announcements, _id, () => Presence.PublicIp, _time, _log)
+        {
+            HasLostAddress = () => Presence.HasLostAddress,
+        };
         _promise = config.Fence ? new(Registry, Units, _id, config.FenceMargin) : null;
         var open = new OpenRuns(Path.Combine(config.StateDirectory, "runs"), boot);
         var runs = new UnitRuns(Registry, ground.Manager, Units, open, _id, _time, _log);

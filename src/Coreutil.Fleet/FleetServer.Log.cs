@@ -22,6 +22,16 @@ internal static partial class FleetLog
     [LoggerMessage(137, LogLevel.Warning, "This machine was removed from the cluster, so fleetd stops its units and ends")]
     public static partial void MachineRemoved(this ILogger log);
 
+    [LoggerMessage(150, LogLevel.Warning, "{Cause}. The units run all the same, and fleetd tries again")]
+    public static partial void SideFeatureFails(this ILogger log, string cause);
+
+    [LoggerMessage(151, LogLevel.Information, "All sockets are now as configured")]
+    public static partial void SideFeaturesWork(this ILogger log);
+
+    [LoggerMessage(
+        152, LogLevel.Warning, "The ID of this machine has changed from {Known} to {Id}: put the old one back, or let it join again")]
+    public static partial void MachineIdChanged(this ILogger log, string known, string id);
+
     [LoggerMessage(28, LogLevel.Information, "Restarting server components")]
     public static partial void RestartingComponents(this ILogger log);
 

@@ -63,6 +63,11 @@ public sealed class FleetServer : IAsyncDisposable
         var key = worker is null ? ReadSecretKey(config) : null;
         var engine = new MachineEngine(config);
         _id = ReadMachine().Id;
+        if (roster is not null && roster.Own.Id != _id)
+        {
+            log.MachineIdChanged(roster.Own.Id, _id);
+        }
+
         _http = new(StoreOf(config, log, roster) with { OnRequest = onRequest });
         var tls = TlsOf(config);
         _forwarder = new(tls with { Servers = roster?.Machines });
@@ -142,6 +147,7 @@ public sealed class FleetServer : IAsyncDisposable
             {
                 ApiAddress = AdvertisedAddress.Of(config, machine.PublicIp),
                 SecretKeyId = keyId,
+                HasLostAddress = roster is not null && machine.PublicIp == roster.Own.Address && roster.File.HasLostAddress(),
                 ContainerEngine = engine.Find()?.Engine,
                 Architecture = MachineEngine.Processor,
             };

@@ -31,6 +31,15 @@ internal static partial class AgentLog
     [LoggerMessage(26, LogLevel.Error, "No etcd for {Lost}: stopping this machine's units, which may run elsewhere by now (fence)")]
     public static partial void Fenced(this ILogger log, TimeSpan lost);
 
+    [LoggerMessage(
+        153, LogLevel.Warning,
+        "This machine no longer has the address {Address}, so its units are not announced: "
+        + "bring it back, or give --address to 'coreutil setup' or to the node")]
+    public static partial void AddressLost(this ILogger log, string address);
+
+    [LoggerMessage(154, LogLevel.Information, "This machine has the address {Address} again")]
+    public static partial void AddressBack(this ILogger log, string address);
+
     [LoggerMessage(38, LogLevel.Error, "This is not the registry that this machine works for, so its units stay as they are. If it is the right one, run 'fleetctl adopt'")]
     public static partial void RegistryUnknown(this ILogger log);
 

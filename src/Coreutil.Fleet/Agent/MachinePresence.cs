@@ -27,6 +27,9 @@ public sealed class MachinePresence(
     /// <summary>The address of this machine at its last heartbeat.</summary>
     public string PublicIp { get; private set; } = "";
 
+    /// <inheritdoc cref="MachineState.HasLostAddress"/>
+    public bool HasLostAddress { get; private set; }
+
     /// <summary>If set, successful heartbeats are recorded for the next fleetd.</summary>
     public BeatRecord? Beats { get; init; }
 
@@ -45,7 +48,7 @@ public sealed class MachinePresence(
             {
                 _changed = Waiting.NewSignal();
                 var machine = readMachine();
-                PublicIp = machine.PublicIp;
+                NoteAddress(machine);
                 long sentAt = time.GetTimestamp();
                 bool wasRegistered = _index > 0;
                 if (await BeatAsync(machine, cancel) is { } isNew)
@@ -133,6 +136,20 @@ public sealed class MachinePresence(
 
         _index = 0;
         return null;
+    }
+
+    private void NoteAddress(MachineState machine)
+    {
+        if (machine.HasLostAddress && !HasLostAddress)
+        {
+            log.AddressLost(machine.PublicIp);
+        }
+        else if (HasLostAddress && !machine.HasLostAddress)
+        {
+            log.AddressBack(machine.PublicIp);
+        }
+
+        (PublicIp, HasLostAddress) = (machine.PublicIp, machine.HasLostAddress);
     }
 
     private void Remember(long sentAt)

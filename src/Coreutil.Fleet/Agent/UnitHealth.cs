@@ -26,12 +26,14 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
     private readonly ConcurrentDictionary<string, bool> _isDown = new(StringComparer.Ordinal);
     private readonly long _begun = time.GetTimestamp();
 
+    public Func<bool> HasLostAddress { get; init; } = () => false;
+
     /// <summary>Brings the unit's check and key up to date. Returns why the unit is active but not healthy, or null.</summary>
     public async Task<UnitTrouble?> ObserveAsync(LocalUnit unit, PublishedState state, CancellationToken cancel)
     {
         bool isUp = state.State.Activity.IsUp();
         state = unit.Service.Check is null ? state : WithLastContainer(state);
-        var trouble = isUp ? FindContainerTrouble(unit, state) ?? FindScheduleTrouble(unit) : null;
+        var trouble = isUp ? FindAddressTrouble(unit) ?? FindContainerTrouble(unit, state) ?? FindScheduleTrouble(unit) : null;
         if (unit.Service is { Check: null, Key: null })
         {
             return trouble;
@@ -45,7 +47,7 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         }
 
         // A new fleetd leaves the key of its predecessor until it knows that the unit is down or fails its check.
-        bool isKnownUnhealthy = !isUp;
+        bool isKnownUnhealthy = !isUp || HasLostAddress();
         if (!isUp || trouble is not null)
         {
             checks.Forget(state.UnitName);
@@ -159,6 +161,15 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         _ when unit.Container is null || !unit.IsInContainer || (state.State.SubState == "exited" && unit.Service is { Check: null, Key: null }) => null,
         _ => new(TroubleCode.ContainerMissing, $"has no running container {unit.Container.Name} in {unit.Container.Engine}"),
     };
+
+    /// <summary>Another machine may have the lost address by now, so a check there proves nothing.</summary>
+    private UnitTrouble? FindAddressTrouble(LocalUnit unit)
+    {
+        bool needsAddress = unit.Service.IsWithdrawn || unit.Service.Check?.Host == ServiceSettings.OwnHost;
+        return needsAddress && HasLostAddress()
+            ? new(TroubleCode.NotAnnounced, $"cannot be announced: its machine no longer has the address {readHost()}")
+            : null;
+    }
 
     private static UnitTrouble? FindScheduleTrouble(LocalUnit unit) => unit.Application.Schedule?.Unreadable is { } line
         ? new(

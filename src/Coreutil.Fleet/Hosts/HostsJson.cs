@@ -7,4 +7,5 @@ namespace Coreutil.Fleet.Hosts;
     RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true, UseStringEnumConverter = true)]
 [JsonSerializable(typeof(RosterFile))]
 [JsonSerializable(typeof(Envelope))]
+[JsonSerializable(typeof(WorkerToken))]
 internal sealed partial class HostsJson : JsonSerializerContext;

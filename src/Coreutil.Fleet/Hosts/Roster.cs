@@ -53,12 +53,20 @@ public sealed class Roster
     /// <summary>The machines with all rights that are not removed.</summary>
     public IEnumerable<Host> Members => Hosts.Values.Where(host => host is { IsWorker: false, IsRemoved: false });
 
+    private WorkerToken[] Tokens { get; init; } = [];
+
     /// <param name="files">The keys below <see cref="RegistryKeys.Roster"/>, with their values.</param>
     public static Roster Read(IEnumerable<KeyValuePair<string, string>> files, RegistryKeys paths)
     {
         var values = files.ToDictionary(StringComparer.Ordinal);
-        return new(values.Values.Select(ReadHost).OfType<Host>(), values.ContainsKey(paths.RosterClosed));
+        var isToken = values.ToLookup(file => file.Key.StartsWith($"{paths.WorkerTokens}/", StringComparison.Ordinal), file => file.Value);
+        return new(isToken[false].Select(ReadHost).OfType<Host>(), values.ContainsKey(paths.RosterClosed))
+        {
+            Tokens = [.. isToken[true].Select(json => OperationJson.TryRead(json, HostsJson.Default.WorkerToken)).OfType<WorkerToken>()],
+        };
     }
+
+    public WorkerToken[] TokensAt(DateTimeOffset now) => [.. Tokens.Where(token => now < token.Expires).OrderBy(token => token.Expires)];
 
     public static string WriteHost(Host host) => JsonSerializer.Serialize(host, HostsJson.Default.Host);
 

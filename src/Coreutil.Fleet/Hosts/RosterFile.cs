@@ -1,5 +1,7 @@
+using System.Net;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Coreutil.Core.Net;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Hosts;
@@ -9,6 +11,9 @@ namespace Coreutil.Fleet.Hosts;
 /// <param name="Members">The members at the time of the join.</param>
 public sealed record RosterFile(string Prefix, Host Own, bool IsClosed, Host[] Members)
 {
+    /// <summary>An interface of this machine has had its address. False for the address of a router, which cannot get lost here.</summary>
+    public bool IsAddressLocal { get; init; }
+
     [JsonIgnore]
     public Roster Roster => new(Members, IsClosed);
 
@@ -18,6 +23,8 @@ public sealed record RosterFile(string Prefix, Host Own, bool IsClosed, Host[] M
         && file.Members.Append(file.Own).All(host => host is { IsWellFormed: true })
             ? file
             : throw new IOException($"{path} is damaged: let this machine join again with --force");
+
+    public bool HasLostAddress() => IsAddressLocal && !LocalAddress.Has(IPAddress.Parse(Own.Address));
 
     public string ToJson() => JsonSerializer.Serialize(this, HostsJson.Default.RosterFile);
 }

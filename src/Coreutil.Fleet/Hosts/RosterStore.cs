@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Registry;
@@ -29,11 +30,32 @@ public sealed class RosterStore(IKeysApi keys, RegistryKeys paths)
         }
     }
 
+    /// <summary>Returns false if the entry is no longer as it was read.</summary>
+    public async Task<bool> TryReplaceAsync(Host before, Host after, CancellationToken cancel)
+    {
+        string key = paths.RosterEntry(before.Id, before.IsWorker);
+        var found = await keys.FindAsync(key, cancel);
+        return OperationJson.TryRead(found?.Value, HostsJson.Default.Host) == before
+            && await keys.SwapAsync(key, found, Roster.WriteHost(after), cancel) > 0;
+    }
+
     public Task CloseAsync(CancellationToken cancel) => keys.SetAsync(paths.RosterClosed, "true", new(), cancel);
 
     /// <summary>True if a fleetd with this machine ID is registered.</summary>
     public async Task<bool> IsRunningAsync(string machineId, CancellationToken cancel) =>
         await keys.FindAsync(paths.MachineObject(machineId), cancel) is not null;
+
+    /// <summary>True if the machine's fleetd is registered, and has not lost its address.</summary>
+    public async Task<bool> IsAtItsAddressAsync(string machineId, CancellationToken cancel) =>
+        (await keys.FindAsync(paths.MachineObject(machineId), cancel))?.Value is { } text
+        && RegistryJson.ReadMachine(machineId, text) is { HasLostAddress: false };
+
+    public Task AddAsync(WorkerToken token, TimeSpan life, CancellationToken cancel) =>
+        keys.SetAsync(
+            $"{paths.WorkerTokens}/{token.Id}", JsonSerializer.Serialize(token, HostsJson.Default.WorkerToken), new(life), cancel);
+
+    public Task RevokeAsync(WorkerToken token, CancellationToken cancel) =>
+        keys.DeleteIfPresentAsync($"{paths.WorkerTokens}/{token.Id}", cancel);
 
     private static IEnumerable<KeyValuePair<string, string>> ValuesOf(IEnumerable<KeyNode> files) =>
         files.Select(file => KeyValuePair.Create(file.Key, file.Value ?? ""));

@@ -21,16 +21,22 @@ public sealed class RosterWatch
 {
     private readonly TaskCompletionSource _read = Waiting.NewSignal();
     private volatile Roster? _roster;
+    private volatile TaskCompletionSource _changed = Waiting.NewSignal();
 
-    public RosterWatch(Host own)
+    public RosterWatch(RosterFile file)
     {
-        Own = own;
+        File = file;
         Clients = new(key => _roster is { } roster ? roster.RefuseMachine(key) : "this fleetd has not read the cluster's machines yet");
         Machines = new(key => Current.RefuseMachine(key));
         Members = new(key => Current.RefuseMember(key));
     }
 
-    public Host Own { get; }
+    public RosterFile File { get; }
+
+    public Host Own => File.Own;
+
+    /// <summary>Completes when <see cref="Current"/> is replaced. Take it before you read that.</summary>
+    public Task Changed => _changed.Task;
 
     /// <summary>It is open until the store has answered, so that fleetd can reach the store.</summary>
     public Roster Current => _roster ?? Roster.Open;
@@ -70,6 +76,7 @@ public sealed class RosterWatch
             Machines.Review();
             Members.Review();
             _read.TrySetResult();
+            Interlocked.Exchange(ref _changed, Waiting.NewSignal()).SetResult();
         }
     }
 

@@ -10,7 +10,7 @@ namespace Coreutil.Fleet.Images;
 /// Chooses the one engine that runs this machine's <c>.container</c> units. The first use makes the choice last, because the other engine
 /// would have other volumes, and because a stopped dockerd must not drive the units away.
 /// </summary>
-internal sealed class MachineEngine(FleetConfig config)
+public sealed class MachineEngine(FleetConfig config)
 {
     private readonly string _record = Path.Combine(config.StateDirectory, "container-engine");
 
@@ -19,12 +19,17 @@ internal sealed class MachineEngine(FleetConfig config)
 
     public bool WasUsed => File.Exists(_record);
 
+    /// <summary>The engine that the settings or the first use have chosen, or null.</summary>
+    public ContainerEngine? Chosen => Enum.TryParse(Choice, ignoreCase: true, out ContainerEngine engine) ? engine : null;
+
+    private string? Choice => config.ContainerEngine ?? SmallFile.TryReadText(_record);
+
     /// <summary>Returns null if the machine has no engine.</summary>
     public EngineClient? Find()
     {
-        if ((config.ContainerEngine ?? SmallFile.TryReadText(_record)) is { } chosen)
+        if (Choice is not null)
         {
-            return Enum.TryParse(chosen, ignoreCase: true, out ContainerEngine engine) ? Locate(engine) : null;
+            return Chosen is { } engine ? Locate(engine) : null;
         }
 
         var docker = Path.Exists(config.DockerEndpoint.LocalPath) ? Locate(ContainerEngine.Docker) : null;

@@ -15,6 +15,8 @@ public sealed record XFleetRequirements
     /// </summary>
     public const string NewerFleetd = "fleetd=newer";
 
+    internal const int RevisionOfMembersOnly = 5;
+
     // This field must come first, because the following initialisers use it and run in textual order.
     private static readonly ImmutableSortedSet<string> _noWords = ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
 
@@ -40,6 +42,9 @@ public sealed record XFleetRequirements
 
     /// <summary>The unit runs on every machine that fits.</summary>
     public bool IsGlobal { get; init; }
+
+    /// <summary>The unit runs only on machines that the roster has as members.</summary>
+    public bool NeedsMember { get; init; }
 
     /// <summary>The unit keeps its machine until a user unloads it.</summary>
     public bool IsSticky { get; init; }
@@ -86,6 +91,7 @@ public sealed record XFleetRequirements
             Metadata = ReadMetadata(metadata),
             IsGlobal = section.One(XFleetTable.Global),
             IsSticky = section.One(XFleetTable.Sticky) ?? (hasData && !section.One(XFleetTable.Global)),
+            NeedsMember = section.One(XFleetTable.MembersOnly) == true,
             IsOneTime = isOneshot || application.IsJob,
             Resources = Resources.Read(section.One(XFleetTable.Memory) ?? 0, file),
             Needs = Dependents.ReadNeeds(unitName, file),

@@ -82,6 +82,12 @@ internal static class XFleetTable
         UselessOn = unit => unit is { IsSticky: true, IsGlobal: true } ? "a global unit" : null,
     });
 
+    public static XFleetSetting<bool?> MembersOnly { get; } = Add<bool?>(new("MembersOnly", Flag)
+    {
+        Expected = "true or false",
+        Revision = line => Flag(line.Trim('"')) == false ? XFleetSetting.AnyRevision : XFleetRequirements.RevisionOfMembersOnly,
+    });
+
     public static XFleetSetting<Uri> Check { get; } = Add<Uri>(new("Check", CheckUrl)
     {
         Expected = "a URL such as http://:8080/health",

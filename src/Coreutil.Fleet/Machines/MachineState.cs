@@ -14,6 +14,12 @@ public sealed record MachineState
 
     public string PublicIp { get; init; } = "";
 
+    /// <summary>The machine no longer has <see cref="PublicIp"/>, so others cannot reach it or its units.</summary>
+    public bool HasLostAddress { get; init; }
+
+    /// <summary>The roster has the machine as a member. The machine does not publish this, so a worker cannot claim it.</summary>
+    public bool IsMember { get; init; }
+
     /// <summary>Empty if the machine does not report it. Several machines may have the same name.</summary>
     public string HostName { get; init; } = "";
 

@@ -19,9 +19,7 @@ internal sealed class MetricsListener : IAsyncDisposable
     private static readonly TimeSpan _longestSilence = TimeSpan.FromSeconds(5);
     private readonly HttpServer _server;
 
-    private MetricsListener(HttpServer server, IPEndPoint endpoint) => (_server, Endpoint) = (server, endpoint);
-
-    public IPEndPoint Endpoint { get; }
+    private MetricsListener(HttpServer server) => _server = server;
 
     /// <exception cref="FleetStartException">The port is busy, or this machine lacks the address.</exception>
     public static async Task<MetricsListener> StartAsync(IPEndPoint endpoint, MetricsReader read, CancellationToken cancel)
@@ -29,7 +27,7 @@ internal sealed class MetricsListener : IAsyncDisposable
         try
         {
             var server = await HttpServer.StartAsync(kestrel => Configure(kestrel, endpoint), http => AnswerAsync(http, read), cancel);
-            return new(server, endpoint);
+            return new(server);
         }
         catch (Exception failure) when (failure is IOException or SocketException)
         {

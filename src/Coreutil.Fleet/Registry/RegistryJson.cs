@@ -34,6 +34,7 @@ internal static class RegistryJson
     private const string EndpointMember = "x-endpoint";
     private const string FailuresMember = "x-failures";
     private const string HostNameMember = "x-hostname";
+    private const string AddressLostMember = "x-address-lost";
     private const string KeyMember = "x-secret-key";
     private const string TextMember = "x-text";
     private static readonly JsonWriterOptions _options = new() { Encoder = GoJsonEncoder.Instance };
@@ -62,6 +63,11 @@ internal static class RegistryJson
         if (machine.HostName.Length > 0)
         {
             json.WriteString(HostNameMember, machine.HostName);
+        }
+
+        if (machine.HasLostAddress)
+        {
+            json.WriteBoolean(AddressLostMember, true);
         }
 
         if (machine.SecretKeyId is { } keyId)
@@ -115,11 +121,15 @@ internal static class RegistryJson
         Revision = root.TryGetProperty(RevisionMember, out var revision) ? revision.GetInt32() : 1,
         LeavesWith = ReadNames(root, LeavingMember),
         SecretKeyId = Text(root, KeyMember),
+        HasLostAddress = root.TryGetProperty(AddressLostMember, out _),
         ContainerEngine = Enum.TryParse(Text(root, EngineMember), out ContainerEngine engine) ? engine : null,
         DataOf = ReadPairs(root, DataMember),
         Architecture = ForeignName.Clean(Text(root, ArchitectureMember)),
         Ingress = root.TryGetProperty(IngressMember, out var ingress) ? ingress.Deserialize(OperationJson.Default.IngressState) : null,
     });
+
+    /// <summary>True for an entry of the roster whose machine is not removed.</summary>
+    public static bool IsAdmitted(string entry) => Read(entry, root => Text(root, "state")) is "Present" or "Leaving";
 
     /// <summary>An older fleetd reads only <c>Raw</c>. For a unit with settings that it does not know, no machine fits that text.</summary>
     public static string WriteUnit(StoredUnit unit) => Write(json =>

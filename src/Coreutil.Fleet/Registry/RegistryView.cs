@@ -17,6 +17,8 @@ public readonly record struct MirroredKey(string Value, ulong CreatedIndex, long
 /// </summary>
 internal sealed class RegistryView
 {
+    private static readonly Branch _rosterMembers = new("x-roster", "members");
+
     private readonly Dictionary<Branch, Dictionary<string, MirroredKey>> _branches = [];
     private readonly HashSet<Branch> _dirty = [];
     private readonly HashSet<string> _departed = new(StringComparer.Ordinal);
@@ -140,6 +142,7 @@ internal sealed class RegistryView
         }
 
         MarkInstancesOfNewOwners();
+        MarkMachinesWithNewRoles();
         var machines = _snapshot.Machines.ToBuilder();
         var absent = _snapshot.Absent.ToBuilder();
         var hosts = _snapshot.Hosts.ToBuilder();
@@ -282,6 +285,18 @@ internal sealed class RegistryView
         }
     }
 
+    private bool IsMember(string machineId) =>
+        _branches.GetValueOrDefault(_rosterMembers)?.GetValueOrDefault(machineId).Value is { } entry && RegistryJson.IsAdmitted(entry);
+
+    private void MarkMachinesWithNewRoles()
+    {
+        if (_dirty.Contains(_rosterMembers))
+        {
+            var changed = _snapshot.Machines.Values.Where(machine => machine.IsMember != IsMember(machine.Id));
+            _dirty.UnionWith(changed.Select(machine => new Branch("machines", machine.Id)));
+        }
+    }
+
     private void NoteChange(Branch branch)
     {
         if (_changes is not { } changes)
@@ -305,7 +320,7 @@ internal sealed class RegistryView
         }
     }
 
-    private static MachineState? ReadMachine(string id, Dictionary<string, MirroredKey> leaves)
+    private MachineState? ReadMachine(string id, Dictionary<string, MirroredKey> leaves)
     {
         if (!leaves.TryGetValue("object", out var stored) || RegistryJson.ReadMachine(id, stored.Value) is not { } machine)
         {
@@ -318,6 +333,7 @@ internal sealed class RegistryView
             .Select(leaf => KeyValuePair.Create(leaf.Key[Metadata.Length..], leaf.Value.Value))) with
         {
             ApiAddress = leaves.TryGetValue("x-api", out var api) ? api.Value : null,
+            IsMember = IsMember(id),
         };
     }
 

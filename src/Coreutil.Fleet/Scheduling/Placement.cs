@@ -55,6 +55,11 @@ public static class Placement
             return $"local Machine metadata insufficient: {unmet} is required";
         }
 
+        if (requirements.NeedsMember && !machine.IsMember)
+        {
+            return "it is no member of the cluster, and the unit has MembersOnly=true";
+        }
+
         if (FindLack(job.Application, machine) is { } lack)
         {
             return lack;

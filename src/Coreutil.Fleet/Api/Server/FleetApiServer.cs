@@ -24,9 +24,12 @@ internal sealed class FleetApiServer : IAsyncDisposable
     private const string OfWorker = "a worker may not change the cluster: run the command on a member";
 
     private static readonly object _readOnly = new();
+    private static readonly object _watch = new();
     private readonly HttpServer _server;
+    private readonly FleetConfig _config;
+    private bool _hasRights;
 
-    private FleetApiServer(HttpServer server) => _server = server;
+    private FleetApiServer(HttpServer server, FleetConfig config) => (_server, _config) = (server, config);
 
     /// <exception cref="FleetStartException">A socket is busy or cannot be created, or the TLS files cannot be used.</exception>
     public static async Task<FleetApiServer> StartAsync(
@@ -43,17 +46,9 @@ internal sealed class FleetApiServer : IAsyncDisposable
 
         try
         {
-            var server = await HttpServer.StartAsync(Configure, answer, cancel);
-            try
-            {
-                SetRights(config, addresses);
-                return new(server);
-            }
-            catch
-            {
-                await server.DisposeAsync();
-                throw;
-            }
+            var server = new FleetApiServer(await HttpServer.StartAsync(Configure, answer, cancel), config);
+            server.TrySetRights();
+            return server;
         }
         catch (Exception failure) when (failure is IOException or SocketException or UnauthorizedAccessException)
         {
@@ -100,17 +95,33 @@ internal sealed class FleetApiServer : IAsyncDisposable
     /// <summary>Stops at once, even if clients still follow journals.</summary>
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
-    private static void SetRights(FleetConfig config, Uri[] addresses)
+    /// <summary>Ends the connection after this answer, and not at the removal of its machine.</summary>
+    public static void KeepForLastAnswer(HttpContext http)
     {
-        foreach (var address in addresses.Where(address => address.Scheme == "unix"))
+        http.Response.Headers.Connection = "close";
+        (http.Features.GetRequiredFeature<IConnectionItemsFeature>().Items[_watch] as IDisposable)?.Dispose();
+    }
+
+    /// <summary>Gives the unix sockets their groups and modes, unless they have them. Returns the first failure, or null.</summary>
+    public string? TrySetRights()
+    {
+        string[] failures = _hasRights ? [] : [.. SetRights(_config).OfType<string>()];
+        _hasRights = failures.Length == 0;
+        return failures.FirstOrDefault();
+    }
+
+    private static IEnumerable<string?> SetRights(FleetConfig config)
+    {
+        foreach (var address in AddressesOf(config).Where(address => address.Scheme == "unix"))
         {
             ListenOptionsText.TryRead(address, out var options);
-            SocketFile.SetRights(address.AbsolutePath, options.Group ?? config.SocketGroup, ModeOf(options, config));
+            var mode = ModeOf(options, config);
+            yield return SocketFile.TrySetRights(address.AbsolutePath, options.Group ?? config.SocketGroup, present => mode ?? present);
         }
 
         foreach (string path in config.SocketGroup is null ? [] : PassedSocket.Of(config).Select(one => one.Path).OfType<string>())
         {
-            SocketFile.SetRights(path, config.SocketGroup, File.GetUnixFileMode(path) | SocketFile.ForGroup);
+            yield return SocketFile.TrySetRights(path, config.SocketGroup, present => present | SocketFile.ForGroup);
         }
     }
 
@@ -218,6 +229,7 @@ internal sealed class FleetApiServer : IAsyncDisposable
         }
 
         using var watch = roster.Clients.Watch(key, connection.Abort);
+        connection.Items[_watch] = watch;
         var present = roster.Current;
         connection.Features.Set(present.Find(key));
         if (present.StandingOf(key) != Standing.Member)

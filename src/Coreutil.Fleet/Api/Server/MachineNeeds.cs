@@ -19,7 +19,8 @@ internal static class MachineNeeds
         var coming = snapshot.Preparations.Where(one => one.Machine == machineId).Select(one => Read(one.Unit, one.Hash));
         return placed.Concat(coming);
 
-        bool IsOnMachine(Job job) => job.TargetState != TargetState.Inactive
+        // A sticky unit waits for the ID of a removed member, which a new worker can take.
+        bool IsOnMachine(Job job) => job.TargetState != TargetState.Inactive && (machine.IsMember || !job.Requirements.NeedsMember)
             && (job.IsGlobal ? Placement.FindMismatch(job, machine, []) is null : job.TargetMachine == machineId);
 
         ApplicationSettings Read(string unit, string hash) =>

@@ -31,17 +31,20 @@ internal static class SocketFile
         }
     }
 
-    /// <exception cref="FleetStartException">The group does not exist, or this process may not assign the file to it.</exception>
-    public static void SetRights(string path, string? group, UnixFileMode? mode)
+    /// <summary>Returns the failure, or null. A socket that cannot get its group gains no right, because another group has it.</summary>
+    /// <param name="chooseMode">Receives the present mode.</param>
+    public static string? TrySetRights(string path, string? group, Func<UnixFileMode, UnixFileMode> chooseMode)
     {
-        if (group is not null && LibC.ChangeOwner(LibC.WorkingDirectory, path, SameOwner, GroupOf(group, path), flags: 0) != 0)
+        try
         {
-            throw new FleetStartException($"cannot give {path} to the group {group}: {Marshal.GetLastPInvokeErrorMessage()}");
+            var present = File.GetUnixFileMode(path);
+            string? failure = group is null ? null : TrySetGroup(path, group);
+            File.SetUnixFileMode(path, failure is null ? chooseMode(present) : chooseMode(present) & present);
+            return failure;
         }
-
-        if (mode is not null)
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            File.SetUnixFileMode(path, mode.Value);
+            return $"cannot set the rights of {path}: {failure.Reason()}";
         }
     }
 
@@ -52,11 +55,16 @@ internal static class SocketFile
         return copy >= 0 ? copy : throw new FleetStartException($"cannot use descriptor {descriptor} of the service manager: {Marshal.GetLastPInvokeErrorMessage()}");
     }
 
-    private static uint GroupOf(string name, string path)
+    private static string? TrySetGroup(string path, string name)
     {
         const string Database = "/etc/group";
-        return UserDatabase.TryFindId(Database, name)
-            ?? throw new FleetStartException(
-                $"cannot give {path} to the group {name}, which is not in {Database}: add it, or correct listen or socket_group");
+        if (UserDatabase.TryFindId(Database, name) is not { } group)
+        {
+            return $"cannot give {path} to the group {name}, which is not in {Database}: add it, or correct listen or socket_group";
+        }
+
+        return LibC.ChangeOwner(LibC.WorkingDirectory, path, SameOwner, group, flags: 0) == 0
+            ? null
+            : $"cannot give {path} to the group {name}: {Marshal.GetLastPInvokeErrorMessage()}";
     }
 }

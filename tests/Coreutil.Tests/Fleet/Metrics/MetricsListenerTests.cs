@@ -74,17 +74,16 @@ public sealed class MetricsListenerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_busy_address_prevents_the_start_and_leaves_nothing_behind()
+    public async Task A_busy_address_does_not_prevent_the_start_and_is_tried_again()
     {
-        using (var other = new TcpListener(_address))
-        {
-            other.Start();
-            var refused = await Assert.ThrowsAsync<FleetStartException>(StartAsync);
-            Assert.Matches($"^cannot listen on {_address}: .*in use.* metrics_listen$", refused.Message);
-        }
+        using var other = new TcpListener(_address);
+        other.Start();
 
         await using var daemon = await StartAsync();
-        Assert.Equal(HttpStatusCode.OK, await AskAsync(HttpMethod.Get, _address));
+
+        Assert.True(await daemon.ReloadAsync(Config, Cancel));
+        other.Stop();
+        await Cluster.TestNodes.UntilAsync(async () => await Record.ExceptionAsync(() => AskAsync(HttpMethod.Get, _address)) is null);
     }
 
     [Theory]

@@ -47,13 +47,15 @@ public sealed class SocketGroupTests : IDisposable
     }
 
     [Fact]
-    public async Task An_unknown_group_is_named()
+    public async Task An_unknown_group_is_named_and_no_other_group_gets_its_rights()
     {
         var config = new FleetConfig { Listen = [new($"unix://{Socket}")], SocketGroup = "no-such-group" };
 
-        var refusal = await Assert.ThrowsAsync<FleetStartException>(() => StartAsync(config));
+        await using var server = await StartAsync(config);
+        File.SetUnixFileMode(Socket, UnixFileMode.UserRead | UnixFileMode.UserWrite);
 
-        Assert.Contains("the group no-such-group, which is not in /etc/group", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("the group no-such-group, which is not in /etc/group", server.TrySetRights(), StringComparison.Ordinal);
+        Assert.EndsWith(" 600", Rights, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,0 +1,17 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json.Serialization;
+
+namespace Coreutil.Fleet.Hosts;
+
+/// <summary>A token that admits any number of workers. Every machine can read the store, so that has only the hash of the secret.</summary>
+/// <param name="Members">The IDs of the members whose keys the token names.</param>
+public sealed record WorkerToken(string Hash, DateTimeOffset Expires, string[] Members)
+{
+    private const int IdLength = 12;
+
+    [JsonIgnore]
+    public string Id => Hash[..Math.Min(IdLength, Hash.Length)];
+
+    public static string HashOf(string secret) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(secret)));
+}
