@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Coreutil.Cluster.Join;
 using Coreutil.Core.Files;
 
 namespace Coreutil.Cluster.Backups;
@@ -13,6 +14,9 @@ internal sealed record BackupManifest(int Format, DateTimeOffset Time, string Ma
 
     /// <summary>Only a backup with uploads has it, so that release 0.3.0 reads all others.</summary>
     public const int FormatWithUploads = 2;
+
+    /// <summary>Null before release 0.4.0.</summary>
+    public Protection? Protection { get; init; }
 
     /// <exception cref="BackupException">The file is damaged, or has the format of a later release.</exception>
     public static BackupManifest Read(string backup)

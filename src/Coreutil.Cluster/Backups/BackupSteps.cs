@@ -41,10 +41,14 @@ public sealed class BackupSteps(int? keep, ProgressLine? progress, TimeProvider 
             throw new BackupException($"{machine.Files.Location} is a part of each backup: name a directory outside of it");
         }
 
-        using var turn = LockFile.Take(Path.Combine(machine.Root, "backup.lock"), "another backup runs here: wait until it has ended");
+        using var turn = LockFile.TryTake(Path.Combine(machine.Root, "backup.lock"))
+            ?? throw new BackupException("another backup runs here: wait until it has ended");
         using var step = progress?.Begin(() => PlainText.Of($"Writing a backup to {directory}"));
         var backups = new BackupDirectory(directory);
-        var manifest = new BackupManifest(BackupManifest.FirstFormat, time.GetUtcNow(), machine.Id, machine.Fleet.EtcdKeyPrefix);
+        var manifest = new BackupManifest(BackupManifest.FirstFormat, time.GetUtcNow(), machine.Id, machine.Fleet.EtcdKeyPrefix)
+        {
+            Protection = machine.Protection,
+        };
         string[] missing = [];
         string added = await backups.AddAsync(manifest, async folder => missing = await FillAsync(machine, folder, cancel));
         if (missing.Length > 0)

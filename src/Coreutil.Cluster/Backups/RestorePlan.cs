@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Coreutil.Cluster.Join;
 using Coreutil.Core.Files;
 
@@ -23,7 +24,7 @@ public enum Fate
 public sealed record OtherMachine(string Id, string Address, Fate Fate, string[] StickyUnits);
 
 /// <param name="ClosedSecrets">The names of the secrets that no key opens.</param>
-public sealed record Succession(OtherMachine[] Machines, string[] ClosedSecrets);
+public sealed record Succession(OtherMachine[] Machines, string[] ClosedSecrets, bool HadTokens = false);
 
 /// <summary>
 /// A restore whose new files are complete. The file exists from then until the cluster runs, so that the next run can finish the work.
@@ -33,6 +34,10 @@ public sealed record Succession(OtherMachine[] Machines, string[] ClosedSecrets)
 /// <param name="KeptKeys">The new path of the replaced folder <c>cluster</c>, or null.</param>
 public sealed record RestorePlan(string? Backup, string? KeptStore, string? KeptKeys, Succession Succession)
 {
+    /// <summary>The names of the backup's settings that this machine does not have when the restore has ended.</summary>
+    [JsonIgnore]
+    public string[] UnappliedSettings { get; init; } = [];
+
     /// <summary>The daemons must not start from a mixture of old and new files.</summary>
     /// <exception cref="BackupException">A restore has not put all its files in place.</exception>
     public static void RefuseIfInterrupted(string root)

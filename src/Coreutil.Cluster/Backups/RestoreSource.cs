@@ -1,4 +1,6 @@
 using Coreutil.Cluster.Join;
+using Coreutil.Cluster.Setup;
+using Coreutil.Core.Net;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Fleet.Registry;
@@ -46,6 +48,10 @@ internal sealed class RestoreSource
 
     public bool IsExternal => Backup is { IsOfExternalEtcd: true };
 
+    public Protection Protection => Backup is null
+        ? _machine.Protection
+        : Backup.Manifest?.Protection ?? HostSettings.ReadFiles(Path.Combine(Backup.Location, Backup.SettingsFolder)).Protection;
+
     /// <summary>The directories with the key of a member that the old cluster may accept. That of this machine comes first.</summary>
     public ClusterDirectory[] MemberFiles
     {
@@ -79,6 +85,19 @@ internal sealed class RestoreSource
         {
             throw new BackupException(
                 $"the cluster of this backup has its own key for secrets: copy {saved} to this machine, and name it in secret_key_file");
+        }
+    }
+
+    /// <summary>A new address that this machine lacks may be that of a router, unless a machine answers there already.</summary>
+    /// <exception cref="BackupException">One does.</exception>
+    public async Task CheckAddressAsync(CancellationToken cancel)
+    {
+        var member = _machine.Member;
+        bool isOwn = LocalAddress.Has(member.Address)
+            || (member.Address.Equals(_machine.Files.Address) && _machine.Files.FindRoster()?.IsAddressLocal != true);
+        if (!isOwn && await HostProbe.AskAsync(member.ApiUrl, cancel) == PortState.Open)
+        {
+            throw new BackupException($"another machine runs at {member.Address}: name an address of this one with --address");
         }
     }
 

@@ -47,6 +47,7 @@ internal sealed class RestoreStaging(ThisMachine machine, RestoreSource source, 
 
         ExternalEtcd.Save(etcd.Over(saved), _staged.EtcdDirectory);
         _staged.Prepare(machine.Member, machine.Id, machine.Fleet.EtcdKeyPrefix);
+        _staged.Protection = source.Protection;
         if (machine.IsListening || source.Keys.Address is not null || source.Members.Length > 1)
         {
             _staged.Publish(machine.Member.Address);

@@ -126,6 +126,7 @@ internal sealed class RestoreSteps(
         using var step = progress?.Begin(() => "Checking the data and the old cluster");
         var source = new RestoreSource(machine, backup);
         source.CheckSettings();
+        await source.CheckAddressAsync(cancel);
         if (!isForced)
         {
             await source.CheckNothingIsLostAsync(cancel);

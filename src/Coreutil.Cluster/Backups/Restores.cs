@@ -17,14 +17,15 @@ public sealed class Restores(RestoreRequest request, Action<string> report, Prog
     {
         using var turn = Requirements.Lock();
         var setup = new SetupSteps(executable, report, progress, time);
-        setup.CheckProgram(needsEtcd: false);
         var machine = await ThisMachine.OfSetupAsync(choices.Address, cancel);
+        setup.CheckOptions(choices, machine.Member);
         Directory.CreateDirectory(machine.Root, PrivateFiles.DirectoryMode);
         var steps = new RestoreSteps(machine, StopServicesAsync, report, progress, time);
-        var plan = await steps.RunAsync(request, cancel);
-        var result = await setup.RunLockedAsync(choices, cancel);
+        var previous = machine.Files.Address;
+        var plan = await RunOrStartAgainAsync(steps, machine, cancel);
+        var result = await setup.RunLockedAsync(choices, previous, cancel);
         steps.Finish();
-        return (plan, result);
+        return (WithUnapplied(plan, await HostSettings.ReadAsync(cancel)), result);
     }
 
     /// <summary>The node must be stopped. Its next start runs the restored cluster.</summary>
@@ -33,14 +34,35 @@ public sealed class Restores(RestoreRequest request, Action<string> report, Prog
     public async Task<RestorePlan> RunForNodeAsync(NodeRequest node, bool hasAddress, CancellationToken cancel)
     {
         Directory.CreateDirectory(node.DataDirectory, PrivateFiles.DirectoryMode);
-        using var turn = LockFile.Take(
-            Path.Combine(node.DataDirectory, "lock"),
+        using var turn = LockFile.TryTake(Path.Combine(node.DataDirectory, "lock")) ?? throw new BackupException(
             $"a node runs in {node.DataDirectory}: stop it first; its units go on if it has --leave-running, or after a SIGKILL");
         var machine = ThisMachine.OfNode(node) with { IsListening = hasAddress };
         var steps = new RestoreSteps(machine, _ => Task.CompletedTask, report, progress, time);
         var plan = await steps.RunAsync(request, cancel);
         steps.Finish();
-        return plan;
+        return WithUnapplied(plan, new("", "", ""));
+    }
+
+    private static RestorePlan WithUnapplied(RestorePlan plan, HostSettings present) => plan with
+    {
+        UnappliedSettings =
+            plan.Backup is null ? [] : HostSettings.ReadFiles($"{plan.Backup}/{Backup.SettingsFolder}").FindMissingIn(present),
+    };
+
+    /// <summary>A restore from the own data stops the services early. Without a plan it has changed none of their files.</summary>
+    private async Task<RestorePlan> RunOrStartAgainAsync(RestoreSteps steps, ThisMachine machine, CancellationToken cancel)
+    {
+        string[] running = await ServiceChanges.FindRunningAsync(ClusterEntry.OwnServices(), cancel);
+        try
+        {
+            return await steps.RunAsync(request, cancel);
+        }
+        catch when (request.Directory is null && running.Length > 0 && RestorePlan.Read(machine.Root) is null)
+        {
+            string[] start = ["--quiet", "--no-block", "--job-mode=ignore-requirements", "start", .. running];
+            await HostPrograms.RunAsync("systemctl", start, "", CancellationToken.None);
+            throw;
+        }
     }
 
     private async Task StopServicesAsync(CancellationToken cancel)

@@ -29,7 +29,7 @@ internal sealed record StoreFiles(string DataDirectory, string WalDirectory)
     {
         // etcd could not open a lock file that root has made.
         string path = Path.Combine(Member, "lock");
-        return File.Exists(path) ? LockFile.Take(path, refusal) : null;
+        return File.Exists(path) ? LockFile.TryTake(path) ?? throw new BackupException(refusal) : null;
     }
 
     public void ClearStaged() => HeldPath.Delete(Staged);

@@ -40,9 +40,13 @@ internal sealed class Takeover(ThisMachine machine, RestoreSource source, Cluste
         await store.Roster.WriteAsync(store.Own with { MemberId = memberId }, cancel);
         await store.Roster.CloseAsync(cancel);
 
+        // The source may have a token that was revoked since.
+        var tokens = roster.TokensAt(time.GetUtcNow());
+        await Task.WhenAll(tokens.Select(token => store.Roster.RevokeAsync(token, cancel)));
+
         // A machine outside of the roster has a copy of the first key, and could not get a new one.
         bool hasOutsiders = others.Any(other => other.Fate == Fate.Continues && !roster.Hosts.ContainsKey(other.Id));
-        return new(others, await TakeSecretsAsync(replacesKey: !hasOutsiders, cancel));
+        return new(others, await TakeSecretsAsync(replacesKey: !hasOutsiders, cancel), HadTokens: tokens.Length > 0);
     }
 
     private async Task<Fate> DecideAsync(RecordedMachine other, Roster roster, CancellationToken cancel)

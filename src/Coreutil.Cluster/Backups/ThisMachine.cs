@@ -16,28 +16,34 @@ internal sealed record ThisMachine(string Root, string Id, ClusterMember Member,
     /// <summary>The administrator's settings for the daemons.</summary>
     public string[] SettingsFiles { get; private init; } = [];
 
+    public Protection Protection { get; private init; } = Protection.None;
+
     /// <summary>The ports for other machines are open also if the cluster has no other machine.</summary>
     public bool IsListening { get; init; }
 
     public static async Task<ThisMachine> OfSetupAsync(IPAddress? address, CancellationToken cancel)
     {
-        var store = await ClusterEntry.ReadStoreAsync(cancel);
-        var fleet = await ClusterEntry.ReadFleetAsync(cancel);
+        var settings = await HostSettings.ReadAsync(cancel);
+        var (store, fleet) = (settings.Store, settings.Fleet);
         string id = Requirements.MachineId();
-        var member = InstalledServices.MemberAt(new MemberChoices(null, address, null).FindAddress(new(LocalCluster.Root)), id);
+        var member = InstalledServices.MemberAt(new MemberChoices(null, address, null).FindPresentAddress(new(LocalCluster.Root)), id);
         var socket = new Uri($"unix://{InstalledServices.FleetSocket}");
         return new(LocalCluster.Root, id, member, new(store.DataDirectory, store.WalDirectory), fleet, socket)
         {
             SettingsFiles = [InstalledServices.StoreVariables, InstalledServices.FleetVariables, FleetConfig.DefaultFile],
             IsListening = true,
+            Protection = settings.Protection,
         };
     }
 
     public static ThisMachine OfNode(NodeRequest request)
     {
         var node = new NodeMember(request);
-        var store = new StoreFiles(node.ReadEtcdConfig().DataDirectory, "");
+        var store = new StoreFiles(node.StoreDirectory, "");
         string root = request.DataDirectory;
-        return new(root, node.ReadMachineId(), request.Member, store, new() { StateDirectory = root }, NodeRequest.FleetSocketIn(root));
+        return new(root, node.ReadMachineId(), request.Member, store, new() { StateDirectory = root }, NodeRequest.FleetSocketIn(root))
+        {
+            Protection = node.Files.Protection,
+        };
     }
 }

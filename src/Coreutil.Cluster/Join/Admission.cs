@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
-using System.Net.Sockets;
+using System.Net;
+using Coreutil.Core.CommandLine;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
@@ -8,26 +9,38 @@ using Coreutil.Fleet.Hosts;
 namespace Coreutil.Cluster.Join;
 
 /// <summary>Adds invited machines to etcd and to the roster. A repeated request of a machine gets the same answer.</summary>
-internal sealed class Admission(ClusterMember member, ClusterDirectory cluster, ClusterStore store)
+internal sealed class Admission(ClusterPlace place, ClusterStore store, TimeProvider time)
 {
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(5);
     private readonly Turns _turns = new();
     private ImmutableHashSet<string> _members = [];
     private ImmutableHashSet<Host> _others = [];
 
     /// <summary>The names of the members are their machine IDs, so a copy of a machine is refused also if it sends no key.</summary>
-    public bool AreNamesMachineIds { get; init; }
+    private bool AreNamesMachineIds => place.Applet == "setup";
 
     private MembersApi Members => store.Members!;
 
-    /// <exception cref="JoinException">The machine may not join.</exception>
-    public async Task<JoinReply> AdmitAsync(JoinRequest asked, Offer offer, CancellationToken cancel)
+    /// <summary>Returns what a reusable token gives, or null if the secret is that of no valid one.</summary>
+    public async Task<Offer?> FindReusableAsync(string secret, CancellationToken cancel)
     {
-        if (offer.HasMember)
-        {
-            await SeeAsync(asked.PeerUrl, cancel);
-        }
+        string hash = WorkerToken.HashOf(secret);
+        var tokens = (await store.Roster.ReadAsync(cancel)).TokensAt(time.GetUtcNow());
+        return tokens.Any(token => token.Hash == hash) ? new(IsWorker: true, place.Files.Etcd) { IsReusable = true } : null;
+    }
 
+    /// <param name="caller">The address that the request has come from.</param>
+    /// <exception cref="JoinException">The machine may not join.</exception>
+    public async Task<JoinReply> AdmitAsync(JoinRequest asked, Offer offer, IPAddress caller, CancellationToken cancel)
+    {
+        await SeeAsync(asked, offer, cancel);
+        var protection = await place.ReadProtectionAsync(cancel);
+        var reply = await DecideAsync(asked, offer, caller, cancel);
+        return reply with { Inviter = new(store.Own, time.GetUtcNow(), ProgramVersion.Current, protection, ClosedPorts: []) };
+    }
+
+    private async Task<JoinReply> DecideAsync(JoinRequest asked, Offer offer, IPAddress caller, CancellationToken cancel)
+    {
+        var cluster = place.Files;
         using var turn = await _turns.TakeAsync(cancel);
         var roster = await store.Roster.ReadAsync(cancel);
         var known = store.Members is null ? [] : await Members.ListAsync(cancel);
@@ -46,16 +59,23 @@ internal sealed class Admission(ClusterMember member, ClusterDirectory cluster, 
         // The machine chooses only what describes it, and not its rights.
         var host = new Host(asked.Host.Id, asked.Host.Address, asked.Host.Port, asked.Host.Key, offer.IsWorker);
         await CheckHostAsync(host, asked, roster, known, cancel);
+        await AddressRule.CheckAsync(host, caller, roster, store.Roster, cancel);
+        Host[] others = [.. roster.Members.Where(other => other.Id != host.Id)];
+        if (asked.IsTrial)
+        {
+            return new("", "", new(store.Paths.Root, host, roster.IsClosed, others), offer.Etcd) { IsTrial = true };
+        }
+
         var (memberId, initialCluster) = offer.HasMember ? await AddMemberAsync(asked, known, cancel) : (null, "");
         host = offer.IsWorker
             ? host with { SecretKeyId = store.FirstSecretKey.Id, EtcdCredentials = offer.Etcd?.DescribeCredentials() }
             : host with { MemberId = memberId };
         await store.Roster.WriteAsync(host, cancel);
         await store.SharedKeys.ShareAsync(cancel);
-        _others = offer.HasMember ? _others : _others.Add(host);
+        _others = offer.HasMember || offer.IsReusable ? _others : _others.Add(host);
 
         // With an external etcd, every machine may be a member, and none needs the others before it has read the roster.
-        Host[] members = offer.Etcd is null ? [.. roster.Members.Where(other => other.Id != host.Id)] : [];
+        Host[] members = offer.Etcd is null ? others : [];
         string authority = offer.IsWorker ? ClusterCertificates.WithoutKey(cluster.Authority) : cluster.Authority;
         return new(authority, initialCluster, new(store.Paths.Root, host, roster.IsClosed, members), offer.Etcd);
     }
@@ -132,6 +152,11 @@ internal sealed class Admission(ClusterMember member, ClusterDirectory cluster, 
         // The member of the earlier machine may have been removed a moment ago, or may never have started.
         bool hasLeft = earlier is { IsRemoved: true }
             || (earlier?.MemberId is { } id && !known.Any(other => other.IdText == id && HasStarted(other)));
+        if (!hasLeft && earlier is { MemberId: not null } && await IsSameMachineAsync(host, earlier, asked, cancel))
+        {
+            throw new JoinException($"this machine is still a member of the cluster: first run '{RemovalOf(host.Id)}' on another member");
+        }
+
         if (!hasLeft && (earlier is not null || await store.Roster.IsRunningAsync(host.Id, cancel)))
         {
             throw Twin(earlier is null ? "a running machine" : $"the machine at {earlier.Address}", host.Id);
@@ -141,13 +166,13 @@ internal sealed class Admission(ClusterMember member, ClusterDirectory cluster, 
     /// <summary>A copy of the machine has its key too, but another address, and the original still runs.</summary>
     private async Task<bool> IsSameMachineAsync(Host host, Host earlier, JoinRequest asked, CancellationToken cancel) =>
         asked.Proof is { } proof && MachineKey.HasSigned(earlier.Key, asked.TextToSign(), proof)
-        && (host.ApiUrl == earlier.ApiUrl || !await store.Roster.IsRunningAsync(host.Id, cancel));
+        && (host.ApiUrl == earlier.ApiUrl || !await store.Roster.IsAtItsAddressAsync(host.Id, cancel));
 
     private JoinException Twin(string other, string name) => new(
         $"{other} has the same machine ID: give the new machine another /etc/machine-id and reboot it, "
         + $"or run '{RemovalOf(name)}' on a member if this is that machine");
 
-    private string RemovalOf(string machine) => $"coreutil {(AreNamesMachineIds ? "setup" : "node")} remove {machine}";
+    private string RemovalOf(string machine) => $"coreutil {place.Applet} remove {machine}";
 
     /// <summary>Adds the member, unless an earlier attempt has. Returns all members in the format of <c>--initial-cluster</c>.</summary>
     private async Task<(string? Id, string InitialCluster)> AddMemberAsync(
@@ -164,8 +189,20 @@ internal sealed class Admission(ClusterMember member, ClusterDirectory cluster, 
         return (self.IdText, string.Join(',', entries));
     }
 
-    /// <summary>Checks that the new member can be reached. Otherwise it would never get the log, and would not report why.</summary>
-    private async Task SeeAsync(string peerUrl, CancellationToken cancel)
+    /// <summary>Checks that the new machine can be reached. An earlier release sends no trial, and opens only its peer port.</summary>
+    private async Task SeeAsync(JoinRequest asked, Offer offer, CancellationToken cancel)
+    {
+        Uri[] peer = offer.HasMember ? [ReadPeerUrl(asked.PeerUrl)] : [];
+        Uri[] api = asked is { IsTrial: true, Host.IsWellFormed: true } ? [new(asked.Host.ApiUrl)] : [];
+        if (await HostProbe.FindClosedAsync([.. peer, .. api], cancel) is { Length: > 0 } closed)
+        {
+            throw new JoinException(
+                $"{store.Own.Address} cannot connect to {string.Join(" and ", closed)}: "
+                + "open this port on the new machine, or name another address of it with --address");
+        }
+    }
+
+    private static Uri ReadPeerUrl(string peerUrl)
     {
         if (peerUrl.Length == 0)
         {
@@ -173,24 +210,8 @@ internal sealed class Admission(ClusterMember member, ClusterDirectory cluster, 
                 "the new machine cannot listen on its port for members: stop the program on port 2380, or give a node another --port");
         }
 
-        if (!Uri.TryCreate(peerUrl, UriKind.Absolute, out var url) || url.Scheme != Uri.UriSchemeHttps)
-        {
-            throw new JoinException($"{peerUrl} is not an https URL");
-        }
-
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(_patience);
-        try
-        {
-            using var way = new Socket(SocketType.Stream, ProtocolType.Tcp);
-            await way.ConnectAsync(url.DnsSafeHost, url.Port, limit.Token);
-        }
-        catch (Exception failure) when (failure is SocketException or OperationCanceledException && !cancel.IsCancellationRequested)
-        {
-            throw new JoinException(
-                $"{member.Address} cannot connect to {url.Authority} ({(failure is SocketException ? failure.Message : "no answer")}): "
-                + "open this port on the new machine, or name another address of it with --address",
-                failure);
-        }
+        return Uri.TryCreate(peerUrl, UriKind.Absolute, out var url) && url.Scheme == Uri.UriSchemeHttps
+            ? url
+            : throw new JoinException($"{peerUrl} is not an https URL");
     }
 }

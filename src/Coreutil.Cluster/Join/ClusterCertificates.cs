@@ -50,6 +50,20 @@ internal static class ClusterCertificates
     /// <exception cref="CryptographicException">The text does not contain a certificate with its key.</exception>
     public static X509Certificate2 Read(string text) => X509Certificate2.CreateFromPem(text, text);
 
+    /// <summary>True if the text has a key, and its certificate for this address.</summary>
+    public static bool IsFor(string? text, IPAddress address)
+    {
+        try
+        {
+            using var certificate = text is null ? null : Read(text);
+            return certificate?.Subject == $"CN={address}";
+        }
+        catch (Exception other) when (other is CryptographicException or ArgumentException)
+        {
+            return false;
+        }
+    }
+
     public static string WithoutKey(string text)
     {
         using var certificate = Read(text);

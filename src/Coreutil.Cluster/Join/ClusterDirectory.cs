@@ -3,10 +3,25 @@ using System.Security.Cryptography;
 using System.Text;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
+using Coreutil.Core.Net;
 using Coreutil.Core.Tls;
 using Coreutil.Fleet.Hosts;
 
 namespace Coreutil.Cluster.Join;
+
+/// <summary>How far a machine has come on its way into a cluster, or out of it.</summary>
+public enum Stage
+{
+    Settled,
+
+    /// <summary>A join has written only some of its files.</summary>
+    Joining,
+
+    /// <summary>The machine has joined as a member, whose store may never have started.</summary>
+    Admitted,
+
+    Left,
+}
 
 /// <summary>The files of a machine that describe its cluster, in addition to the store. Only root can read them.</summary>
 public sealed class ClusterDirectory(string dataDirectory)
@@ -16,6 +31,7 @@ public sealed class ClusterDirectory(string dataDirectory)
     private const string MemberName = "member.pem";
     private const string CandidateName = "candidate.pem";
     private const string RosterName = "roster.json";
+    private const string ProtectionName = "protection.json";
 
     public string Location { get; } = Readable(Path.Combine(dataDirectory, "cluster"));
 
@@ -57,28 +73,67 @@ public sealed class ClusterDirectory(string dataDirectory)
     /// <summary>Null if the cluster has built-in members.</summary>
     public ExternalEtcd? Etcd => ExternalEtcd.Read(EtcdDirectory);
 
+    public Stage Stage
+    {
+        get => Enum.TryParse(Read("stage"), out Stage stage) ? stage : Stage.Settled;
+        set => WriteOrDelete("stage", value == Stage.Settled ? null : $"{value}");
+    }
+
+    /// <summary>What a join or a restore has brought. A node keeps it here, and <c>coreutil setup</c> moves it to /etc/default.</summary>
+    public Protection Protection
+    {
+        get => Read(ProtectionName) is { } json ? Protection.Parse(json, PathOf(ProtectionName)) : Protection.None;
+        set => WriteOrDelete(ProtectionName, value.IsNone ? null : value.ToJson());
+    }
+
+    /// <summary>The other members as fleetd has last seen them. They are known without a store, as after a change of address.</summary>
+    public Host[] OtherMembers
+    {
+        get
+        {
+            var atJoin = Roster;
+            var seen = File.Exists(SeenMembersPath) ? RosterFile.Read(SeenMembersPath) : null;
+            var members = (seen?.Own.Key == atJoin?.Own.Key ? seen : atJoin)?.Members ?? [];
+            return [.. members.Where(member => member.Key != atJoin?.Own.Key)];
+        }
+    }
+
+    /// <summary>It lies beside the folder, because it may change while a backup copies that.</summary>
+    internal string SeenMembersPath => $"{Location}-members.json";
+
     /// <summary>
-    /// Creates a new certificate for this machine at each start, because its address may have changed. For a new cluster, it also creates
-    /// the authority.
+    /// Creates the certificate for this machine's address, and for a new cluster also the authority. A second call leaves the files as
+    /// they are, so that no daemon needs a restart.
     /// </summary>
     /// <param name="prefix">fleet's <c>etcd_key_prefix</c>.</param>
     public void Prepare(ClusterMember member, string machineId, string prefix)
     {
         var known = Roster;
+        bool hasCertificate = known is not null && ClusterCertificates.IsFor(Read(MemberName), member.Address);
         if (!IsWorker)
         {
             if (!File.Exists(PathOf(AuthorityName)))
             {
                 Write(AuthorityName, ClusterCertificates.MakeAuthority());
+                hasCertificate = false;
             }
 
             Write("trusted.pem", ClusterCertificates.WithoutKey(Authority));
         }
 
         var key = File.Exists(PathOf(MemberName)) ? Key : MachineKey.Make();
-        Write(MemberName, ClusterCertificates.Issue(IsWorker ? null : Authority, key, member.Address));
-        var own = IsWorker ? known!.Own : member.AsHost(machineId, key);
-        Write(RosterName, new RosterFile(prefix, own, known?.IsClosed ?? false, known?.Members ?? []).ToJson());
+        if (!hasCertificate)
+        {
+            Write(MemberName, ClusterCertificates.Issue(IsWorker ? null : Authority, key, member.Address));
+        }
+
+        var own = IsWorker ? known!.Own with { Address = $"{member.Address}", Port = member.Port } : member.AsHost(machineId, key);
+        bool wasLocal = known is { IsAddressLocal: true } && known.Own.Address == own.Address;
+        var file = new RosterFile(prefix, own, known?.IsClosed ?? false, known?.Members ?? [])
+        {
+            IsAddressLocal = wasLocal || LocalAddress.Has(member.Address),
+        };
+        Write(RosterName, file.ToJson());
         if (Address is not null)
         {
             Publish(member.Address);
@@ -94,6 +149,19 @@ public sealed class ClusterDirectory(string dataDirectory)
         try
         {
             return Key;
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Returns null also for a damaged file, which a join or a restore replaces.</summary>
+    public RosterFile? FindRoster()
+    {
+        try
+        {
+            return Roster;
         }
         catch (IOException)
         {
@@ -134,11 +202,13 @@ public sealed class ClusterDirectory(string dataDirectory)
     }
 
     /// <summary>
-    /// Saves the cluster, so that the machine can start without the token. "joined" is written first, because after a crash between the
-    /// writes the machine must not start its own cluster. "token" is written last, so the same command then joins again.
+    /// Saves the cluster, so that the machine can start without the token. After a crash between the writes, the stage keeps the
+    /// machine from starting with a mixture of two clusters, and lets the same command join again.
     /// </summary>
     public void Join(JoinReply reply, MachineKey key, IPAddress address, JoinToken token)
     {
+        Stage = Stage.Joining;
+
         // The cluster that this machine joins may be the one that its restore has left behind.
         HeldPath.Delete(OldMembersDirectory);
         Write("joined", reply.InitialCluster);
@@ -149,14 +219,23 @@ public sealed class ClusterDirectory(string dataDirectory)
         WriteOrDelete(AuthorityName, isWorker ? null : reply.Authority);
         WriteOrDelete(RosterName, reply.Roster?.ToJson());
         ExternalEtcd.Save(reply.Etcd, EtcdDirectory);
+        Protection = reply.Inviter?.Protection ?? Protection.None;
         Write("token", token.ToString());
+        Stage = reply.InitialCluster.Length > 0 ? Stage.Admitted : Stage.Settled;
         File.Delete(PathOf(CandidateName));
     }
 
     /// <summary>
     /// True if this token has admitted the machine. The same authority is no proof of the same cluster, because a cluster that was restored keeps its authority.
     /// </summary>
-    public bool HasJoinedWith(JoinToken token) => Read("token") == token.ToString();
+    public bool HasJoinedWith(JoinToken token) => Stage != Stage.Left && Read("token") == token.ToString();
+
+    /// <summary>Records that the machine is out. Its token may then admit it anew, with a new key.</summary>
+    public void Leave()
+    {
+        Stage = Stage.Left;
+        File.Delete(PathOf("token"));
+    }
 
     /// <summary>Records that this machine has begun the cluster. It then counts as one that has joined.</summary>
     public void Begin(ClusterMember member) => Write("joined", Etcd is null ? $"{member.Name}={member.PeerUrl}" : "");
@@ -180,6 +259,11 @@ public sealed class ClusterDirectory(string dataDirectory)
 
     private void Write(string name, string text)
     {
+        if (Read(name) == text.Trim())
+        {
+            return;
+        }
+
         Directory.CreateDirectory(Location, PrivateFiles.DirectoryMode);
         AtomicFile.Write(PathOf(name), Encoding.UTF8.GetBytes(text));
     }

@@ -49,5 +49,9 @@ public sealed record ClusterMember
 
     public Uri ApiUrl => new($"https://{new IPEndPoint(Address, ApiPort)}");
 
+    /// <summary>Returns the machine of an entry of the roster. The name of its member is the ID.</summary>
+    public static ClusterMember Of(Host host, Uri rootSocket) =>
+        new() { Name = host.Id, Address = IPAddress.Parse(host.Address), Port = host.Port, RootSocket = rootSocket };
+
     public Host AsHost(string machineId, MachineKey key) => new(machineId, Address.ToString(), Port, key.Public);
 }

@@ -79,6 +79,11 @@ public sealed class ClusterStore : IDisposable
             await Roster.WriteAsync(own, cancel);
         }
 
+        if (_cluster.Stage == Stage.Admitted)
+        {
+            _cluster.Stage = Stage.Settled;
+        }
+
         if (roster.MustClose)
         {
             await CloseRosterIfCompleteAsync(cancel);
@@ -97,13 +102,13 @@ public sealed class ClusterStore : IDisposable
         }
     }
 
-    /// <summary>Updates this member's peer URL in the cluster, because the other members connect to it.</summary>
-    public async Task PublishAddressAsync(string memberId, CancellationToken cancel)
+    /// <summary>Updates a member's peer URL in the cluster, because the other members connect to it.</summary>
+    public async Task PublishAddressAsync(string memberId, Host host, CancellationToken cancel)
     {
         var known = await Members!.ListAsync(cancel);
-        if (known.Any(other => other.IdText == memberId && !other.PeerUrls.SequenceEqual([Own.PeerUrl])))
+        if (known.Any(other => other.IdText == memberId && !other.PeerUrls.SequenceEqual([host.PeerUrl])))
         {
-            await Members.UpdateAsync(memberId, [Own.PeerUrl], cancel);
+            await Members.UpdateAsync(memberId, [host.PeerUrl], cancel);
         }
     }
 

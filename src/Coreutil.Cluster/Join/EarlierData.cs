@@ -15,10 +15,16 @@ internal static class EarlierData
             return null;
         }
 
-        string aside = Enumerable.Range(1, int.MaxValue).Select(number => $"{directory}.old-{number}").First(path => !Path.Exists(path));
+        string aside = AsideNames(directory).First(path => !Path.Exists(path));
         Directory.Move(directory, aside);
         return aside;
     }
+
+    /// <summary>Returns the last name that <see cref="MoveAside"/> has given, or null.</summary>
+    public static string? FindAside(string directory) => AsideNames(directory).TakeWhile(Path.Exists).LastOrDefault();
+
+    private static IEnumerable<string> AsideNames(string directory) =>
+        Enumerable.Range(1, int.MaxValue).Select(number => $"{directory}.old-{number}");
 
     /// <summary>fleetd would ignore the new cluster as long as it remembers the old one.</summary>
     public static void ForgetFleet(string stateDirectory)

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Coreutil.Fleet.Hosts;
 
 namespace Coreutil.Cluster.Join;
 
@@ -17,11 +18,25 @@ internal enum PortState
 internal static class HostProbe
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan _patienceBeforeRefusal = TimeSpan.FromSeconds(5);
 
-    public static async Task<PortState> AskAsync(Uri url, CancellationToken cancel)
+    public static Task<PortState> AskAsync(Uri url, CancellationToken cancel) => AskAsync(url, _patience, cancel);
+
+    /// <summary>Tries the ports that other machines need of this one, and describes each that is not open.</summary>
+    public static Task<string[]> FindClosedAsync(Host host, bool hasMember, CancellationToken cancel) =>
+        FindClosedAsync(hasMember ? [new(host.PeerUrl), new(host.ApiUrl)] : [new(host.ApiUrl)], cancel);
+
+    public static async Task<string[]> FindClosedAsync(Uri[] urls, CancellationToken cancel)
+    {
+        var states = await Task.WhenAll(urls.Select(url => AskAsync(url, _patienceBeforeRefusal, cancel)));
+        var closed = urls.Zip(states).Where(port => port.Second != PortState.Open);
+        return [.. closed.Select(port => $"{port.First.Authority} ({(port.Second == PortState.Closed ? "refused" : "no answer")})")];
+    }
+
+    private static async Task<PortState> AskAsync(Uri url, TimeSpan patience, CancellationToken cancel)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(_patience);
+        limit.CancelAfter(patience);
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         try
         {

@@ -8,6 +8,9 @@ namespace Coreutil.Cluster.Join;
 public sealed record Offer(bool IsWorker = false, ExternalEtcd? Etcd = null)
 {
     public bool HasMember => !IsWorker && Etcd is null;
+
+    /// <summary>The offer is that of a token for any number of workers, so no invitation waits for them.</summary>
+    internal bool IsReusable { get; init; }
 }
 
 /// <summary>
@@ -17,14 +20,24 @@ public sealed record Offer(bool IsWorker = false, ExternalEtcd? Etcd = null)
 public sealed class Invitations(TimeProvider time)
 {
     public static readonly TimeSpan Validity = TimeSpan.FromMinutes(30);
-    private const int SecretBytes = 16;
     private readonly Lock _lock = new();
     private readonly List<Invitation> _given = [];
+
+    public bool IsEmpty
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _given.Count == 0;
+            }
+        }
+    }
 
     /// <summary>Creates an invitation and returns its secret.</summary>
     public string Add(Offer? offer = null)
     {
-        string secret = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(SecretBytes));
+        string secret = JoinToken.MakeSecret();
         lock (_lock)
         {
             _given.Add(new(secret, offer ?? new(), time.GetTimestamp()));

@@ -12,6 +12,9 @@ namespace Coreutil.Cluster.Join;
 /// <param name="Proof">A signature by the earlier key of the machine, with which it may replace its own entry of the roster.</param>
 internal sealed record JoinRequest(string Secret, string Claim, string Name, string PeerUrl, Host? Host = null, byte[]? Proof = null)
 {
+    /// <summary>The member only checks the request. One of an earlier release ignores this, and admits the machine.</summary>
+    public bool IsTrial { get; init; }
+
     /// <summary>The text that <see cref="Proof"/> signs. It fits only this invitation and this new key.</summary>
     public string TextToSign() => $"coreutil join {Secret} {Host?.Key}";
 }
@@ -21,7 +24,18 @@ internal sealed record JoinRequest(string Secret, string Claim, string Name, str
 /// <param name="InitialCluster">All members, in the format of <c>etcd --initial-cluster</c>. Empty if the machine gets no member.</param>
 /// <param name="Roster">Null from an earlier release.</param>
 /// <param name="Etcd">Null if the cluster has built-in members.</param>
-public sealed record JoinReply(string Authority, string InitialCluster, RosterFile? Roster = null, ExternalEtcd? Etcd = null);
+public sealed record JoinReply(string Authority, string InitialCluster, RosterFile? Roster = null, ExternalEtcd? Etcd = null)
+{
+    /// <summary>Null from an earlier release.</summary>
+    public MemberView? Inviter { get; init; }
+
+    /// <summary>The machine would be admitted, and is not yet. Such an answer has no authority.</summary>
+    public bool IsTrial { get; init; }
+}
+
+/// <summary>What a member tells a machine that joins, or that checks itself.</summary>
+/// <param name="ClosedPorts">Describes the ports of that machine which the member does not reach.</param>
+public sealed record MemberView(Host Member, DateTimeOffset Time, string Version, Protection Protection, string[] ClosedPorts);
 
 [JsonSourceGenerationOptions(RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(JoinRequest))]

@@ -1,7 +1,11 @@
+using System.Net;
 using System.Net.Security;
+using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
+using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Settings;
 using Coreutil.Http;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -11,7 +15,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Cluster.Join;
 
-/// <summary>Lets invited machines join the cluster. The port is open only while an invitation is valid.</summary>
+/// <summary>Lets invited machines join the cluster. The port is open only while an invitation or a reusable token is valid.</summary>
 internal sealed partial class JoinPort(ClusterMember member, ClusterDirectory cluster, Admission admission, ILogger log, TimeProvider time)
     : IAsyncDisposable
 {
@@ -19,18 +23,31 @@ internal sealed partial class JoinPort(ClusterMember member, ClusterDirectory cl
     private const int MostConnectionsOfCaller = 16;
     private const int LongestRequest = 16 * 1024;
     private static readonly TimeSpan _pauseAfterRefusal = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _longestAnswer = TimeSpan.FromSeconds(5);
     private readonly Invitations _invitations = new(time);
 
     // A removed member still has the authority's key, so only this machine's own certificate proves who answers.
     private readonly X509Certificate2 _certificate = ClusterCertificates.Read(File.ReadAllText(cluster.Tls.CertificateFile));
+    private readonly Turns _turns = new();
     private HttpServer? _port;
+    private bool _servesTokens;
 
     /// <summary>Creates an invitation for one machine, and opens the port.</summary>
     public async Task<JoinToken> InviteAsync(Offer offer, CancellationToken cancel)
     {
+        using var turn = await _turns.TakeAsync(cancel);
         _port ??= await OpenAsync(cancel);
         LogInvited(log, member.JoinPort, Invitations.Validity.TotalMinutes);
         return new(ClusterCertificates.FingerprintOf(_certificate), _invitations.Add(offer));
+    }
+
+    /// <summary>Opens the port for reusable tokens, or closes it unless an invitation needs it.</summary>
+    public async Task ServeTokensAsync(bool serves, CancellationToken cancel)
+    {
+        using var turn = await _turns.TakeAsync(cancel);
+        _servesTokens = serves;
+        _port ??= serves ? await OpenAsync(cancel) : null;
+        await CloseIfUnusedAsync();
     }
 
     /// <summary>Removes invited members that never started, and closes the port after the last invitation has expired.</summary>
@@ -50,11 +67,8 @@ internal sealed partial class JoinPort(ClusterMember member, ClusterDirectory cl
             LogNotRemoved(log, string.Join(',', peerUrls), failure.Message);
         }
 
-        if (!areLeft)
-        {
-            await ClosePortAsync();
-        }
-
+        using var turn = await _turns.TakeAsync(cancel);
+        await CloseIfUnusedAsync();
         return areLeft;
     }
 
@@ -70,9 +84,11 @@ internal sealed partial class JoinPort(ClusterMember member, ClusterDirectory cl
         {
             return await HttpServer.StartAsync(Configure, AdmitAsync, cancel);
         }
-        catch (IOException busy)
+        catch (Exception busy) when (busy is IOException or SocketException)
         {
-            throw new JoinException($"cannot listen on port {member.JoinPort} for machines that join: {busy.GetBaseException().Message}; end the other invitation or program there, or give a node another --port", busy);
+            string advice = "end the other invitation or program there, or give a node another --port";
+            throw new JoinException(
+                $"cannot listen on port {member.JoinPort} for machines that join: {busy.GetBaseException().Message}; {advice}", busy);
         }
     }
 
@@ -99,36 +115,46 @@ internal sealed partial class JoinPort(ClusterMember member, ClusterDirectory cl
 
     private async Task<(int Status, string Text)> DecideAsync(HttpContext http)
     {
-        string caller = $"{http.Connection.RemoteIpAddress}";
+        var caller = http.Connection.RemoteIpAddress!;
         try
         {
-            var asked = await JsonSerializer.DeserializeAsync(http.Request.Body, JoinJson.Default.JoinRequest, http.RequestAborted);
-            string? refusal = asked is null ? "this is not a request to join" : _invitations.Refuse(asked);
-            if (refusal is not null)
+            var asked = await JsonSerializer.DeserializeAsync(http.Request.Body, JoinJson.Default.JoinRequest, http.RequestAborted)
+                ?? throw new JsonException("this is not a request to join");
+            string? refusal = _invitations.Refuse(asked);
+            var offer =
+                refusal is null ? _invitations.OfferFor(asked) : await admission.FindReusableAsync(asked.Secret, http.RequestAborted);
+            if (offer is null)
             {
-                LogRefused(log, caller, refusal);
+                LogRefused(log, caller, refusal!);
                 await Task.Delay(_pauseAfterRefusal, time, http.RequestAborted);
-                return (StatusCodes.Status403Forbidden, refusal);
+                return (StatusCodes.Status403Forbidden, refusal!);
             }
 
-            var offer = _invitations.OfferFor(asked!);
-            var reply = await admission.AdmitAsync(asked!, offer, http.RequestAborted);
-            LogAdmitted(log, offer.HasMember ? asked!.PeerUrl : asked!.Host!.Address, offer.IsWorker ? "worker" : "member", caller);
+            var reply = await admission.AdmitAsync(asked, offer, caller, http.RequestAborted);
+            if (!reply.IsTrial)
+            {
+                LogAdmitted(log, offer.HasMember ? asked.PeerUrl : asked.Host!.Address, offer.IsWorker ? "worker" : "member", caller);
+            }
+
             return (StatusCodes.Status200OK, JsonSerializer.Serialize(reply, JoinJson.Default.JoinReply));
         }
         catch (JsonException malformed)
         {
             return (StatusCodes.Status400BadRequest, malformed.Message);
         }
-        catch (Exception failure) when (failure is JoinException || ClusterStore.IsFailure(failure))
+        catch (Exception failure) when (failure is JoinException or FleetStartException || ClusterStore.IsFailure(failure))
         {
             LogRefused(log, caller, failure.Message);
             return (StatusCodes.Status503ServiceUnavailable, failure.Message);
         }
     }
 
+    private Task CloseIfUnusedAsync() => _servesTokens || !_invitations.IsEmpty ? Task.CompletedTask : ClosePortAsync();
+
     private async Task ClosePortAsync()
     {
+        using var patience = new CancellationTokenSource(_longestAnswer, time);
+        await (_port?.StopAsync(patience.Token) ?? Task.CompletedTask);
         await (_port?.DisposeAsync() ?? ValueTask.CompletedTask);
         _port = null;
     }
@@ -137,10 +163,10 @@ internal sealed partial class JoinPort(ClusterMember member, ClusterDirectory cl
     private static partial void LogInvited(ILogger logger, int port, double minutes);
 
     [LoggerMessage(EventId = 3, Level = LogLevel.Information, Message = "{Machine} is a {Role} from now on (asked from {Caller})")]
-    private static partial void LogAdmitted(ILogger logger, string machine, string role, string caller);
+    private static partial void LogAdmitted(ILogger logger, string machine, string role, IPAddress caller);
 
     [LoggerMessage(EventId = 4, Level = LogLevel.Warning, Message = "refused {Caller}, which asked to join: {Reason}")]
-    private static partial void LogRefused(ILogger logger, string caller, string reason);
+    private static partial void LogRefused(ILogger logger, IPAddress caller, string reason);
 
     [LoggerMessage(EventId = 5, Level = LogLevel.Warning, Message = "removed member {PeerUrl}: it was invited and has never started")]
     private static partial void LogGivenUp(ILogger logger, string peerUrl);

@@ -9,7 +9,7 @@ namespace Coreutil.Cluster.Join;
 /// <param name="Metadata">The metadata of the machine. Null: not given.</param>
 public sealed record MemberChoices(JoinTarget? Join, IPAddress? Address, string? Metadata)
 {
-    /// <summary>The join may stop the units of an earlier cluster, and move its data aside.</summary>
+    /// <summary>The join may stop the units of an earlier cluster, and move its data aside. A restart may cost the quorum.</summary>
     public bool IsForced { get; init; }
 
     /// <summary>The value of <c>metrics_listen</c>. Empty: none. Null: not given.</summary>
@@ -29,5 +29,13 @@ public sealed record MemberChoices(JoinTarget? Join, IPAddress? Address, string?
 
     public EtcdChoices Etcd { get; init; } = EtcdChoices.None;
 
-    public IPAddress FindAddress(ClusterDirectory cluster) => Address ?? cluster.Address ?? Join?.FindOwnAddress() ?? LocalAddress.Main();
+    /// <summary>A machine keeps its address until the user names another one. Only a new join replaces one that it has lost.</summary>
+    public IPAddress FindAddress(ClusterDirectory cluster) =>
+        Join is not null && !cluster.HasJoinedWith(Join.Token) ? FindPresentAddress(cluster) : Choose(cluster.Address);
+
+    /// <summary>Returns the address for a join or a restore.</summary>
+    public IPAddress FindPresentAddress(ClusterDirectory cluster) =>
+        Choose(cluster.FindRoster()?.HasLostAddress() == true ? null : cluster.Address);
+
+    private IPAddress Choose(IPAddress? stored) => Address ?? stored ?? Join?.FindOwnAddress() ?? LocalAddress.MainOfAnyFamily();
 }

@@ -1,10 +1,13 @@
 using System.Net.Sockets;
 using System.Text;
 using Coreutil.Cluster.Join;
+using Coreutil.Cluster.Tokens;
 using Coreutil.Core.Files;
 using Coreutil.Core.Net;
+using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Server.Settings;
+using Coreutil.Fleet.Hosts;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Cluster.Node;
@@ -17,6 +20,7 @@ public sealed partial class InvitationSocket : IAsyncDisposable
     private static readonly TimeSpan _retry = TimeSpan.FromSeconds(1);
 
     private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+    private readonly Turns _openings = new();
     private readonly NodeRequest _request;
     private readonly ClusterDirectory _cluster;
     private readonly ClusterStore _store;
@@ -31,7 +35,7 @@ public sealed partial class InvitationSocket : IAsyncDisposable
     {
         (_request, _cluster, _openForMembers, _log, _time) = (request, cluster, openForMembers, log, time);
         _store = new(cluster, request.Member.RootSocket, time);
-        _port = new(request.Member, cluster, new(request.Member, cluster, _store), log, time);
+        _port = new(request.Member, cluster, new(NodeRequest.PlaceIn(request.DataDirectory), _store, time), log, time);
     }
 
     /// <summary>Asks the node that listens on the socket for an invitation.</summary>
@@ -79,6 +83,24 @@ public sealed partial class InvitationSocket : IAsyncDisposable
                 accepting = _socket.AcceptAsync(cancel).AsTask();
                 await AnswerAsync(client, cancel);
             }
+        }
+    }
+
+    /// <summary>Ends only when it is cancelled.</summary>
+    public Task ServeTokensAsync(RosterWatch roster, CancellationToken cancel)
+    {
+        bool isOpen = false;
+        return TokenWatch.RunAsync(roster, ServeAsync, _log, _time, cancel);
+
+        async Task ServeAsync(bool hasToken)
+        {
+            if (hasToken && !isOpen)
+            {
+                await OpenAsync(cancel);
+                isOpen = true;
+            }
+
+            await _port.ServeTokensAsync(hasToken, cancel);
         }
     }
 
@@ -132,13 +154,19 @@ public sealed partial class InvitationSocket : IAsyncDisposable
     private async Task<string> InviteAsync(Offer offer, CancellationToken cancel)
     {
         string[] warnings = await InvitationCheck.WarnAsync(_cluster, _store, offer, machines: 1, "node", cancel);
+        await OpenAsync(cancel);
+        return string.Join('\n', [_request.CommandToJoin(await _port.InviteAsync(offer, cancel)), .. warnings]);
+    }
+
+    private async Task OpenAsync(CancellationToken cancel)
+    {
+        using var turn = await _openings.TakeAsync(cancel);
         if (_cluster.Address is null)
         {
             await _openForMembers(cancel);
         }
 
-        await _store.PublishAddressAsync(await _store.Members!.IdentifyAsync(cancel), cancel);
-        return string.Join('\n', [_request.CommandToJoin(await _port.InviteAsync(offer, cancel)), .. warnings]);
+        await _store.PublishAddressAsync(await _store.Members!.IdentifyAsync(cancel), _store.Own, cancel);
     }
 
     /// <summary>
@@ -174,7 +202,7 @@ public sealed partial class InvitationSocket : IAsyncDisposable
         {
             if (_cluster.Address is not null)
             {
-                await _store.PublishAddressAsync(memberId, cancel);
+                await _store.PublishAddressAsync(memberId, _store.Own, cancel);
             }
         }
         catch (Exception failure) when (failure is EtcdApiException or EtcdUnavailableException)

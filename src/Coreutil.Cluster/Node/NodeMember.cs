@@ -1,9 +1,10 @@
 using Coreutil.Cluster.Access;
+using Coreutil.Cluster.Checks;
+using Coreutil.Cluster.Entry;
 using Coreutil.Cluster.Join;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Core.Net;
-using Coreutil.Core.Tls;
 using Coreutil.Etcd.Server;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Fleet;
@@ -15,69 +16,75 @@ namespace Coreutil.Cluster.Node;
 /// <summary>Makes a node a member of a cluster, and derives the settings of its etcd and its fleetd from that.</summary>
 public sealed class NodeMember(NodeRequest request)
 {
+    private static readonly TimeSpan _groupRetry = TimeSpan.FromSeconds(2);
+
     public ClusterDirectory Files { get; } = new(request.DataDirectory);
 
     /// <summary>The ports for other members open with the first invitation or with the join.</summary>
     private bool IsAlone => Files.Address is null;
 
+    internal string StoreDirectory => Path.Combine(request.DataDirectory, "etcd");
+
     /// <summary>Creates the data directory, joins the requested cluster, and issues the certificate of this member.</summary>
-    /// <exception cref="JoinException">The node did not join.</exception>
-    public async Task PrepareAsync(CancellationToken cancel)
+    /// <param name="report">Receives a line for each warning.</param>
+    /// <exception cref="JoinException">The node may not start. Its cluster and its data are as they were.</exception>
+    public async Task PrepareAsync(Action<string> report, TimeProvider time, CancellationToken cancel)
     {
+        // The first node has no record of a join. Nothing here tells whether the units of a worker run, so it counts as having data.
+        var facts = EntryFacts.Read(Files, new() { DataDirectory = StoreDirectory }, request.Join, request.IsForced);
+        var decision = EntryRule.Decide(facts with { Belongs = facts.Belongs || !IsAlone, HasData = facts.HasData || facts.NeedsNoData });
+        if (decision.Refusal is { } refusal)
+        {
+            throw new JoinException(refusal);
+        }
+
         Directory.CreateDirectory(request.DataDirectory, PrivateFiles.DirectoryMode);
-        if (request.Join is { } target)
-        {
-            await JoinAsync(target, cancel);
-        }
-
-        if (Files.Roster is { Own.IsWorker: true, Own: var own } && own.ApiUrl != request.Member.ApiUrl.OriginalString)
-        {
-            throw new JoinException(
-                $"the cluster knows this worker at {own.Address} with --port {own.Port}: remove it, and let it join again");
-        }
-
-        if (request.EnablesV3 && Files.IsWorker)
-        {
-            throw new JoinException("a worker has no member of etcd: give --enable-v3 to a member");
-        }
-
+        await (decision.Way == EntryWay.Join ? JoinAsync(request.Join!, report, time, cancel) : ContinueAsync(cancel));
         Files.Prepare(request.Member, ReadMachineId(), new FleetConfig().EtcdKeyPrefix);
-        if (request.Group is { } group)
+        TryOpenForGroup();
+    }
+
+    /// <summary>Waits for a group that was missing at the start, of which fleetd warns. Ends only when it is cancelled.</summary>
+    public async Task FollowGroupAsync(TimeProvider time, CancellationToken cancel)
+    {
+        while (!TryOpenForGroup())
         {
-            OpenForGroup(group);
+            await Task.Delay(_groupRetry, time, cancel);
         }
+
+        await Task.Delay(Timeout.InfiniteTimeSpan, time, cancel);
+    }
+
+    /// <exception cref="JoinException">No node has run in the directory.</exception>
+    public static MachineChecks ChecksOf(string dataDirectory, TimeProvider time)
+    {
+        var place = NodeRequest.PlaceIn(dataDirectory);
+        var member = ClusterMember.Of(place.Files.Roster!.Own, place.StoreSocket);
+        var node = new NodeMember(new() { DataDirectory = dataDirectory, Member = member });
+        return new(place, node.StoreDirectory, node.ReadFleetConfig(), time);
     }
 
     /// <summary>
     /// Returns the configuration of the store. Everyone who can write fleet's keys can run commands as root. Therefore these keys are
     /// written over a socket that only root can open. The port for members accepts only members.
     /// </summary>
-    public EtcdConfig ReadEtcdConfig()
+    public EtcdConfig ReadEtcdConfig() => new DaemonSettings(request.Member, Files, isOpen: !IsAlone).Over(new()
     {
-        var config = new EtcdConfig
-        {
-            Name = request.Member.Name,
-            DataDirectory = Path.Combine(request.DataDirectory, "etcd"),
-            ListenClientUrls = [request.Member.RootSocket, .. request.ClientListeners],
-            AdvertiseClientUrls = request.AdvertisedClientUrls,
-            ListenPeerUrls = IsAlone ? [] : [request.Member.PeerListener],
-            PeerTls = Files.Tls,
-            HasRootForPeers = true,
-            ProtectedKeys = [new FleetConfig().EtcdKeyPrefix],
-            EnablesV3 = request.EnablesV3,
-            FindV3Obstacle = V3Obstacles.Find,
-        };
-        return Files.JoinedCluster is { Length: > 0 } joined
-            ? config with { JoinsExistingCluster = true, InitialCluster = joined, InitialAdvertisePeerUrls = [new(request.Member.PeerUrl)] }
-            : config;
-    }
+        Name = request.Member.Name,
+        DataDirectory = StoreDirectory,
+        ListenClientUrls = [request.Member.RootSocket, .. request.ClientListeners],
+        AdvertiseClientUrls = request.AdvertisedClientUrls,
+        ProtectedKeys = [new FleetConfig().EtcdKeyPrefix, .. Files.Protection.Keys],
+        EnablesV3 = request.EnablesV3,
+        FindV3Obstacle = V3Obstacles.Find,
+    });
 
-    public FleetConfig ReadFleetConfig() => IsAlone ? LocalFleetConfig() : WithPortForMembers(LocalFleetConfig(), Files.Tls);
+    public FleetConfig ReadFleetConfig() => ReadFleetConfig(isOpen: !IsAlone);
 
     /// <summary>Opens the ports for other members. The address is published last, because every later start then requires them.</summary>
     public async Task OpenForMembersAsync(EtcdServer store, FleetDaemon fleet, CancellationToken cancel)
     {
-        if (!await fleet.ReloadAsync(WithPortForMembers(LocalFleetConfig(), Files.Tls), cancel))
+        if (!await fleet.ReloadAsync(ReadFleetConfig(isOpen: true), cancel))
         {
             throw new JoinException(
                 $"cannot listen on port {request.Member.ApiPort} for other members: see the log of the node; --port chooses other ports");
@@ -87,85 +94,93 @@ public sealed class NodeMember(NodeRequest request)
         Files.Publish(request.Member.Address);
     }
 
-    /// <summary>Joins unless this token has admitted the node. The command that joined can therefore also restart the node.</summary>
-    private async Task JoinAsync(JoinTarget target, CancellationToken cancel)
+    private async Task ContinueAsync(CancellationToken cancel)
     {
-        var store = ReadEtcdConfig();
-        bool hasCluster = EtcdServer.HasRunIn(store) || Files.IsWorker;
-        if (hasCluster && Files.HasJoinedWith(target.Token))
+        await CheckRoleAsync(new(Files.IsWorker));
+        if (Files.Roster is { } known && known.Own.ApiUrl != request.Member.ApiUrl.OriginalString)
         {
-            return;
-        }
-
-        if (hasCluster && !request.IsForced)
-        {
-            throw new JoinException(
-                $"{request.DataDirectory} has the data of another cluster or of an earlier member: "
-                + "start the node without --join to go on with that one, or add --force, which moves that data aside");
-        }
-
-        if (request.IsForced)
-        {
-            await LeaveOldClusterAsync(store, cancel);
-        }
-
-        await JoinClient.JoinAsync(Files, request.Member, ReadMachineId(), target, cancel);
-        if (Files.Etcd is not null)
-        {
-            throw new JoinException(
-                "this cluster has an external etcd, which a node cannot use: remove this machine, and use 'coreutil setup'");
+            await RefuseIfRunningAsync(cancel);
+            await AddressMove.AskAsync(Files, request.Member, daemonsRun: false, tellsItself: !Files.IsWorker, cancel);
         }
     }
+
+    private async Task JoinAsync(JoinTarget target, Action<string> report, TimeProvider time, CancellationToken cancel)
+    {
+        await RefuseIfRunningAsync(cancel);
+        CheckResult.Warn(MachineChecks.OfDirectories(StoreDirectory, WithLocalSettings(new())), report);
+        var steps = new JoinSteps(Files, request.Member, ReadMachineId(), report, time)
+        {
+            CheckOfferAsync = CheckRoleAsync,
+            LeaveOldClusterAsync = LeaveOldClusterAsync,
+        };
+        await steps.RunAsync(target, cancel);
+    }
+
+    private Task CheckRoleAsync(Offer role)
+    {
+        RoleRule.Check(role, request.EnablesV3, request.Ingress.IsEnabled);
+        return role.Etcd is null
+            ? Task.CompletedTask
+            : throw new JoinException("this cluster has an external etcd, which a node cannot use: use 'coreutil setup'");
+    }
+
+    /// <summary>The removal fails if a node still listens there.</summary>
+    private Task RefuseIfRunningAsync(CancellationToken cancel) => UnixSocket.RemoveStaleAsync(request.Member.RootSocket.LocalPath, cancel);
 
     /// <summary>The new cluster then stops the units that an earlier node has left running.</summary>
-    private async Task LeaveOldClusterAsync(EtcdConfig store, CancellationToken cancel)
+    private Task LeaveOldClusterAsync()
     {
-        // This fails if a node still listens there.
-        await UnixSocket.RemoveStaleAsync(request.Member.RootSocket.LocalPath, cancel);
-        EarlierData.MoveAside(Path.Combine(store.DataDirectory, "member"));
-        EarlierData.ForgetFleet(request.DataDirectory);
+        if (request.IsForced)
+        {
+            EarlierData.MoveAside(Path.Combine(StoreDirectory, "member"));
+            EarlierData.ForgetFleet(request.DataDirectory);
+        }
+
+        return Task.CompletedTask;
     }
 
-    /// <summary>The group must pass through the directory to reach fleetd's socket.</summary>
-    private void OpenForGroup(string group)
+    /// <summary>The group must pass through the directory to reach fleetd's socket. Returns false if the group is missing.</summary>
+    private bool TryOpenForGroup()
     {
+        if (request.Group is null || new UserDatabase().TryFindGroup(request.Group) is not { } group)
+        {
+            return request.Group is null;
+        }
+
         using var directory = HeldPath.Open(request.DataDirectory);
-        directory.SetOwner(null, new UserDatabase().TryFindGroup(group));
+        directory.SetOwner(null, group);
         File.SetUnixFileMode(request.DataDirectory, File.GetUnixFileMode(request.DataDirectory) | UnixFileMode.GroupExecute);
+        return true;
     }
 
-    private FleetConfig LocalFleetConfig() => new()
+    private FleetConfig ReadFleetConfig(bool isOpen)
+    {
+        var settings = new DaemonSettings(request.Member, Files, isOpen);
+        var config = WithLocalSettings(FleetConfigReader.Read(fileText: null, "", _ => null, settings.OfFleet()));
+        var margin = Files.Protection.FenceMargin;
+        return config with
+        {
+            Listen = [.. settings.ListenersOfFleet(NodeRequest.FleetSocketIn(request.DataDirectory))],
+            Fence = margin is not null,
+            FenceMargin = margin ?? config.FenceMargin,
+        };
+    }
+
+    private FleetConfig WithLocalSettings(FleetConfig config) => config with
     {
         EtcdServers = [request.Member.RootSocket],
-        PublicIp = request.Member.Address.ToString(),
         Metadata = FleetConfigReader.ParseMetadata(request.Metadata),
-        Listen = [NodeRequest.FleetSocketIn(request.DataDirectory)],
         SocketGroup = request.Group,
         Ingress = request.Ingress,
         MetricsListen = request.Metrics,
         ConfdMetricsFile = request.ConfdMetricsFile,
-        RosterFile = Files.RosterPath,
-        DisableEngine = Files.IsWorker,
         UnitManager = UnitManagerKind.Embedded,
         StateDirectory = request.DataDirectory,
         SecretKeyFile = Files.SecretKeyFile,
-        TlsKeyFile = Files.Tls.KeyFile,
         CredentialsDirectory = request.CredentialsDirectory,
         FetchDirectory = Environment.IsPrivilegedProcess ? request.FetchDirectory : Path.Combine(request.DataDirectory, "fetched"),
         MachineId = ReadMachineId(),
         LeaveRunning = request.LeavesRunning,
-    };
-
-    private FleetConfig WithPortForMembers(FleetConfig config, TlsSettings tls) => config with
-    {
-        Listen = [.. config.Listen, request.Member.ApiListener],
-        AdvertiseApi = request.Member.ApiUrl,
-        TlsCertFile = tls.CertificateFile,
-        TlsClientCaFile = tls.TrustedCaFile,
-        EtcdPeers = !Files.IsWorker,
-        EtcdCertFile = tls.CertificateFile,
-        EtcdKeyFile = tls.KeyFile,
-        EtcdCaFile = tls.TrustedCaFile,
     };
 
     /// <summary>Returns the ID of this machine in the cluster, which is selected at the first start.</summary>

@@ -77,11 +77,15 @@ public sealed record NodeRequest
         ? new(files, RootSocketIn(dataDirectory), FleetSocketIn(dataDirectory), "node")
         : throw new JoinException($"no node of this release has run in {dataDirectory}: start it, or name its directory with --data-dir");
 
+    public static bool HasRunIn(string dataDirectory) => Directory.Exists(Path.Combine(dataDirectory, "unitd"));
+
     public static string InvitationSocketIn(string dataDirectory) => Path.Combine(dataDirectory, "node.sock");
 
     /// <summary>Returns the command that makes another machine a member.</summary>
     public string CommandToJoin(JoinToken token) =>
-        $"{JoinToken.Variable}={token} coreutil node --data-dir {Quote(DataDirectory)} --join {new IPEndPoint(Member.Address, Member.JoinPort)}";
+        $"{JoinToken.Variable}={token} {CommandFor(DataDirectory)} --join {new IPEndPoint(Member.Address, Member.JoinPort)}";
+
+    public static string CommandFor(string dataDirectory) => $"coreutil node --data-dir {Quote(dataDirectory)}";
 
     /// <summary>
     /// Returns the addresses to listen on. 0.0.0.0 replaces all other IPv4 addresses, because both cannot be bound. [::] replaces all addresses of both

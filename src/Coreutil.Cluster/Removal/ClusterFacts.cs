@@ -5,6 +5,7 @@ using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Client.Health;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Cluster.Removal;
@@ -57,7 +58,10 @@ public sealed record ClusterFacts(Roster Roster, RegistrySnapshot Registry, Immu
         var presence =
             Registry.Machines.ContainsKey(id) ? Presence.Present : Registry.LostMachines.Contains(id) ? Presence.Lost : Presence.Away;
         name = name.Length > 0 ? name : host?.Name ?? "";
-        return new(new(id, host?.Address ?? member?.Member.PeerHost ?? address, name, presence), host, member);
+        return new(new(id, host?.Address ?? member?.Member.PeerHost ?? address, name, presence), host, member)
+        {
+            Running = Registry.Machines.GetValueOrDefault(id),
+        };
     }
 }
 
@@ -65,6 +69,9 @@ public sealed record ClusterFacts(Roster Roster, RegistrySnapshot Registry, Immu
 /// <param name="Member">Null if it has no member of the built-in etcd.</param>
 public sealed record ListedMachine(KnownMachine Known, Host? Host, CheckedMember? Member)
 {
+    /// <summary>What its fleetd has registered, or null.</summary>
+    public MachineState? Running { get; init; }
+
     public string Id => Known.Id;
 
     public string Label => Known.Name.Length > 0 ? $"{Known.Name} ({Known.Address})" : Known.Address.Length > 0 ? Known.Address : Id;

@@ -22,7 +22,8 @@ public sealed record RemovalPlan(ListedMachine Machine, ImmutableArray<string> W
         if (machine.Id == own.Id)
         {
             throw new JoinException(
-                "a machine cannot remove itself, because it would know the new key for secrets: run this on another member");
+                "a machine cannot remove itself, because it would know the new key for secrets: "
+                + $"run this on another member, or let one do it with 'coreutil {applet} leave'");
         }
 
         return new(machine, [.. CheckQuorum(facts, machine, applet), .. CheckStickyUnits(facts, machine, isForced)]);

@@ -1,4 +1,6 @@
+using System.Net;
 using Coreutil.CloudInit;
+using Coreutil.Cluster.Entry;
 using Coreutil.Cluster.Join;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Server;
@@ -7,62 +9,28 @@ using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Cluster.Setup;
 
-/// <summary>Decides whether this machine begins, joins or continues a cluster, and gives it the certificates. It refuses each way that could split a cluster.</summary>
-internal static class ClusterEntry
+/// <summary>Takes a machine with systemd the way that <see cref="EntryRule"/> has chosen, and gives it the certificates.</summary>
+/// <param name="report">Receives a line for each step that changes the machine.</param>
+internal sealed class ClusterEntry(
+    ClusterDirectory cluster, ClusterMember member, MemberChoices choices, HostSettings settings, Action<string> report, TimeProvider time)
 {
-    private const string ForceAdvice = "add --force, which stops its units and moves that data aside";
+    private readonly EtcdConfig _store = settings.Store;
+    private readonly FleetConfig _fleet = settings.Fleet;
 
-    /// <param name="report">Receives a line for each step that changes the machine.</param>
-    public static async Task PrepareAsync(
-        ClusterDirectory cluster, ClusterMember member, MemberChoices choices, Action<string> report, CancellationToken cancel)
+    /// <exception cref="SetupException">The command is refused.</exception>
+    public EntryWay Decide()
     {
-        var store = await ReadStoreAsync(cancel);
-        var fleet = await ReadFleetAsync(cancel);
-        bool hasData = EtcdServer.HasRunIn(store);
-        bool hasNoMember = cluster.JoinedCluster is "";
-        if (choices.Join is { } join && !(cluster.HasJoinedWith(join.Token) && (hasData || hasNoMember)))
-        {
-            if (choices.IsForced)
-            {
-                await LeaveOldClusterAsync(store, fleet, report, cancel);
-            }
-            else if (hasData)
-            {
-                throw new SetupException(
-                    $"this machine already has the data of a cluster: to join anew, {ForceAdvice}; to keep the data, leave out --join");
-            }
-
-            await CheckStoppedAsync(fleet, OwnServices(), cancel);
-            await JoinClient.JoinAsync(cluster, member, member.Name, join, cancel);
-            EarlierData.ForgetFleet(fleet.StateDirectory);
-        }
-        else if (hasData || hasNoMember)
-        {
-            await CheckAddressAsync(cluster, member, cancel);
-        }
-        else if (cluster.JoinedCluster is not null)
-        {
-            throw new SetupException(
-                $"this machine belongs to a cluster, but {store.DataDirectory} has no data: join again with --join, restore a backup, "
-                + $"or move {InstalledServices.ClusterDirectory} away to begin a new cluster");
-        }
-        else
-        {
-            await CheckStoppedAsync(fleet, [], cancel);
-            EarlierData.ForgetFleet(fleet.StateDirectory);
-        }
-
-        await ExternalStore.PrepareAsync(cluster, choices.Etcd, hasData, fleet.EtcdKeyPrefix, cancel);
-        cluster.Prepare(member, member.Name, fleet.EtcdKeyPrefix);
-        cluster.Publish(member.Address);
+        var decision = EntryRule.Decide(EntryFacts.Read(cluster, _store, choices.Join, choices.IsForced));
+        return decision.Refusal is { } refusal ? throw new SetupException(refusal) : decision.Way;
     }
 
-    /// <summary>Reads the directories of etcd.</summary>
-    public static async Task<EtcdConfig> ReadStoreAsync(CancellationToken cancel)
+    /// <param name="checkRole">Throws if the options do not fit what the machine will be. It is called before any change.</param>
+    public async Task EnterAsync(EntryWay way, Action<Offer> checkRole, CancellationToken cancel)
     {
-        string settings = await ReadVariablesAsync(DaemonUnits.Etcd, InstalledServices.StoreVariables, cancel);
-        string data = VariableLines.Get(settings, "ETCD_DATA_DIR") ?? InstalledServices.StoreDirectory;
-        return new() { DataDirectory = data, WalDirectory = VariableLines.Get(settings, "ETCD_WAL_DIR") ?? "" };
+        await (way == EntryWay.Join ? JoinAsync(checkRole, cancel) : StayAsync(way, checkRole, cancel));
+        ExternalEtcd.Save(choices.Etcd.Over(cluster.Etcd), cluster.EtcdDirectory);
+        cluster.Prepare(member, member.Name, _fleet.EtcdKeyPrefix);
+        cluster.Publish(member.Address);
     }
 
     /// <summary>An external etcd may run on this machine, under the same name as ours.</summary>
@@ -71,19 +39,61 @@ internal static class ClusterEntry
             ? [DaemonUnits.Fleet]
             : [DaemonUnits.Fleet, DaemonUnits.Etcd];
 
-    private static async Task LeaveOldClusterAsync(EtcdConfig store, FleetConfig fleet, Action<string> report, CancellationToken cancel)
+    private async Task StayAsync(EntryWay way, Action<Offer> checkRole, CancellationToken cancel)
+    {
+        checkRole(new(cluster.IsWorker, choices.Etcd.Over(cluster.Etcd)));
+        await ExternalStore.CheckAsync(cluster, choices.Etcd, EtcdServer.HasRunIn(_store), _fleet.EtcdKeyPrefix, cancel);
+        if (way == EntryWay.Begin)
+        {
+            await CheckStoppedAsync(_fleet, [], cancel);
+            EarlierData.ForgetFleet(_fleet.StateDirectory);
+        }
+        else if (!member.Address.Equals(cluster.Address))
+        {
+            await MoveAsync(cancel);
+        }
+    }
+
+    private async Task JoinAsync(Action<Offer> checkRole, CancellationToken cancel)
+    {
+        if (!choices.IsForced)
+        {
+            await CheckStoppedAsync(_fleet, OwnServices(), cancel);
+        }
+
+        var steps = new JoinSteps(cluster, member, member.Name, report, time)
+        {
+            DaemonsRun = (await ServiceChanges.FindRunningAsync(OwnServices(), cancel)).Length > 0,
+            CheckOfferAsync = async offer =>
+            {
+                checkRole(offer);
+                if (choices.Etcd.Over(offer.Etcd) is { } etcd)
+                {
+                    await ExternalStore.TryAsync(etcd, _fleet.EtcdKeyPrefix, cancel);
+                }
+            },
+            LeaveOldClusterAsync = async () =>
+            {
+                await (choices.IsForced ? LeaveOldClusterAsync(cancel) : Task.CompletedTask);
+                EarlierData.ForgetFleet(_fleet.StateDirectory);
+            },
+        };
+        await steps.RunAsync(choices.Join!, cancel);
+    }
+
+    private async Task LeaveOldClusterAsync(CancellationToken cancel)
     {
         // The daemons stop first, because fleetd would start its units again. The check reports a unit that has not stopped.
-        string[][] groups = [[.. OwnServices().Where(name => Requirements.FindUnit(name) is not null)], [.. UnitsOf(fleet)]];
+        string[][] groups = [[.. OwnServices().Where(name => Requirements.FindUnit(name) is not null)], [.. UnitsOf(_fleet)]];
         foreach (string[] group in groups.Where(group => group.Length > 0))
         {
             await HostPrograms.RunAsync("systemctl", ["stop", "--", .. group], "", cancel);
         }
 
-        await CheckStoppedAsync(fleet, OwnServices(), cancel);
+        await CheckStoppedAsync(_fleet, OwnServices(), cancel);
         report("stopped the services and units of the earlier cluster");
         bool isStoreOurs = OwnServices().Contains(DaemonUnits.Etcd);
-        string[] directories = isStoreOurs ? [store.WalDirectory, Path.Combine(store.DataDirectory, "member")] : [];
+        string[] directories = isStoreOurs ? [_store.WalDirectory, Path.Combine(_store.DataDirectory, "member")] : [];
         foreach (string aside in directories.Select(EarlierData.MoveAside).OfType<string>())
         {
             report($"moved its data to {aside}");
@@ -96,38 +106,32 @@ internal static class ClusterEntry
         .Select(path => Path.GetFileName(path))
         .Where(name => !name.Contains("@.", StringComparison.Ordinal));
 
-    /// <summary>Returns the variables of a service as lines. Those of its file come last, because they have priority.</summary>
-    private static async Task<string> ReadVariablesAsync(string service, string file, CancellationToken cancel) =>
-        string.Join('\n', [.. await HostPrograms.ReadWordsAsync("systemctl", ["show", "--property=Environment", "--value", service], cancel), VariableLines.Read(file)]);
-
-    /// <summary>Reads the directories and the prefix of fleetd.</summary>
-    public static async Task<FleetConfig> ReadFleetAsync(CancellationToken cancel)
+    /// <summary>The machine gets a new address, or its first certificate.</summary>
+    private async Task MoveAsync(CancellationToken cancel)
     {
-        string variables = await ReadVariablesAsync(DaemonUnits.Fleet, InstalledServices.FleetVariables, cancel);
-        return FleetConfigReader.Read(VariableLines.Read(FleetConfig.DefaultFile), FleetConfig.DefaultFile, Find, new Dictionary<string, string>());
-
-        string? Find(string name) =>
-            name is "FLEET_UNITS_DIRECTORY" or "FLEET_STATE_DIR" or "FLEET_ETCD_KEY_PREFIX" or "FLEET_SECRET_KEY_FILE"
-                ? VariableLines.Get(variables, name)
-                : null;
-    }
-
-    /// <summary>Only a lone member can get a new address or its first certificate. Other machines would no longer reach it.</summary>
-    private static async Task CheckAddressAsync(ClusterDirectory cluster, ClusterMember member, CancellationToken cancel)
-    {
-        if (member.Address.Equals(cluster.Address))
+        bool hasMember = cluster.JoinedCluster is not "";
+        if (hasMember && cluster.OtherMembers.Length == 0 && await IsOnlyMemberAsync(cancel))
         {
+            await CheckWorkersAsync(cancel);
             return;
         }
 
+        if (cluster.Address is null)
+        {
+            throw new SetupException(
+                "this etcd is a member of a cluster that was made without 'coreutil setup': "
+                + "add machines with 'etcdctl member add', see etcdctl(1)");
+        }
+
+        await AddressMove.AskAsync(cluster, member, daemonsRun: true, tellsItself: !hasMember && !cluster.IsWorker, cancel);
+    }
+
+    private async Task<bool> IsOnlyMemberAsync(CancellationToken cancel)
+    {
         try
         {
-            if (!await IsAloneAsync(cluster, member, cancel))
-            {
-                throw new SetupException(cluster.Address is null
-                    ? "this etcd is a member of a cluster that was made without 'coreutil setup': add machines with 'etcdctl member add', see etcdctl(1)"
-                    : $"the other members know this machine as {cluster.Address}: to change its address, remove the machine and let it join again");
-            }
+            using var http = new EtcdHttpClient(new EtcdClientOptions { Endpoints = [member.RootSocket] });
+            return (await new MembersApi(http).ListAsync(cancel)).Length <= 1;
         }
         catch (EtcdUnavailableException silent)
         {
@@ -135,18 +139,21 @@ internal static class ClusterEntry
         }
     }
 
-    private static async Task<bool> IsAloneAsync(ClusterDirectory cluster, ClusterMember member, CancellationToken cancel)
+    /// <summary>Workers learn a new address from the members, so those of the only member need its old one once more.</summary>
+    private async Task CheckWorkersAsync(CancellationToken cancel)
     {
-        if (cluster.JoinedCluster is "")
+        if (cluster.Roster is not { } known)
         {
-            // Such a member registers its new address in the external etcd. A worker may not change its entry.
-            return !cluster.IsWorker;
+            return;
         }
 
-        using var http = new EtcdHttpClient(new EtcdClientOptions { Endpoints = [member.RootSocket] });
-        using var store = cluster.Roster is null ? null : new ClusterStore(cluster, member.RootSocket, TimeProvider.System);
-        return (await new MembersApi(http).ListAsync(cancel)).Length <= 1
-            && (store is null || (await store.Roster.ReadAsync(cancel)).Hosts.Values.All(host => !host.IsWorker || host.IsRemoved));
+        using var store = new ClusterStore(cluster, member.RootSocket, time);
+        var roster = await store.Roster.ReadAsync(cancel);
+        await AddressRule.CheckAsync(known.Own with { Address = $"{member.Address}" }, IPAddress.Loopback, roster, store.Roster, cancel);
+        if (roster.Hosts.Values.Any(host => host is { IsWorker: true, IsRemoved: false }))
+        {
+            report($"warning: a worker follows only if it still reaches {cluster.Address}; let the others join again with --force");
+        }
     }
 
     /// <summary>Units of an earlier cluster could run twice. Those that are starting or stopping count too.</summary>

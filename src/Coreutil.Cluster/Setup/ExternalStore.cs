@@ -11,7 +11,7 @@ internal static class ExternalStore
 {
     /// <param name="hasData">The built-in etcd of this machine has data.</param>
     /// <exception cref="SetupException">The etcd cannot be used.</exception>
-    public static async Task PrepareAsync(
+    public static async Task CheckAsync(
         ClusterDirectory cluster, EtcdChoices choices, bool hasData, string prefix, CancellationToken cancel)
     {
         if (choices.Over(cluster.Etcd) is not { } etcd)
@@ -30,8 +30,6 @@ internal static class ExternalStore
         {
             throw new SetupException($"{etcd.Urls} has a cluster already: run 'coreutil setup invite' on a member such as {other.Address}");
         }
-
-        ExternalEtcd.Save(etcd, cluster.EtcdDirectory);
     }
 
     /// <summary>Reads the roster with these settings, and writes a short-lived key.</summary>

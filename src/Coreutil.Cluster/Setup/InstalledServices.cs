@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
 using System.Net;
 using Coreutil.CloudInit;
+using Coreutil.Cluster.Entry;
 using Coreutil.Cluster.Join;
 using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Cluster.Setup;
 
@@ -19,7 +21,7 @@ internal static class InstalledServices
     /// <summary>The file name sorts before those of coreos-cloudinit and most administrators, so that their settings are used.</summary>
     private const string DropIn = "10-setup.conf";
 
-    private const string Confd = "confd.service";
+    public const string Confd = "confd.service";
     private const string Credentials = "/run/credentials/etcd.service";
 
     public static Uri StoreSocket { get; } = new("unix:///run/etcd-root/etcd.sock");
@@ -92,52 +94,37 @@ internal static class InstalledServices
 
         """;
 
-    private static string PeerSettings(ClusterMember member, ClusterDirectory cluster) =>
-        $"""
-        Environment=ETCD_LISTEN_PEER_URLS={member.PeerListener.OriginalString}
-        Environment=ETCD_INITIAL_ADVERTISE_PEER_URLS={member.PeerUrl}
-        Environment=ETCD_PEER_CLIENT_CERT_AUTH=true
-        Environment=ETCD_ROOT_FOR_PEERS=true
-
-        """
-        + (cluster.JoinedCluster is { } joined
-            ? $"Environment=ETCD_INITIAL_CLUSTER_STATE=existing\nEnvironment=ETCD_INITIAL_CLUSTER={joined}\n"
-            : "");
-
-    private static string FleetSettings(ClusterMember member, ClusterDirectory cluster) =>
-        $"""
-        # "coreutil setup" writes this file. Your own settings belong in {FleetVariables}.
-        [Service]
-        RestartPreventExitStatus={MachineRemovedException.ExitCode}
-        Environment=FLEET_PUBLIC_IP={member.Address}
-        Environment=FLEET_LISTEN=unix://{FleetSocket},{member.ApiListener.OriginalString}
-        Environment=FLEET_ADVERTISE_API={member.ApiUrl.OriginalString}
-        Environment=FLEET_TLS_CERT_FILE={cluster.Tls.CertificateFile}
-        Environment=FLEET_TLS_KEY_FILE={cluster.Tls.KeyFile}
-        Environment=FLEET_TLS_CLIENT_CA_FILE={cluster.Tls.TrustedCaFile}
-        Environment=FLEET_ROSTER_FILE={cluster.RosterPath}
-
-        """
-        + (cluster.IsWorker ? "Environment=FLEET_DISABLE_ENGINE=true\n" : "")
-        + FleetStoreSettings(cluster);
-
-    private static string FleetStoreSettings(ClusterDirectory cluster)
+    private static string PeerSettings(ClusterMember member, ClusterDirectory cluster)
     {
-        if (cluster.Etcd is not null)
-        {
-            return $"Environment=FLEET_ETCD_ROOT_SOCKET=\nEnvironmentFile={ExternalVariables.PathIn(cluster)}\n";
-        }
+        var config = new DaemonSettings(member, cluster).Over(new());
+        string ofJoin = $"Environment=ETCD_INITIAL_CLUSTER_STATE=existing\nEnvironment=ETCD_INITIAL_CLUSTER={config.InitialCluster}\n";
+        return $"""
+            Environment=ETCD_LISTEN_PEER_URLS={List(config.ListenPeerUrls)}
+            Environment=ETCD_INITIAL_ADVERTISE_PEER_URLS={List(config.InitialAdvertisePeerUrls)}
+            Environment=ETCD_PEER_CLIENT_CERT_AUTH={Word(config.PeerTls.RequiresClientCertificate)}
+            Environment=ETCD_ROOT_FOR_PEERS={Word(config.HasRootForPeers)}
+            {(config.JoinsExistingCluster ? ofJoin : "")}
+            """;
 
-        // The proxy of a worker changes to another member by itself.
-        return cluster.IsWorker ? "" :
-            $"""
-            Environment=FLEET_ETCD_PEERS=true
-            Environment=FLEET_ETCD_CERTFILE={cluster.Tls.CertificateFile}
-            Environment=FLEET_ETCD_KEYFILE={cluster.Tls.KeyFile}
-            Environment=FLEET_ETCD_CAFILE={cluster.Tls.TrustedCaFile}
+        static string Word(bool isOn) => isOn ? "true" : "false";
+    }
 
+    private static string FleetSettings(ClusterMember member, ClusterDirectory cluster)
+    {
+        var settings = new DaemonSettings(member, cluster);
+        var variables = settings.OfFleet().Select(option => $"Environment={FleetConfigReader.VariableOf(option.Key)}={option.Value}");
+        string external = $"Environment=FLEET_ETCD_ROOT_SOCKET=\nEnvironmentFile={ExternalVariables.PathIn(cluster)}\n";
+        return $"""
+            # "coreutil setup" writes this file. Your own settings belong in {FleetVariables}.
+            [Service]
+            RestartPreventExitStatus={MachineRemovedException.ExitCode}
+            Environment=FLEET_LISTEN={List(settings.ListenersOfFleet(new($"unix://{FleetSocket}")))}
+            {string.Join('\n', variables)}
+            {(cluster.Etcd is null ? "" : external)}
             """;
     }
+
+    private static string List(IEnumerable<Uri> urls) => string.Join(',', urls.Select(url => url.OriginalString));
 
     /// <summary>confd has no variables for these flags, so they are added to the packaged command.</summary>
     private static string ConfdSettings(ClusterDirectory cluster, ExternalEtcd etcd, string program)

@@ -1,3 +1,4 @@
+using Coreutil.Cluster.Checks;
 using Coreutil.Cluster.Join;
 using Coreutil.Fleet.Settings;
 
@@ -22,6 +23,16 @@ public static class LocalCluster
             : PlaceOf(cluster);
     }
 
+    /// <inheritdoc cref="Find"/>
+    public static async Task<MachineChecks> FindChecksAsync(TimeProvider time, CancellationToken cancel)
+    {
+        var settings = await HostSettings.ReadAsync(cancel);
+        return new(Find(), settings.Store.DataDirectory, settings.Fleet with { MachineId = Requirements.MachineId() }, time);
+    }
+
     private static ClusterPlace PlaceOf(ClusterDirectory cluster) =>
-        new(cluster, InstalledServices.StoreSocket, new($"unix://{InstalledServices.FleetSocket}"), "setup");
+        new(cluster, InstalledServices.StoreSocket, new($"unix://{InstalledServices.FleetSocket}"), "setup")
+        {
+            ReadProtectionAsync = async cancel => (await HostSettings.ReadAsync(cancel)).Protection,
+        };
 }

@@ -25,26 +25,10 @@ public static class Requirements
         }
     }
 
-    /// <summary>Keeps a second run away. Only root can open the file, so no other user can hold the lock.</summary>
+    /// <summary>Keeps a second run away.</summary>
     /// <exception cref="SetupException">Another run has the lock.</exception>
-    public static FileStream Lock()
-    {
-        const int WouldBlock = 11;
-        try
-        {
-            return new("/run/coreutil-setup.lock", new FileStreamOptions
-            {
-                Mode = FileMode.OpenOrCreate,
-                Access = FileAccess.Write,
-                Share = FileShare.None,
-                UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
-            });
-        }
-        catch (IOException held) when (held.HResult == WouldBlock)
-        {
-            throw new SetupException("another 'coreutil setup' runs on this machine: wait until it has ended", held);
-        }
-    }
+    public static FileStream Lock() => LockFile.TryTake("/run/coreutil-setup.lock")
+        ?? throw new SetupException("another 'coreutil setup' runs on this machine: wait until it has ended");
 
     /// <summary>The ID of this machine. It is also the name of its member in the store.</summary>
     /// <exception cref="SetupException">The machine has no ID.</exception>
@@ -53,7 +37,7 @@ public static class Requirements
             ? id
             : throw new SetupException($"{LocalMachine.MachineIdFile} has no ID: run systemd-machine-id-setup");
 
-    /// <summary>fleetd would not start with an address that it cannot open, and the machine would drop out of the cluster.</summary>
+    /// <summary>fleetd would only warn of an address that it cannot open.</summary>
     /// <param name="present">The address that fleetd may have open now.</param>
     /// <exception cref="SetupException">The address cannot be opened.</exception>
     public static void CheckMetrics(IPEndPoint wanted, string? present)
@@ -69,6 +53,10 @@ public static class Requirements
             throw new SetupException($"--metrics {wanted}: {refused.Message}; choose an address of this machine and a free port", refused);
         }
     }
+
+    /// <summary>Returns the files that systemd may read for a unit, and the directories of its drop-ins.</summary>
+    internal static IEnumerable<string> PlacesOf(string unit) =>
+        _unitDirectories.SelectMany(directory => (string[])[$"{directory}/{unit}", $"{directory}/{unit}.d"]);
 
     public static string? FindUnit(string name) => _unitDirectories.Select(directory => Path.Combine(directory, name)).FirstOrDefault(File.Exists);
 

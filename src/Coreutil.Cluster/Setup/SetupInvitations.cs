@@ -9,6 +9,7 @@ namespace Coreutil.Cluster.Setup;
 public sealed class SetupInvitations : IAsyncDisposable
 {
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _longestHandover = TimeSpan.FromSeconds(10);
 
     private readonly IPEndPoint _endpoint;
     private readonly ClusterDirectory _cluster;
@@ -18,11 +19,13 @@ public sealed class SetupInvitations : IAsyncDisposable
     private readonly TimeProvider _time;
     private Offer _offer = new();
     private int _invited;
+    private FileStream? _claim;
 
     /// <exception cref="SetupException">This machine is not set up.</exception>
     public SetupInvitations(ILogger log, TimeProvider time)
     {
-        (_cluster, _time) = (LocalCluster.Find().Files, time);
+        var place = LocalCluster.Find();
+        (_cluster, _time) = (place.Files, time);
         var member = InstalledServices.MemberAt(_cluster.Address!, Requirements.MachineId());
         _endpoint = new(member.Address, member.JoinPort);
         if (_cluster.Roster is null)
@@ -32,7 +35,7 @@ public sealed class SetupInvitations : IAsyncDisposable
         }
 
         _store = new(_cluster, member.RootSocket, time);
-        _admission = new(member, _cluster, _store) { AreNamesMachineIds = true };
+        _admission = new(place, _store, time);
         _port = new(member, _cluster, _admission, log, time);
     }
 
@@ -53,9 +56,20 @@ public sealed class SetupInvitations : IAsyncDisposable
     /// <summary>Invites one machine, and returns the command for it.</summary>
     public async Task<string> InviteAsync(CancellationToken cancel)
     {
-        var token = await _port.InviteAsync(_offer, cancel);
-        _invited++;
-        return $"{JoinToken.Variable}={token} coreutil setup --join {_endpoint}";
+        for (long begun = _time.GetTimestamp(); ; await Task.Delay(_interval, _time, cancel))
+        {
+            try
+            {
+                _claim ??= SetupTokens.TryClaimPort(_cluster);
+                var token = await _port.InviteAsync(_offer, cancel);
+                _invited++;
+                return $"{JoinToken.Variable}={token} coreutil setup --join {_endpoint}";
+            }
+            catch (JoinException) when (_time.GetElapsedTime(begun) < _longestHandover)
+            {
+                // fleetd has the port for reusable tokens, until it sees the claim.
+            }
+        }
     }
 
     /// <summary>Waits until all invited machines have joined.</summary>
@@ -83,6 +97,7 @@ public sealed class SetupInvitations : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _port.DisposeAsync();
+        _claim?.Dispose();
         _store.Dispose();
     }
 }

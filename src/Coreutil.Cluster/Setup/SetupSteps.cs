@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Net;
 using Coreutil.CloudInit;
+using Coreutil.Cluster.Checks;
+using Coreutil.Cluster.Entry;
 using Coreutil.Cluster.Join;
 using Coreutil.Core.Files;
 using Coreutil.Core.Net;
@@ -17,6 +19,9 @@ public sealed record SetupResult(IPAddress Address, bool RunsConfd)
 
     /// <summary>False for a worker, and with an external etcd.</summary>
     public bool HasMember { get; init; }
+
+    /// <summary>Names the units and the other things that the run has changed.</summary>
+    public string[] Changes { get; init; } = [];
 }
 
 /// <summary>Sets up this machine. A second run continues where the first one failed, and applies new options and a new program.</summary>
@@ -26,106 +31,179 @@ public sealed record SetupResult(IPAddress Address, bool RunsConfd)
 public sealed class SetupSteps(string executable, Action<string> report, ProgressLine? progress, TimeProvider time)
 {
     private const string MetricsVariable = "FLEET_METRICS_LISTEN";
+    private const string EnvironmentFile = "/etc/environment";
 
     private static readonly ImmutableSortedDictionary<string, string> _noVariables = ImmutableSortedDictionary<string, string>.Empty;
 
     private readonly ClusterDirectory _cluster = new(InstalledServices.ClusterDirectory);
+
+    private bool HasMember => _cluster.JoinedCluster is not "";
 
     /// <exception cref="SetupException">A step has failed.</exception>
     /// <exception cref="JoinException">The machine did not join.</exception>
     public async Task<SetupResult> RunAsync(MemberChoices choices, CancellationToken cancel)
     {
         using var turn = Requirements.Lock();
-        return await RunLockedAsync(choices, cancel);
+        choices = await JoinSteps.WaitForNetworkAsync(choices, _cluster, report, time, cancel);
+        return await RunLockedAsync(choices, _cluster.Address, cancel);
     }
 
     /// <summary>For a caller that holds <see cref="Requirements.Lock"/>.</summary>
+    /// <param name="previous">The address of the machine before the command.</param>
     /// <inheritdoc cref="RunAsync"/>
-    internal async Task<SetupResult> RunLockedAsync(MemberChoices choices, CancellationToken cancel)
+    internal async Task<SetupResult> RunLockedAsync(MemberChoices choices, IPAddress? previous, CancellationToken cancel)
     {
-        // Only the answer to a join tells whether the cluster has an external etcd.
-        CheckProgram(needsEtcd: choices is { Join: null, Etcd.Urls: null } && _cluster.Etcd is null);
         var member = InstalledServices.MemberAt(choices.FindAddress(_cluster), Requirements.MachineId());
-        if (IPAddress.IsLoopback(member.Address) || !LocalAddress.All().Contains(member.Address))
+        CheckOptions(choices, member);
+        var settings = await HostSettings.ReadAsync(cancel);
+        var entry = new ClusterEntry(_cluster, member, choices, settings, report, time);
+        var way = entry.Decide();
+        var changes = new ServiceChanges(_cluster, executable);
+        if (way == EntryWay.Continue && !choices.IsForced && await WillRestartMemberAsync(member, choices, settings, changes, cancel))
         {
-            report($"warning: other machines may not reach this one at {member.Address}; --address chooses another address");
+            await QuorumGuard.CheckAsync(member.RootSocket, time, cancel);
         }
 
-        if (choices.Metrics is { Length: > 0 } metrics)
+        Warn(way, member, choices, settings);
+        var addresses = AddressVariables(member.Address, previous);
+        await entry.EnterAsync(way, role => CheckRole(role, member, choices), cancel);
+        string? program = FindProgram();
+        if (program is not null)
         {
-            string? present = VariableLines.Get(VariableLines.Read(InstalledServices.FleetVariables), MetricsVariable);
-            Requirements.CheckMetrics(IPEndPoint.Parse(metrics), present);
+            await UnpackagedProgram.InstallAsync(executable, changes.IsProgram(program), hasEtcd: _cluster.Etcd is null, cancel);
         }
 
-        ContainerAccess.Check(choices.Bridges, member.Address, hasExternalEtcd: choices.Etcd.Urls is not null);
-        var addresses = AddressVariables(member.Address, _cluster.Address);
-        await ClusterEntry.PrepareAsync(_cluster, member, choices, report, cancel);
-        var external = _cluster.Etcd;
-        ContainerAccess.Check(choices.Bridges, member.Address, hasExternalEtcd: external is not null);
-        if (choices.EnablesV3 && (external is not null || _cluster.IsWorker))
-        {
-            throw new SetupException("--enable-v3 is for the built-in etcd, of which this machine is no member: leave it out here");
-        }
-
-        bool hasIngress = WillHaveIngress(choices);
-        if (hasIngress && _cluster.IsWorker)
-        {
-            throw new SetupException(IngressConfig.NotOnWorker);
-        }
-
-        if (!hasIngress && IngressConfig.FindUnused(choices.Ingress) is { } unused)
-        {
-            report($"warning: {unused}");
-        }
-
-        bool isPackaged = CheckProgram(needsEtcd: external is null);
-        if (!isPackaged)
-        {
-            await UnpackagedProgram.InstallAsync(executable, hasEtcd: external is null, cancel);
-        }
-
-        WriteSettings(choices, external);
+        WriteSettings(choices, _cluster.Etcd);
+        TakeProtection(settings);
         bool startsConfd = PrepareConfd();
-        string? program = isPackaged ? null : UnpackagedProgram.Location;
-        var units = InstalledServices.For(member, _cluster, program, startsConfd).AddRange(BackupTimer.For(_cluster.IsWorker, program));
+        var wanted = InstalledServices.For(member, _cluster, program, startsConfd).AddRange(BackupTimer.For(_cluster.IsWorker, program));
+        var units = await changes.ReduceAsync(wanted, cancel);
         await ApplyAsync(units, addresses, cancel);
         if (_cluster.JoinedCluster is null)
         {
             // The cluster exists now. If this machine loses its data, its etcd must not begin a second cluster with the same ID.
             _cluster.Begin(member);
-            await ApplyAsync(external is null ? [InstalledServices.Store(member, _cluster)] : [], _noVariables, cancel);
+            await ApplyAsync(_cluster.Etcd is null ? [InstalledServices.Store(member, _cluster)] : [], _noVariables, cancel);
         }
 
-        report("waiting until the cluster lists this machine");
+        List<string> changed = [.. units.Select(unit => unit.Name).Distinct(), .. addresses.IsEmpty ? [] : (string[])[EnvironmentFile]];
         var services = new StartedServices(member, _cluster, time);
+        await WaitAsync(services, choices, changes, hasNewConfd: startsConfd && changed.Contains(InstalledServices.Confd), cancel);
+        if (choices.EnablesV3)
+        {
+            changed.AddRange(await services.EnableV3Async(cancel) ? ["the v3 API"] : []);
+            report("the v3 API of etcd is on");
+        }
+
+        return new(member.Address, startsConfd) { IsWorker = _cluster.IsWorker, HasMember = HasMember, Changes = [.. changed] };
+    }
+
+    /// <summary>Checks all that does not depend on the machine's role, which only the answer to a join tells.</summary>
+    internal void CheckOptions(MemberChoices choices, ClusterMember member)
+    {
+        CheckProgram(needsEtcd: false);
+        ContainerAccess.Check(choices.Bridges, member.Address, hasExternalEtcd: false);
+        if (choices.Metrics is { Length: > 0 } metrics)
+        {
+            string? present = VariableLines.Get(VariableLines.Read(InstalledServices.FleetVariables), MetricsVariable);
+            Requirements.CheckMetrics(IPEndPoint.Parse(metrics), present);
+        }
+    }
+
+    private void CheckRole(Offer role, ClusterMember member, MemberChoices choices)
+    {
+        CheckProgram(needsEtcd: role.Etcd is null);
+        ContainerAccess.Check(choices.Bridges, member.Address, hasExternalEtcd: role.Etcd is not null);
+        RoleRule.Check(role, choices.EnablesV3, WillHaveIngress(choices));
+    }
+
+    private void Warn(EntryWay way, ClusterMember member, MemberChoices choices, HostSettings settings)
+    {
+        if (way == EntryWay.Continue && member.Address.Equals(_cluster.Address) && _cluster.Roster is { } known)
+        {
+            CheckResult.Warn(MachineChecks.OfIdentity(known, member.Name, "setup"), report);
+        }
+
+        if (IPAddress.IsLoopback(member.Address) || !LocalAddress.All().Contains(member.Address))
+        {
+            report($"warning: other machines may not reach this one at {member.Address}; --address chooses another address");
+        }
+
+        if (!WillHaveIngress(choices) && IngressConfig.FindUnused(choices.Ingress) is { } unused)
+        {
+            report($"warning: {unused}");
+        }
+
+        var fleet = settings.Fleet;
+        var kept = fleet with
+        {
+            MetricsListen = choices.Metrics is null ? fleet.MetricsListen : null,
+            SocketGroup = choices.Group is null ? fleet.SocketGroup : null,
+        };
+        CheckResult.Warn([.. MachineChecks.OfSideFeatures(kept), .. MachineChecks.OfDirectories(settings.Store.DataDirectory, fleet)], report);
+    }
+
+    /// <summary>Foresees the restart, because a refusal must come before the first change.</summary>
+    private async Task<bool> WillRestartMemberAsync(
+        ClusterMember member, MemberChoices choices, HostSettings settings, ServiceChanges changes, CancellationToken cancel)
+    {
+        if (!HasMember || _cluster.Address is null)
+        {
+            return false;
+        }
+
+        var store = InstalledServices.For(member, _cluster, FindProgram(), startsConfd: false).Where(unit => unit.Name == DaemonUnits.Etcd);
+        bool hasNewRoster = _cluster.Roster is not { } known
+            || (known.Own.Id, known.Prefix) != (member.Name, settings.Fleet.EtcdKeyPrefix)
+            || (!known.IsAddressLocal && LocalAddress.Has(member.Address));
+        return hasNewRoster
+            || Edit(InstalledServices.StoreVariables, ContainerAccess.Variable, choices.Bridges) is not null
+            || await changes.ReduceAsync(store, cancel) is [{ Command: "restart" }];
+    }
+
+    private async Task WaitAsync(
+        StartedServices services, MemberChoices choices, ServiceChanges changes, bool hasNewConfd, CancellationToken cancel)
+    {
+        report("waiting until the cluster lists this machine");
         await services.RegisterAsync(cancel);
+        await changes.RecordAsync(DaemonUnits.Etcd, cancel);
         await services.WaitUntilListedAsync(cancel);
-        if (hasIngress)
+        await changes.RecordAsync(DaemonUnits.Fleet, cancel);
+        if (hasNewConfd)
+        {
+            await services.CheckConfdAsync(cancel);
+            await changes.RecordAsync(InstalledServices.Confd, cancel);
+        }
+
+        if (WillHaveIngress(choices))
         {
             await services.WaitForIngressAsync(cancel);
         }
 
-        if (choices.EnablesV3)
-        {
-            await services.EnableV3Async(cancel);
-            report("the v3 API of etcd is on");
-        }
-
-        if (startsConfd)
-        {
-            await services.CheckConfdAsync(cancel);
-        }
-
-        if (external is null)
+        if (_cluster.Etcd is null)
         {
             await ContainerAccess.ReportAsync(report, cancel);
         }
-
-        return new(member.Address, startsConfd) { IsWorker = _cluster.IsWorker, HasMember = _cluster.JoinedCluster is not "" };
     }
 
+    /// <summary>Writes what a join or a restore has brought where the administrator has it on the other machines.</summary>
+    private void TakeProtection(HostSettings settings)
+    {
+        var brought = HasMember ? _cluster.Protection : _cluster.Protection with { Keys = [] };
+        foreach (var (file, name, value) in settings.VariablesFor(brought))
+        {
+            SetVariable(file, name, value);
+            report($"set {name}={value} in {file}, as the cluster has it");
+        }
+
+        _cluster.Protection = Protection.None;
+    }
+
+    /// <summary>Returns the place for the program, or null if a package has installed it.</summary>
+    private string? FindProgram() => CheckProgram(needsEtcd: _cluster.Etcd is null) ? null : UnpackagedProgram.Location;
+
     /// <summary>Returns true if a package has installed the program and its units.</summary>
-    internal bool CheckProgram(bool needsEtcd)
+    private bool CheckProgram(bool needsEtcd)
     {
         bool isPackaged = Requirements.HasPackagedUnits(needsEtcd);
         if (isPackaged && executable != InstalledServices.PackagedProgram)
@@ -187,15 +265,19 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
     /// <summary>The variable outlasts this run, so a later one needs no options.</summary>
     private static void SetVariable(string file, string name, string? value)
     {
-        if (value is null)
+        if (Edit(file, name, value) is { } text)
         {
-            return;
+            Directory.CreateDirectory(Path.GetDirectoryName(file)!);
+            AtomicFile.WriteAllText(file, text);
         }
+    }
 
+    /// <summary>Returns the new text of the file, or null if it stays as it is.</summary>
+    private static string? Edit(string file, string name, string? value)
+    {
         string before = VariableLines.Read(file);
-        string after = VariableLines.Set(before, _noVariables.Add(name, value));
-        Directory.CreateDirectory(Path.GetDirectoryName(file)!);
-        AtomicFile.WriteAllText(file, after);
+        string after = value is null ? before : VariableLines.Set(before, _noVariables.Add(name, value));
+        return after == before ? null : after;
     }
 
     /// <summary>
@@ -212,12 +294,13 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
 
     /// <summary>
     /// Returns the addresses for /etc/environment, where units of the CoreOS era read them. The administrator's addresses stay, unless
-    /// they are stale.
+    /// they are stale. The result is empty if the file has them all.
     /// </summary>
     private static ImmutableSortedDictionary<string, string> AddressVariables(IPAddress address, IPAddress? previous)
     {
-        string known = VariableLines.Read("/etc/environment");
-        return new MachineAddresses(Find, [address, .. LocalAddress.All()]).Insert("$private_ipv4 $public_ipv4").Variables;
+        string known = VariableLines.Read(EnvironmentFile);
+        var wanted = new MachineAddresses(Find, [address, .. LocalAddress.All()]).Insert("$private_ipv4 $public_ipv4").Variables;
+        return VariableLines.Set(known, wanted) == known ? _noVariables : wanted;
 
         string? Find(string name)
         {

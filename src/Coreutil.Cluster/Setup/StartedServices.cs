@@ -1,3 +1,4 @@
+using System.Net;
 using Coreutil.CloudInit;
 using Coreutil.Cluster.Join;
 using Coreutil.Etcd.Client;
@@ -39,7 +40,7 @@ internal sealed class StartedServices(ClusterMember member, ClusterDirectory clu
                 // The store listened only on the loopback interface before the first setup.
                 if (memberId is not null)
                 {
-                    await store.PublishAddressAsync(memberId, cancel);
+                    await store.PublishAddressAsync(memberId, store.Own, cancel);
                 }
 
                 await store.RegisterAsync(cancel);
@@ -52,12 +53,15 @@ internal sealed class StartedServices(ClusterMember member, ClusterDirectory clu
         }
     }
 
-    public async Task EnableV3Async(CancellationToken cancel)
+    /// <summary>Returns false if the API was on already.</summary>
+    public async Task<bool> EnableV3Async(CancellationToken cancel)
     {
         using var store = new ClusterStore(cluster, member.RootSocket, time);
         try
         {
+            var before = await store.Http.SendAsync(new(HttpMethod.Post, "/v3/maintenance/status") { Json = "{}" }, cancel);
             await store.Members!.EnableV3Async(cancel);
+            return before.Status == (int)HttpStatusCode.NotFound;
         }
         catch (EtcdApiException refused)
         {

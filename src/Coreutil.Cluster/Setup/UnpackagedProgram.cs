@@ -14,11 +14,11 @@ internal static class UnpackagedProgram
     private const UnixFileMode Executable = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
         | UnixFileMode.GroupRead | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
 
-    public static async Task InstallAsync(string executable, bool hasEtcd, CancellationToken cancel)
+    public static async Task InstallAsync(string executable, bool isCurrent, bool hasEtcd, CancellationToken cancel)
     {
         // The user of etcd must reach the program, whatever umask root has.
         HeldPath.OpenDirectory(ProgramDirectory, Executable).Dispose();
-        if (executable != Location)
+        if (!isCurrent)
         {
             AtomicFile.Write(Location, await File.ReadAllBytesAsync(executable, cancel), Executable);
         }

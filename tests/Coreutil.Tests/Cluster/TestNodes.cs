@@ -1,12 +1,15 @@
 using System.Net;
 using Coreutil.Applets.Node;
+using Coreutil.Cluster;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Node;
 using Coreutil.Core.CommandLine;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Api.Client;
+using Coreutil.Fleet.Hosts;
 using Coreutil.Tests.Applets.Fleetd;
 using Coreutil.Tests.Shared;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Tests.Cluster;
 
@@ -26,7 +29,55 @@ internal sealed class TestNodes : IAsyncDisposable
     {
         var (output, error) = (new SharedText(), new SharedText());
         Assert.True(await InviteCommand.RunAsync(Context(output, error), node.DataDirectory, isWorker, Cancel) == 0, error.ToString());
-        string[] words = output.ToString().TrimEnd('\n').Split(' ');
+        return TargetOf(output.ToString());
+    }
+
+    /// <summary>Sends a request to join without a trial, as release 0.3.0 does.</summary>
+    public static async Task<JoinReply> AskToJoinAsync(
+        ClusterMember member, Host host, JoinTarget target, string claim, MachineKey? earlier = null)
+    {
+        using var ports = new TrialPorts(member, daemonsRun: false);
+        var request = new JoinRequest(target.Token.Secret, claim, member.Name, member.PeerUrl, host);
+        return await JoinClient.AskAsync(target, request with { Proof = earlier?.Sign(request.TextToSign()) }, Cancel);
+    }
+
+    /// <summary>Does all that a node does before it starts its daemons.</summary>
+    public static Task PrepareAsync(NodeRequest node) => new NodeMember(node).PrepareAsync(_ => { }, TimeProvider.System, Cancel);
+
+    /// <summary>Checks that the node does not start, and keeps each file. A join may only add its claim and its new key.</summary>
+    public static async Task RefuseStartAsync(NodeRequest node, string reason)
+    {
+        string[] before = ReadFiles();
+        Assert.Contains(reason, (await Assert.ThrowsAsync<JoinException>(() => PrepareAsync(node))).Message, StringComparison.Ordinal);
+        Assert.Equal(before, ReadFiles());
+
+        string[] ReadFiles() =>
+        [
+            .. PrivateFiles.List(node.DataDirectory).Except(["cluster/claim", "cluster/candidate.pem", "machine-id"])
+                .Select(name => $"{name} {File.GetLastWriteTimeUtc(Path.Combine(node.DataDirectory, name)).Ticks}"),
+        ];
+    }
+
+    public static async Task<string> SucceedAsync(Task<ProgramRun> running)
+    {
+        var run = await running;
+        Assert.True(run.Code == 0, run.Output + run.Error);
+        return run.Output;
+    }
+
+    public static async Task StartUnitAsync(NodeRequest node, string unit, params UnitOption[] options)
+    {
+        using var api = ApiOf(node);
+        await api.UntilServingAsync(_ => true);
+        await api.PutUnitAsync(unit, "launched", [new("Service", "ExecStart", "/a"), .. options], Cancel);
+    }
+
+    public Task UntilActiveAsync(NodeRequest node, string unit) =>
+        Eventually.IsTrueAsync(() => this[node].Unitd.Manager.IsActive(unit), this[node].Log.ToString);
+
+    public static JoinTarget TargetOf(string command)
+    {
+        string[] words = command.TrimEnd('\n').Split(' ');
         return JoinTarget.Parse(words[^1], words[0]["NODE_TOKEN=".Length..])!;
     }
 

@@ -1,4 +1,6 @@
 using System.Net;
+using Coreutil.Applets.Membership;
+using Coreutil.Cluster.Access;
 using Coreutil.Cluster.Backups;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Setup;
@@ -38,8 +40,8 @@ internal static class FleetdCommand
                 config, manager, stop => LocalUnitManager.EnsureRunningAsync(context, config, manager, new(IPAddress.Loopback, 2379), stop), log, context.Time, cancel);
             string file = request.ConfigFile ?? FleetConfig.DefaultFile;
             using var signals = new FleetdSignals(daemon, () => minimum.Follow(Reread(context, request, log)), file, context.Out, log);
-            Task[] oldMembers = LocalCluster.Of(config) is { } place ? [new OldMemberWatch(place, log, context.Time).RunAsync(cancel)] : [];
-            await Task.WhenAny([daemon.WaitForFailureAsync(cancel), signals.RunAsync(cancel), .. oldMembers]);
+            Task[] ofCluster = LocalCluster.Of(config) is { } place ? ServeCluster(context, place, daemon, log, cancel) : [];
+            await Task.WhenAny([daemon.WaitForFailureAsync(cancel), signals.RunAsync(cancel), .. ofCluster]);
             if (cancel.IsCancellationRequested)
             {
                 log.LogStopping();
@@ -53,6 +55,18 @@ internal static class FleetdCommand
             await context.Error.WriteLineAsync($"fleetd: {refused.Message}");
             return ExitCode.Failure;
         }
+    }
+
+    /// <summary>Starts what a fleetd of <c>coreutil setup</c> does beside its units.</summary>
+    private static Task[] ServeCluster(AppletContext context, ClusterPlace place, FleetDaemon daemon, ILogger log, CancellationToken cancel)
+    {
+        LeaveService.Offer(daemon, context, place, cancel);
+        return
+        [
+            new OldMemberWatch(place, log, context.Time).RunAsync(cancel),
+            SeenMembers.RunAsync(place.Files, daemon.Roster!, log, cancel),
+            SetupTokens.RunAsync(place, daemon.Roster!, log, context.Time, cancel),
+        ];
     }
 
     private static FleetConfig Reread(AppletContext context, FleetdRequest request, ILogger log)

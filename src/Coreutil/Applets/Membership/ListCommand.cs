@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Removal;
 using Coreutil.Core.CommandLine;
@@ -19,26 +20,25 @@ internal static class ListCommand
     {
         var versions = new Option<bool>("--versions") { Description = "show each machine's version of coreutil also in a pipe" };
         var command = new Command("list", "list the members, the workers and the removed machines") { versions };
+        var output = new OutputOption();
+        output.AddTo(command);
         command.SetAction((parsed, cancel) => ClusterCommand.TryAsync(
-            context, applet, () => RunAsync(context, findPlace(parsed), parsed.GetValue(versions), cancel), cancel));
+            context, applet, () => RunAsync(context, findPlace(parsed), parsed.GetValue(versions), output.IsJson(parsed), cancel), cancel));
         return command;
     }
 
-    private static async Task RunAsync(AppletContext context, ClusterPlace place, bool wantsVersions, CancellationToken cancel)
+    private static async Task RunAsync(AppletContext context, ClusterPlace place, bool wantsVersions, bool isJson, CancellationToken cancel)
     {
         using var store = new ClusterStore(place.Files, place.StoreSocket, context.Time);
         var facts = await ClusterFacts.ReadAsync(store, place.Applet, cancel);
         ListedMachine[] machines = [.. facts.Machines.OrderBy(RoleOf).ThenBy(machine => machine.Label, StringComparer.Ordinal)];
-        string[][] rows = [["MACHINE", "ADDRESS", "NAME", "ROLE", "STATE", "KEY"], .. machines.Select(RowOf)];
-
-        // A pipe gets the column only on request, because scripts take KEY for the last one.
-        if (wantsVersions || context.OutTerminal is not null)
+        await context.Out.WriteAsync(isJson ? JsonOf(machines) : TableOf(machines, context, wantsVersions));
+        foreach (var machine in machines.Where(machine => machine.Running is { HasLostAddress: true }))
         {
-            var versions = machines.Select(machine => VersionOf(facts.Registry.Machines.GetValueOrDefault(machine.Id)));
-            rows = [.. rows.Zip(versions.Prepend("VERSION"), string[] (row, version) => [.. row, version])];
+            await context.Error.WriteLineAsync(
+                $"{place.Applet}: warning: {machine.Label} no longer has its address: run 'coreutil {place.Applet} --address NEW' there");
         }
 
-        await context.Out.WriteAsync(context.OutTerminal?.Table(rows, hasHeading: true) ?? ColumnWriter.Format(rows));
         if (facts.Roster.MustClose)
         {
             var unregistered = machines.Where(machine => machine is { Member: not null, Host: null });
@@ -48,6 +48,31 @@ internal static class ListCommand
         }
     }
 
+    private static string TableOf(ListedMachine[] machines, AppletContext context, bool wantsVersions)
+    {
+        string[][] rows = [["MACHINE", "ADDRESS", "NAME", "ROLE", "STATE", "KEY"], .. machines.Select(RowOf)];
+
+        // A pipe gets the column only on request, because scripts take KEY for the last one.
+        if (wantsVersions || context.OutTerminal is not null)
+        {
+            var versions = machines.Select(machine => VersionOf(machine.Running) ?? "-");
+            rows = [.. rows.Zip(versions.Prepend("VERSION"), string[] (row, version) => [.. row, version])];
+        }
+
+        return context.OutTerminal?.Table(rows, hasHeading: true) ?? ColumnWriter.Format(rows);
+    }
+
+    private static string JsonOf(ListedMachine[] machines) => JsonOutput.OfList(machines, (json, machine) =>
+    {
+        json.WriteString("id", machine.Id);
+        json.WriteString("address", machine.Known.Address);
+        json.WriteString("name", machine.Known.Name);
+        json.WriteString("role", RoleOf(machine));
+        json.WriteString("state", StateOf(machine));
+        json.WriteString("key", KeyOf(machine));
+        json.WriteString("version", VersionOf(machine.Running));
+    });
+
     private static string[] RowOf(ListedMachine machine) =>
     [
         $"{machine.Id[..Math.Min(IdLength, machine.Id.Length)]}...",
@@ -55,13 +80,16 @@ internal static class ListCommand
         OrDash(machine.Known.Name),
         RoleOf(machine),
         StateOf(machine),
-        machine.Host switch { null => "none", { IsRemoved: true } => "revoked", _ => "registered" },
+        KeyOf(machine),
     ];
 
+    private static string KeyOf(ListedMachine machine) =>
+        machine.Host switch { null => "none", { IsRemoved: true } => "revoked", _ => "registered" };
+
     /// <summary>Only a running fleetd tells the version, because an absent machine may have got another one since.</summary>
-    private static string VersionOf(MachineState? registered) => registered switch
+    private static string? VersionOf(MachineState? registered) => registered switch
     {
-        null or { IsNative: false } => "-",
+        null or { IsNative: false } => null,
         { CoreutilVersion: "" } => $"<{FirstReportedVersion}",
         _ => registered.CoreutilVersion,
     };
@@ -81,6 +109,7 @@ internal static class ListCommand
         { Host.State: HostState.Leaving } => "leaving",
         { Known.Presence: Presence.Lost } => "lost",
         { Known.Presence: Presence.Away } => "away",
+        { Running.HasLostAddress: true } => "address-lost",
         { Member.Report.IsHealthy: false } => "unhealthy",
         _ => "up",
     };

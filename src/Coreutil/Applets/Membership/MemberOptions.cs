@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Net;
 using Coreutil.Cluster.Join;
 using Coreutil.Core.CommandLine;
+using Coreutil.Core.Go;
 using Coreutil.Core.Linux;
 using Coreutil.Fleet.Settings;
 
@@ -24,6 +25,9 @@ internal sealed class MemberOptions(string applet)
 
     public Option<bool> Force { get; } = new("--force") { Description = "with --join: leave an earlier cluster, and move its data aside" };
 
+    public Option<string> Wait { get; } =
+        new("--wait") { Description = "with --join: try again for this time, such as 10m, while the network or the cluster is not ready" };
+
     public Option<string> Metrics { get; } =
         new("--metrics") { Description = "serve /metrics for Prometheus at ADDRESS:PORT, and nothing else" };
 
@@ -38,7 +42,8 @@ internal sealed class MemberOptions(string applet)
         new("--worker") { Description = "invite a machine that runs units, but is no member of etcd and cannot change the cluster" };
 
     /// <summary>Returns null after it has reported a wrong option.</summary>
-    public MemberChoices? TryRead(ParseResult parsed, AppletContext context)
+    /// <param name="isRestart">A node has run with these options before, so a group that is gone must not keep its units down.</param>
+    public MemberChoices? TryRead(ParseResult parsed, AppletContext context, bool isRestart = false)
     {
         IPAddress? address = null;
         if (parsed.GetValue(Address) is { } text && (!IPAddress.TryParse(text, out address) || address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any)))
@@ -61,9 +66,14 @@ internal sealed class MemberOptions(string applet)
                 + $"copy the whole line that 'coreutil {applet} invite' prints on a member");
         }
 
-        if (target is null && parsed.GetValue(Force))
+        if (parsed.GetValue(Wait) is { } wait)
         {
-            return Refuse("--force goes with --join");
+            if (target is null || !GoDuration.TryParse(wait, out var patience) || patience < TimeSpan.Zero)
+            {
+                return Refuse("--wait goes with --join, and takes a time such as 10m");
+            }
+
+            target = target with { Patience = patience };
         }
 
         string? metrics = parsed.GetValue(Metrics);
@@ -74,7 +84,7 @@ internal sealed class MemberOptions(string applet)
         }
 
         string? group = parsed.GetValue(Group);
-        if (group is { Length: > 0 } && new UserDatabase().TryFindGroup(group) is null)
+        if (!isRestart && group is { Length: > 0 } && new UserDatabase().TryFindGroup(group) is null)
         {
             return Refuse($"--group {group} is not in /etc/group: create it with groupadd, or give its number");
         }

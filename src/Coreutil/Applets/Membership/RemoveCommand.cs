@@ -23,9 +23,8 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
     public static Command Create(AppletContext context, string applet, Func<ParseResult, ClusterPlace> findPlace)
     {
         var machine = new Argument<string>("MACHINE") { Description = "the address, host name or ID of the machine" };
-        var force = new Option<bool>("--force") { Description = "go on although units with Sticky=true are there, or the drain fails" };
+        var (force, yes) = (CreateForce(), CreateYes());
         var now = new Option<bool>("--now") { Description = "revoke the machine without a drain, as after a break-in" };
-        var yes = new Option<bool>("--yes", "-y") { Description = "do not ask, even on a terminal" };
         var command = new Command("remove", "drain a machine, remove it from the cluster, and revoke its key") { machine, force, now, yes };
         command.SetAction((parsed, cancel) => ClusterCommand.TryAsync(context, applet, () => RunAsync(parsed, cancel), cancel));
         return command;
@@ -38,7 +37,12 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
         }
     }
 
-    private async Task RemoveAsync(string text, bool drains, bool asks)
+    public static Option<bool> CreateForce() =>
+        new("--force") { Description = "go on although units with Sticky=true are there, or the drain fails" };
+
+    public static Option<bool> CreateYes() => new("--yes", "-y") { Description = "do not ask, even on a terminal" };
+
+    internal async Task RemoveAsync(string text, bool drains, bool asks)
     {
         using var store = new ClusterStore(place.Files, place.StoreSocket, context.Time);
         if (store.Own.IsWorker)
@@ -52,9 +56,9 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
             Report($"warning: {warning}");
         }
 
-        if (asks && !await IsConfirmedAsync(machine))
+        if (asks)
         {
-            throw new JoinException("nothing was changed");
+            await ConfirmAsync(context, machine.Label, cancel);
         }
 
         using var fleet = new FleetApiClient(place.FleetSocket);
@@ -88,13 +92,17 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
     private async Task<RemovalPlan> PlanAsync(ClusterStore store, string text) =>
         RemovalPlan.Make(await ClusterFacts.ReadAsync(store, place.Applet, cancel), text, store.Own, isForced, place.Applet);
 
-    private async Task<bool> IsConfirmedAsync(ListedMachine machine)
+    /// <exception cref="JoinException">The user has not agreed.</exception>
+    internal static async Task ConfirmAsync(AppletContext context, string machine, CancellationToken cancel)
     {
-        await context.Error.WriteAsync($"Remove {machine.Label} from the cluster, and revoke its key? [y/N] ");
+        await context.Error.WriteAsync($"Remove {machine} from the cluster, and revoke its key? [y/N] ");
 
         // A terminal's reader ignores the token.
         string? answer = await Task.Run(context.In.ReadLine, cancel).WaitAsync(cancel);
-        return answer?.Trim().ToUpperInvariant() is "Y" or "YES";
+        if (answer?.Trim().ToUpperInvariant() is not ("Y" or "YES"))
+        {
+            throw new JoinException("nothing was changed");
+        }
     }
 
     /// <summary>Members that have just joined may not have caught up, so the one that leaves could have the last copy.</summary>

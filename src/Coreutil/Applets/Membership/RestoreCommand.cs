@@ -44,7 +44,7 @@ internal sealed class RestoreCommand(AppletContext context, string applet)
             yield return $"The replaced data is in {string.Join(" and ", kept)}.";
         }
 
-        var (machines, closedSecrets) = plan.Succession;
+        var (machines, closedSecrets, hadTokens) = plan.Succession;
         foreach (var machine in machines)
         {
             yield return DescribeFate(machine, hasMember);
@@ -62,6 +62,16 @@ internal sealed class RestoreCommand(AppletContext context, string applet)
         if (closedSecrets.Length > 0)
         {
             yield return $"No key opens these secrets, so set them again with 'fleetctl secret set': {string.Join(", ", closedSecrets)}";
+        }
+
+        if (plan.UnappliedSettings.Length > 0)
+        {
+            yield return $"These settings in {plan.Backup}/settings are not applied: {string.Join(", ", plan.UnappliedSettings)}";
+        }
+
+        if (hadTokens)
+        {
+            yield return $"Revoked the tokens for workers. 'coreutil {applet} token create' makes a new one.";
         }
 
         if (machines.Any(machine => machine.Fate != Fate.Continues))

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Coreutil.Applets.Membership;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Node;
 using Coreutil.Core.CommandLine;
@@ -9,7 +10,8 @@ namespace Coreutil.Applets.Node;
 /// <summary>Requests an invitation from the local node. Standard output contains only the command for the other machine.</summary>
 internal static class InviteCommand
 {
-    internal static async Task<int> RunAsync(AppletContext context, string dataDirectory, bool isWorker, CancellationToken cancel)
+    internal static async Task<int> RunAsync(
+        AppletContext context, string dataDirectory, bool isWorker, CancellationToken cancel, bool isJson = false)
     {
         string socket = NodeRequest.InvitationSocketIn(dataDirectory);
         try
@@ -25,7 +27,7 @@ internal static class InviteCommand
             double minutes = Invitations.Validity.TotalMinutes;
             await context.Error.WriteLineAsync(
                 $"Run this in a shell of root on the new machine within {minutes} minutes. It is for one machine.");
-            await context.Out.WriteLineAsync(command);
+            await context.Out.WriteAsync(isJson ? JsonOutput.OfInvitations([command], context.Time) : $"{command}\n");
             return ExitCode.Success;
         }
         catch (JoinException refused)

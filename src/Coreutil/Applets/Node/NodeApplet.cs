@@ -1,6 +1,8 @@
 using System.CommandLine;
 using System.Net;
 using Coreutil.Applets.Membership;
+using Coreutil.Cluster.Checks;
+using Coreutil.Cluster.Entry;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Node;
 using Coreutil.Core.CommandLine;
@@ -38,12 +40,18 @@ internal static class NodeApplet
         var leaves = new Option<bool>("--leave-running") { Description = "at the end leave units and their supervisor running" };
         var worker = MemberOptions.CreateWorker();
         var invite = new Command("invite", "print the command that adds another machine to this node's cluster") { worker };
-        invite.SetAction((parsed, cancel) => InviteCommand.RunAsync(context, DirectoryOf(parsed), parsed.GetValue(worker), cancel));
+        var output = new Fleetctl.Commands.OutputOption();
+        output.AddTo(invite);
+        invite.SetAction((parsed, cancel) =>
+            InviteCommand.RunAsync(context, DirectoryOf(parsed), parsed.GetValue(worker), cancel, output.IsJson(parsed)));
         var backups = new NodeBackupCommands(context, Declaration.Name, DirectoryOf);
         var root = new Command(Declaration.Name, Declaration.Summary)
         {
             data, name, member.Address, port, listen, member.Join, member.Token, member.Force, confdir, member.Metadata, member.Metrics,
-            member.Group, member.EnableV3, leaves, invite,
+            member.Group, member.EnableV3, member.Wait, leaves, invite,
+            new TokenCommand(context, Declaration.Name, FindPlace, parsed => NodeRequest.CommandFor(DirectoryOf(parsed))).Create(),
+            LeaveCommand.Create(context, Declaration.Name, FindPlace),
+            CheckCommand.Create(context, Declaration.Name, FindChecks),
             RemoveCommand.Create(context, Declaration.Name, FindPlace),
             ListCommand.Create(context, Declaration.Name, FindPlace),
             backups.CreateBackup(),
@@ -52,8 +60,15 @@ internal static class NodeApplet
         member.Ingress.All.ToList().ForEach(root.Add);
         root.SetAction(async (parsed, cancel) =>
         {
-            if (member.TryRead(parsed, context) is not { } choices)
+            string directory = DirectoryOf(parsed);
+            if (member.TryRead(parsed, context, isRestart: NodeRequest.HasRunIn(directory)) is not { } choices)
             {
+                return ExitCode.Usage;
+            }
+
+            if (choices is { IsForced: true, Join: null })
+            {
+                Report("--force goes with --join");
                 return ExitCode.Usage;
             }
 
@@ -75,7 +90,15 @@ internal static class NodeApplet
                 return ExitCode.Usage;
             }
 
-            string directory = DirectoryOf(parsed);
+            try
+            {
+                choices = await JoinSteps.WaitForNetworkAsync(choices, new(directory), Report, context.Time, cancel);
+            }
+            catch (OperationCanceledException) when (cancel.IsCancellationRequested)
+            {
+                return ExitCode.Success;
+            }
+
             var request = new NodeRequest
             {
                 DataDirectory = directory,
@@ -107,6 +130,11 @@ internal static class NodeApplet
         return root;
 
         string DirectoryOf(ParseResult parsed) => Path.GetFullPath(parsed.GetRequiredValue(data));
+
+        void Report(string line) => context.Error.WriteLine($"node: {line}");
+
+        Task<MachineChecks> FindChecks(ParseResult parsed, CancellationToken cancel) =>
+            Task.FromResult(NodeMember.ChecksOf(DirectoryOf(parsed), context.Time));
 
         ClusterPlace FindPlace(ParseResult parsed) => NodeRequest.PlaceIn(DirectoryOf(parsed));
     }

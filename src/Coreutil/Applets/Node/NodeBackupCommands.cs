@@ -56,7 +56,7 @@ internal sealed class NodeBackupCommands(AppletContext context, string applet, F
             Member = new()
             {
                 Name = parsed.GetValue(_name) ?? Environment.MachineName,
-                Address = choices.FindAddress(files),
+                Address = choices.FindPresentAddress(files),
                 Port = parsed.GetValue(_port) ?? files.Roster?.Own.Port ?? ClusterMember.DefaultPort,
                 RootSocket = NodeRequest.RootSocketIn(directory),
             },

@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Net;
 using Coreutil.Applets.Fleetd;
+using Coreutil.Applets.Membership;
+using Coreutil.Cluster.Access;
 using Coreutil.Cluster.Backups;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Node;
@@ -10,6 +12,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Logging;
 using Coreutil.Core.Tasks;
+using Coreutil.Core.Tls;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Fleet;
 using Coreutil.Fleet.Hosts;
@@ -37,7 +40,7 @@ internal static partial class NodeCommand
             return ExitCode.Success;
         }
         catch (Exception refused) when (refused is JoinException or EtcdStartException or FleetStartException or UnitdException
-            or BackupException or ConfdException or IOException or UnauthorizedAccessException)
+            or BackupException or ConfdException or TlsFilesException or IOException or UnauthorizedAccessException)
         {
             await context.Error.WriteLineAsync($"node: {refused.Reason()}");
             return ExitCode.Failure;
@@ -56,7 +59,7 @@ internal static partial class NodeCommand
 
         RestorePlan.RefuseIfInterrupted(request.DataDirectory);
         var member = new NodeMember(request);
-        await member.PrepareAsync(cancel);
+        await member.PrepareAsync(line => context.Error.WriteLine($"node: {line}"), context.Time, cancel);
         await using var store = await NodeStore.StartAsync(member, logs.CreateLogger("etcd"), context.Time, cancel);
         var config = member.ReadFleetConfig();
         var manager = LocalUnitManager.Embedded(config);
@@ -68,10 +71,18 @@ internal static partial class NodeCommand
             await using var invitations = new InvitationSocket(
                 request, member.Files, stop => member.OpenForMembersAsync(store.Server!, fleet, stop), log, context.Time);
             await invitations.ListenAsync(cancel);
+            var place = NodeRequest.PlaceIn(request.DataDirectory);
+            LeaveService.Offer(fleet, context, place, cancel);
             LogUp(log, request.Member.Address, string.Join(',', request.ClientPorts), config.Listen[0]);
-            var oldMembers = new OldMemberWatch(NodeRequest.PlaceIn(request.DataDirectory), log, context.Time);
-            await Waiting.UntilFirstEndAsync(
-                [store.WaitForEndAsync, fleet.WaitForFailureAsync, invitations.RunAsync, oldMembers.RunAsync, RunConfdAsync], cancel);
+            Func<CancellationToken, Task>[] parts =
+            [
+                store.WaitForEndAsync, fleet.WaitForFailureAsync, invitations.RunAsync, RunConfdAsync,
+                new OldMemberWatch(place, log, context.Time).RunAsync,
+                stop => invitations.ServeTokensAsync(fleet.Roster!, stop),
+                stop => SeenMembers.RunAsync(place.Files, fleet.Roster!, log, stop),
+                stop => member.FollowGroupAsync(context.Time, stop),
+            ];
+            await Waiting.UntilFirstEndAsync(parts, cancel);
         }
         catch (MachineRemovedException removed)
         {

@@ -1,3 +1,4 @@
+using Coreutil.Applets.Membership;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Setup;
 using Coreutil.Core.CommandLine;
@@ -12,7 +13,8 @@ namespace Coreutil.Applets.Setup;
 /// </summary>
 internal static class InviteCommand
 {
-    internal static async Task RunAsync(AppletContext context, int machines, bool isWorker, EtcdChoices etcd, CancellationToken cancel)
+    internal static async Task RunAsync(
+        AppletContext context, int machines, bool isWorker, EtcdChoices etcd, bool isJson, CancellationToken cancel)
     {
         using var logs = LineLoggerProvider.CreateFactory(context.Error, FormatLine, LogLevel.Warning, context.Time);
         await using var invitations = new SetupInvitations(logs.CreateLogger("setup"), context.Time);
@@ -23,11 +25,13 @@ internal static class InviteCommand
 
         string advice = machines == 1 ? "this line on the new machine" : "one of these lines on each new machine";
         await context.Error.WriteLineAsync($"Run {advice}, in a shell of root, within {Invitations.Validity.TotalMinutes} minutes:");
+        var commands = new List<string>();
         for (int machine = 0; machine < machines; machine++)
         {
-            await context.Out.WriteLineAsync(await invitations.InviteAsync(cancel));
+            commands.Add(await invitations.InviteAsync(cancel));
         }
 
+        await context.Out.WriteAsync(isJson ? JsonOutput.OfInvitations(commands, context.Time) : $"{string.Join('\n', commands)}\n");
         await context.Out.FlushAsync(cancel);
         await invitations.WaitAsync(address => context.Error.WriteLine($"{address} has joined"), cancel);
     }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Coreutil.Applets.Membership;
 using Coreutil.Cluster.Backups;
+using Coreutil.Cluster.Checks;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Setup;
 using Coreutil.Core.CommandLine;
@@ -26,6 +27,7 @@ internal static class SetupApplet
     {
         var member = new MemberOptions(Declaration.Name);
         var etcd = new EtcdOptions();
+        member.Force.Description = $"restart etcd even if that costs the quorum; {member.Force.Description}";
         var bridges = new Option<string?>("--etcd-for-containers")
         {
             Description = "bridges, such as docker0, whose containers may read etcd on port 4001, and write all keys but those of fleet",
@@ -34,8 +36,11 @@ internal static class SetupApplet
         var root = new Command(Declaration.Name, Declaration.Summary)
         {
             member.Join, member.Token, member.Force, member.Address, member.Metadata, member.Metrics, member.Group, member.EnableV3,
-            bridges,
+            member.Wait, bridges,
             CreateInvite(context),
+            new TokenCommand(context, Declaration.Name, FindPlace, _ => "coreutil setup").Create(),
+            LeaveCommand.Create(context, Declaration.Name, FindPlace),
+            CheckCommand.Create(context, Declaration.Name, FindChecksAsync),
             RemoveCommand.Create(context, Declaration.Name, FindPlace),
             ListCommand.Create(context, Declaration.Name, FindPlace),
             BackupCommand.Create(context, Declaration.Name, BackupSteps.SetupDirectory, BackUpAsync),
@@ -47,6 +52,12 @@ internal static class SetupApplet
             ? await TryAsync(context, () => SetupCommand.RunAsync(context, Complete(choices, parsed), cancel), cancel)
             : ExitCode.Usage);
         return root;
+
+        Task<MachineChecks> FindChecksAsync(ParseResult parsed, CancellationToken cancel)
+        {
+            Requirements.Check();
+            return LocalCluster.FindChecksAsync(context.Time, cancel);
+        }
 
         MemberChoices Complete(MemberChoices choices, ParseResult parsed) =>
             choices with { Etcd = etcd.Read(parsed), Bridges = parsed.GetValue(bridges) };
@@ -60,6 +71,8 @@ internal static class SetupApplet
         var invite =
             new Command("invite", "print the command that adds another machine, and wait until it has joined") { machines, worker };
         Array.ForEach(etcd.Credentials, invite.Add);
+        var output = new Fleetctl.Commands.OutputOption();
+        output.AddTo(invite);
         invite.SetAction(async (parsed, cancel) =>
         {
             int count = parsed.GetValue(machines);
@@ -72,7 +85,8 @@ internal static class SetupApplet
                 return ExitCode.Usage;
             }
 
-            return await TryAsync(context, () => InviteCommand.RunAsync(context, count, isWorker, etcd.Read(parsed), cancel), cancel);
+            return await TryAsync(
+                context, () => InviteCommand.RunAsync(context, count, isWorker, etcd.Read(parsed), output.IsJson(parsed), cancel), cancel);
         });
         return invite;
     }

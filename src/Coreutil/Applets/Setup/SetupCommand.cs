@@ -12,7 +12,9 @@ internal static class SetupCommand
     {
         RestorePlan.RefuseIfInterrupted(LocalCluster.Root);
         var steps = new SetupSteps(context.ExecutablePath, Report, context.Progress, context.Time);
-        await PrintAsync(context, await steps.RunAsync(choices, cancel));
+        var result = await steps.RunAsync(choices, cancel);
+        Report(result.Changes.Length == 0 ? "nothing was changed" : $"changed: {string.Join(", ", result.Changes)}");
+        await PrintAsync(context, result);
 
         void Report(string step) => context.Error.WriteLine($"setup: {step}");
     }

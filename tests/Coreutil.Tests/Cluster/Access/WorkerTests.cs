@@ -184,8 +184,8 @@ public sealed class WorkerTests : IAsyncDisposable
         var place = _nodes.Request("w").Member;
 
         var twin = await Assert.ThrowsAsync<JoinException>(
-            () => JoinClient.JoinAsync(place, place.AsHost(IdOf(member), MachineKey.Make()), target, "w", Cancel));
-        var reply = await JoinClient.JoinAsync(place, place.AsHost("w", MachineKey.Make()) with { MemberId = "1" }, target, "w", Cancel);
+            () => AskToJoinAsync(place, place.AsHost(IdOf(member), MachineKey.Make()), target, "w"));
+        var reply = await AskToJoinAsync(place, place.AsHost("w", MachineKey.Make()) with { MemberId = "1" }, target, "w");
 
         Assert.Contains("has the same machine ID", twin.Message, StringComparison.Ordinal);
         Assert.Equal((true, null), (reply.Roster!.Own.IsWorker, reply.Roster.Own.MemberId));
@@ -194,7 +194,7 @@ public sealed class WorkerTests : IAsyncDisposable
         // Only the owner of a worker's key may replace it.
         var second = await InviteAsync(member, isWorker: true);
         await Assert.ThrowsAsync<JoinException>(
-            () => JoinClient.JoinAsync(place, place.AsHost("w", MachineKey.Make()), second, "x", Cancel, earlier: MachineKey.Make()));
+            () => AskToJoinAsync(place, place.AsHost("w", MachineKey.Make()), second, "x", earlier: MachineKey.Make()));
     }
 
     private static async Task RefuseAsync(Task write) =>

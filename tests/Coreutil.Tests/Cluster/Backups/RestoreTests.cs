@@ -2,6 +2,7 @@ using System.Globalization;
 using Coreutil.Applets.Node;
 using Coreutil.Cluster;
 using Coreutil.Cluster.Backups;
+using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Node;
 using Coreutil.Etcd.Server.Startup;
 using Coreutil.Tests.Applets.Fleetd;
@@ -181,6 +182,57 @@ public sealed class RestoreTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Protection_reaches_a_new_member_and_survives_a_restore_which_ends_the_tokens()
+    {
+        var first = _nodes.Request("a");
+        new ClusterDirectory(first.DataDirectory).Protection = new(["/config"], TimeSpan.FromSeconds(7));
+        var second = await _nodes.JoinAsync(await _nodes.StartAsync(first), "b");
+        await CheckProtectionAsync(second);
+        await SucceedAsync(RunAsync(second, "token create"));
+        await SucceedAsync(RunAsync(second, $"backup {Backups}"));
+        await Task.WhenAll(_nodes.StopAsync(first), _nodes.StopAsync(second));
+        var fresh = _nodes.Request("new");
+
+        string report = await SucceedAsync(RestoreAsync(fresh, Backups));
+
+        await CheckProtectionAsync(await _nodes.StartAsync(fresh));
+        Assert.Contains("Revoked the tokens", report, StringComparison.Ordinal);
+        Assert.Equal("[]\n", await SucceedAsync(RunAsync(fresh, "token list -o json")));
+
+        static async Task CheckProtectionAsync(NodeRequest node)
+        {
+            var write =
+                await ProgramRun.OfAsync($"etcdctl --no-sync --timeout 1m --endpoint {node.AdvertisedClientUrls[0]} set /config/a 1");
+            Assert.Contains("/config is protected", write.Error, StringComparison.Ordinal);
+            Assert.True(new NodeMember(node).ReadFleetConfig() is { Fence: true, FenceMargin.TotalSeconds: 7 });
+        }
+    }
+
+    [Fact]
+    public async Task A_restore_that_fails_before_its_plan_replaces_nothing_and_can_be_repeated()
+    {
+        var node = await StartWithSecretAsync();
+        await _nodes.StopAsync(node);
+        string[] before = PrivateFiles.List(node.DataDirectory);
+        var machine = ThisMachine.OfNode(node);
+        RestoreSteps[] failing =
+        [
+            new(machine, _ => Task.CompletedTask, _ => throw new IOException("after the checks"), null, TimeProvider.System),
+            new(machine, _ => throw new IOException("after the keys"), _ => { }, null, TimeProvider.System),
+            new(machine, cancel => File.WriteAllTextAsync(machine.Store.Staged, "in the way", cancel), _ => { }, null, TimeProvider.System),
+        ];
+
+        foreach (var steps in failing)
+        {
+            Assert.NotNull(await Record.ExceptionAsync(() => steps.RunAsync(new(null, IsForced: false), Cancel)));
+            Assert.Equal(before, PrivateFiles.List(node.DataDirectory));
+        }
+
+        await SucceedAsync(RestoreAsync(node));
+        await UntilActiveAsync(await _nodes.StartAsync(node));
+    }
+
+    [Fact]
     public async Task A_log_in_a_directory_of_its_own_is_replaced_and_kept()
     {
         await using var member = new LoneMember();
@@ -206,25 +258,11 @@ public sealed class RestoreTests : IAsyncDisposable
     private static Task<ProgramRun> RestoreAsync(NodeRequest node, string arguments = "") =>
         RunAsync(node, $"restore --name {node.Member.Name} --address 127.0.0.1 --port {node.Member.Port} {arguments}".TrimEnd());
 
-    private static async Task<string> SucceedAsync(Task<ProgramRun> running)
-    {
-        var run = await running;
-        Assert.True(run.Code == 0, run.Error);
-        return run.Output;
-    }
-
     private static async Task RefuseAsync(Task<ProgramRun> running, string reason)
     {
         var run = await running.Soon();
         Assert.Contains(reason, run.Error, StringComparison.Ordinal);
         Assert.Equal(1, run.Code);
-    }
-
-    private static async Task StartUnitAsync(NodeRequest node, string unit, params UnitOption[] options)
-    {
-        using var api = ApiOf(node);
-        await api.UntilServingAsync(_ => true);
-        await api.PutUnitAsync(unit, "launched", [new("Service", "ExecStart", "/a"), .. options], Cancel);
     }
 
     /// <summary>Makes a data directory of the data that a restore has replaced.</summary>
@@ -234,8 +272,7 @@ public sealed class RestoreTests : IAsyncDisposable
         return _nodes.Directory;
     }
 
-    private Task UntilActiveAsync(NodeRequest node, string unit = Unit) =>
-        Eventually.IsTrueAsync(() => _nodes[node].Unitd.Manager.IsActive(unit), _nodes[node].Log.ToString);
+    private Task UntilActiveAsync(NodeRequest node, string unit = Unit) => _nodes.UntilActiveAsync(node, unit);
 
     private async Task<NodeRequest> StartWithSecretAsync()
     {

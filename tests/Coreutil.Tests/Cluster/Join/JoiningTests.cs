@@ -46,7 +46,7 @@ public sealed class JoiningTests : IAsyncDisposable
         var first = await StartAsync(Request("a"));
         var early = Request("b");
         var target = await InviteAsync(first);
-        await new NodeMember(early with { Join = target }).PrepareAsync(Cancel);
+        await PrepareAsync(early with { Join = target });
 
         await StartAsync(Request("c") with { Join = await InviteAsync(first) });
         await StartAsync(early);
@@ -97,9 +97,9 @@ public sealed class JoiningTests : IAsyncDisposable
         Assert.Contains("open this port on the new machine", await RefusalAsync(Request("b").Member with { Address = IPAddress.Broadcast }, target, "b"), StringComparison.Ordinal);
         Assert.Contains("another machine has used this token", await RefusalAsync(Request("c").Member, target, "c"), StringComparison.Ordinal);
         var host = Request("b").Member.AsHost("b", MachineKey.Make());
-        var reply = await JoinClient.JoinAsync(Request("b").Member, host, target, "b", Cancel);
+        var reply = await AskToJoinAsync(Request("b").Member, host, target, "b");
         Assert.Contains($",b={Request("b").Member.PeerUrl}", $",{reply.InitialCluster}", StringComparison.Ordinal);
-        Assert.Equivalent(reply, await JoinClient.JoinAsync(Request("b").Member, host, target, "b", Cancel));
+        Assert.Equivalent(reply, await AskToJoinAsync(Request("b").Member, host, target, "b"));
     }
 
     // An attacker between the machines has a certificate authority of his own.
@@ -123,7 +123,7 @@ public sealed class JoiningTests : IAsyncDisposable
         var error = new SharedText();
 
         Assert.Equal(1, await NodeCommand.RunAsync(Context(TextWriter.Null, error), Request("b") with { Join = target }, Cancel));
-        Assert.Contains("has the data of another cluster", error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("already has the data of a cluster", error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -137,7 +137,7 @@ public sealed class JoiningTests : IAsyncDisposable
 
     private static async Task<string> RefusalAsync(ClusterMember member, JoinTarget target, string claim) =>
         (await Assert.ThrowsAsync<JoinException>(
-            () => JoinClient.JoinAsync(member, member.AsHost(claim, MachineKey.Make()), target, claim, Cancel))).Message;
+            () => AskToJoinAsync(member, member.AsHost(claim, MachineKey.Make()), target, claim))).Message;
 
     private NodeRequest Request(string name) => _nodes.Request(name);
 

@@ -1,6 +1,7 @@
 using System.Net;
 using Coreutil.Applets.Node;
 using Coreutil.Cluster.Join;
+using Coreutil.Cluster.Node;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Hosts;
@@ -8,7 +9,6 @@ using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Supplies;
 using Coreutil.Tests.Applets.Fleetd;
 using Coreutil.Units.Files;
-
 using static Coreutil.Tests.Cluster.TestNodes;
 
 namespace Coreutil.Tests.Cluster.Removal;
@@ -179,6 +179,29 @@ public sealed class RemovalTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_removal_can_be_repeated_after_a_failure_at_each_step()
+    {
+        var first = await _nodes.StartAsync(_nodes.Request("a"));
+        var second = await _nodes.JoinAsync(first, "b");
+        await StartUnitAsync(first, "w@1.service");
+        await StartUnitAsync(first, "w@2.service");
+        await Eventually.IsTrueAsync(() => Runs(second) == 1 && Runs(first) == 1, "the units are not spread");
+
+        foreach (string step in (string[])["Moving w@", "has stopped its units", "removed member", "replaced the key", "Removed "])
+        {
+            using var failing = new FailingWriter(step);
+            string[] words = ["coreutil", "node", "remove", IdOf(second), "--data-dir", first.DataDirectory];
+            Assert.Equal((step, 1), (step, await Multicall.RunAsync(AppletTable.All, Context(failing, failing), words, Cancel)));
+        }
+
+        await SucceedAsync(RunAsync(first, $"remove {IdOf(second)}"));
+        Assert.Matches(@"member\s+removed\s+revoked", await SucceedAsync(RunAsync(first, "list")));
+        Assert.Equal((2, 0), (Runs(first), Runs(second)));
+
+        int Runs(NodeRequest node) => Enumerable.Range(1, 2).Count(number => _nodes[node].Unitd.Manager.IsActive($"w@{number}.service"));
+    }
+
+    [Fact]
     public async Task A_member_that_etcdctl_removes_is_revoked_too()
     {
         var first = await _nodes.StartAsync(_nodes.Request("a"));
@@ -192,4 +215,16 @@ public sealed class RemovalTests : IAsyncDisposable
 
     private static Task StartAsync(FleetApiClient api, string unit, params UnitOption[] options) =>
         api.PutUnitAsync(unit, "launched", [new("Service", "ExecStart", "/a"), .. options], Cancel);
+
+    /// <summary>Ends a command when it reports a step.</summary>
+    private sealed class FailingWriter(string step) : StringWriter
+    {
+        public override void Write(string? value)
+        {
+            if (value?.Contains(step, StringComparison.Ordinal) == true)
+            {
+                throw new IOException("planned failure");
+            }
+        }
+    }
 }

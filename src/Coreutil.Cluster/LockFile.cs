@@ -1,13 +1,12 @@
-namespace Coreutil.Cluster.Backups;
+namespace Coreutil.Cluster;
 
-/// <summary>Keeps two backups or two restores from working in one directory.</summary>
+/// <summary>Keeps two commands from doing the same work. Only its owner can open the file, so no other user can hold the lock.</summary>
 internal static class LockFile
 {
     private const int WouldBlock = 11;
 
-    /// <summary>Returns a lock that lasts until it is disposed or the process ends.</summary>
-    /// <exception cref="BackupException">Another process has the lock.</exception>
-    public static FileStream Take(string path, string refusal)
+    /// <summary>Returns a lock that lasts until it is disposed or the process ends, or null if another process has it.</summary>
+    public static FileStream? TryTake(string path)
     {
         try
         {
@@ -21,7 +20,7 @@ internal static class LockFile
         }
         catch (IOException held) when (held.HResult == WouldBlock)
         {
-            throw new BackupException(refusal, held);
+            return null;
         }
     }
 }

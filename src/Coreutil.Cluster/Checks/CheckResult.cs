@@ -1,0 +1,21 @@
+namespace Coreutil.Cluster.Checks;
+
+/// <summary>The numbers are the exit codes that monitoring plugins use.</summary>
+public enum Level
+{
+    Ok = 0,
+    Warning = 1,
+    Critical = 2,
+}
+
+/// <summary>The result of one check. The text of a problem ends with its remedy.</summary>
+public sealed record CheckResult(string Check, Level Level, string Text)
+{
+    internal static void Warn(IEnumerable<CheckResult> results, Action<string> report)
+    {
+        foreach (var problem in results.Where(result => result.Level != Level.Ok))
+        {
+            report($"warning: {problem.Text}");
+        }
+    }
+}

@@ -1,0 +1,169 @@
+using System.Globalization;
+using System.Net;
+using Coreutil.Cluster.Join;
+using Coreutil.Cluster.Removal;
+using Coreutil.Core.Linux;
+using Coreutil.Core.Net;
+using Coreutil.Fleet.Containers;
+using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Images;
+using Coreutil.Fleet.Settings;
+
+namespace Coreutil.Cluster.Checks;
+
+/// <summary>Examines this machine and its ways to the others, and changes nothing.</summary>
+/// <param name="storeDirectory">The data directory of etcd.</param>
+/// <param name="fleet">The settings of fleetd, with the machine's ID.</param>
+public sealed class MachineChecks(ClusterPlace place, string storeDirectory, FleetConfig fleet, TimeProvider time)
+{
+    /// <exception cref="JoinException">This release has not prepared the machine.</exception>
+    public async Task<CheckResult[]> RunAsync(CancellationToken cancel)
+    {
+        using var store = new ClusterStore(place.Files, place.StoreSocket, time);
+        using var calls = new MemberCalls(place.Files);
+        var others = await Task.WhenAll([CheckClusterAsync(store, cancel), .. calls.Members.Select(one => AskAsync(calls, one, cancel))]);
+        return
+        [
+            .. OfIdentity(place.Files.Roster!, fleet.MachineId!, place.Applet),
+            .. others.SelectMany(results => results),
+            .. OfDirectories(storeDirectory, fleet),
+            .. OfSideFeatures(fleet),
+            await CheckEngineAsync(cancel),
+            .. store.Own.IsWorker ? [] : (CheckResult[])[CheckRules.OfBackup(ReadBackupAge(), place.Applet)],
+        ];
+    }
+
+    internal static CheckResult[] OfIdentity(RosterFile file, string machineId, string applet)
+    {
+        var address = IPAddress.Parse(file.Own.Address);
+        var ofAddress = CheckRules.OfAddress(address, LocalAddress.Has(address), file.IsAddressLocal, applet);
+        return [ofAddress, CheckRules.OfMachineId(file.Own.Id, machineId)];
+    }
+
+    /// <summary>A directory that does not exist yet is judged by the one in which it will be made.</summary>
+    internal static IEnumerable<CheckResult> OfDirectories(string storeDirectory, FleetConfig fleet)
+    {
+        foreach (string directory in ((string[])[storeDirectory, fleet.StateDirectory, fleet.FetchDirectory]).Select(Existing).Distinct())
+        {
+            yield return CheckRules.OfSpace(directory, new DriveInfo(directory).AvailableFreeSpace);
+        }
+
+        string real = WithoutLinks(new(fleet.FetchDirectory));
+        yield return CheckRules.OfPrograms(real, SmallFile.TryReadText("/proc/self/mounts") ?? "");
+    }
+
+    /// <summary>Finds the stored settings that fleetd can only warn of.</summary>
+    internal static IEnumerable<CheckResult> OfSideFeatures(FleetConfig fleet)
+    {
+        if (fleet.MetricsListen is { } metrics && !LocalAddress.Has(metrics.Address))
+        {
+            yield return new(
+                "metrics", Level.Warning, $"no metrics are served, because this machine lacks {metrics.Address}: give --metrics");
+        }
+
+        if (fleet.SocketGroup is { } group && new UserDatabase().TryFindGroup(group) is null)
+        {
+            yield return new(
+                "group", Level.Warning, $"only root can use fleetctl, because the group {group} is gone: add it, or give --group");
+        }
+    }
+
+    internal static async Task<CheckResult> TryPortsAsync(Host other, bool hasMember, CancellationToken cancel) =>
+        CheckRules.OfPortsThere(other.Address, await HostProbe.FindClosedAsync(other, hasMember, cancel));
+
+    private static string WithoutLinks(DirectoryInfo directory)
+    {
+        if (directory is { Exists: true, LinkTarget: not null })
+        {
+            return WithoutLinks(new(directory.ResolveLinkTarget(returnFinalTarget: true)!.FullName));
+        }
+
+        return directory.Parent is { } parent ? Path.Combine(WithoutLinks(parent), directory.Name) : directory.FullName;
+    }
+
+    private static string Existing(string directory) =>
+        Directory.Exists(directory) ? directory : Existing(Path.GetDirectoryName(Path.GetFullPath(directory))!);
+
+    private async Task<CheckResult[]> AskAsync(MemberCalls calls, Host member, CancellationToken cancel)
+    {
+        var ports = await TryPortsAsync(member, hasMember: place.Files.Etcd is null, cancel);
+        try
+        {
+            var sent = time.GetUtcNow();
+            var view = await calls.ViewAsync(member, cancel);
+            var clock = CheckRules.OfClock(view, sent, time.GetUtcNow());
+            var protection = CheckRules.OfProtection(view, await place.ReadProtectionAsync(cancel), place.Files.JoinedCluster is not "");
+            return [ports, CheckRules.OfPortsHere(view), clock, protection];
+        }
+        catch (JoinException failure)
+        {
+            string unknown = $"the way back and the clock are not checked ({failure.Message}): see the log of fleetd there";
+            return [ports.Level == Level.Ok ? new("ports", Level.Warning, unknown) : ports];
+        }
+    }
+
+    private async Task<CheckResult[]> CheckClusterAsync(ClusterStore store, CancellationToken cancel)
+    {
+        ClusterFacts facts;
+        try
+        {
+            facts = await ClusterFacts.ReadAsync(store, place.Applet, cancel);
+        }
+        catch (Exception failure) when (failure is JoinException || ClusterStore.IsFailure(failure))
+        {
+            return [new("cluster", Level.Critical, failure is JoinException ? failure.Message : $"{failure.Message}: see the log of etcd")];
+        }
+
+        var running = facts.Registry.Machines;
+        var workers = facts.Roster.Hosts.Values.Where(host => host.IsWorker && !store.Own.IsWorker && running.ContainsKey(host.Id));
+        var versions = running.Values.GroupBy(machine => machine.CoreutilVersion, machine => machine.PublicIp);
+        return
+        [
+            OfStanding(facts, store.Own),
+            .. versions.Select(same => CheckRules.OfVersion(same.Count() == 1 ? same.First() : $"{same.Count()} machines", same.Key)),
+            .. await Task.WhenAll(workers.Select(worker => TryPortsAsync(worker, hasMember: false, cancel))),
+        ];
+    }
+
+    private CheckResult OfStanding(ClusterFacts facts, Host own)
+    {
+        if (facts.Roster.Hosts.GetValueOrDefault(own.Id) is { } entry && entry.ApiUrl != own.ApiUrl)
+        {
+            return new("cluster", Level.Critical, $"a move was interrupted: run 'coreutil {place.Applet} --address {entry.Address}'");
+        }
+
+        return facts.Registry.Machines.ContainsKey(own.Id)
+            ? new("cluster", Level.Ok, "etcd has a quorum, and lists this machine")
+            : new("cluster", Level.Critical, "the cluster does not list this machine: start fleetd, or see its log");
+    }
+
+    private async Task<CheckResult> CheckEngineAsync(CancellationToken cancel)
+    {
+        var choice = new MachineEngine(fleet);
+        if (choice.Find() is not { } engine)
+        {
+            return choice.Chosen is { } missing
+                ? new("engine", Level.Warning, $"this machine uses {missing}, whose program is gone: install it, or set container_engine")
+                : new("engine", Level.Ok, "this machine has no container engine, so it gets no .container units");
+        }
+
+        try
+        {
+            // Podman has no daemon to ask, and its other commands create its storage.
+            await engine.RunAsync([engine.Engine == ContainerEngine.Podman ? "--version" : "version"], cancel);
+            return new("engine", Level.Ok, $"{engine.Engine} answers");
+        }
+        catch (EngineException failure)
+        {
+            return new("engine", Level.Critical, $"{failure.Message}: start it, or set container_engine=none");
+        }
+    }
+
+    private TimeSpan? ReadBackupAge()
+    {
+        string? text = SmallFile.TryReadText(Path.Combine(fleet.StateDirectory, "last-backup"));
+        return uint.TryParse(text, CultureInfo.InvariantCulture, out uint seconds)
+            ? time.GetUtcNow() - DateTimeOffset.FromUnixTimeSeconds(seconds)
+            : null;
+    }
+}

@@ -1,0 +1,22 @@
+using Coreutil.Cluster.Join;
+using Coreutil.Fleet.Settings;
+
+namespace Coreutil.Cluster.Entry;
+
+/// <summary>Refuses the options that do not fit what a machine is, or what its invitation will make it.</summary>
+internal static class RoleRule
+{
+    /// <exception cref="JoinException">An option does not fit.</exception>
+    public static void Check(Offer role, bool enablesV3, bool hasIngress)
+    {
+        if (enablesV3 && !role.HasMember)
+        {
+            throw new JoinException("--enable-v3 is for the built-in etcd, of which this machine is no member: leave it out here");
+        }
+
+        if (hasIngress && role.IsWorker)
+        {
+            throw new JoinException(IngressConfig.NotOnWorker);
+        }
+    }
+}

@@ -1,0 +1,49 @@
+using System.Net;
+using Coreutil.Fleet.Hosts;
+
+namespace Coreutil.Cluster.Join;
+
+/// <summary>Decides whether a machine may take an address. Others connect to it, so it must lead to no other machine.</summary>
+internal static class AddressRule
+{
+    /// <summary>Returns the refusal, or null.</summary>
+    /// <param name="caller">The address that the request has come from.</param>
+    /// <param name="running">The other machines that run at the wanted address, with any port.</param>
+    public static string? Refuse(Host wanted, IPAddress caller, Host[] running)
+    {
+        var address = Plain(IPAddress.Parse(wanted.Address));
+        bool isOnThisHost = IPAddress.IsLoopback(Plain(caller));
+        bool leadsToEveryHost = IPAddress.IsLoopback(address) || address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
+        if (leadsToEveryHost && !isOnThisHost)
+        {
+            return $"other machines cannot reach this one at {address}: name another address of it with --address";
+        }
+
+        // Nodes with different ports may share a host.
+        bool mayShare = isOnThisHost || Plain(caller).Equals(address);
+        return running.FirstOrDefault(other => other.Port == wanted.Port || !mayShare) is { } owner
+            ? $"{address} is the address of the running machine {owner.Id}: name another one with --address, or remove that machine"
+            : null;
+    }
+
+    /// <exception cref="JoinException">The machine may not take the address.</exception>
+    public static async Task CheckAsync(Host wanted, IPAddress caller, Roster roster, RosterStore store, CancellationToken cancel)
+    {
+        var address = Plain(IPAddress.Parse(wanted.Address));
+        var running = new List<Host>();
+        foreach (var other in roster.Hosts.Values.Where(other => other.Id != wanted.Id && !other.IsRemoved))
+        {
+            if (Plain(IPAddress.Parse(other.Address)).Equals(address) && await store.IsAtItsAddressAsync(other.Id, cancel))
+            {
+                running.Add(other);
+            }
+        }
+
+        if (Refuse(wanted, caller, [.. running]) is { } refusal)
+        {
+            throw new JoinException(refusal);
+        }
+    }
+
+    private static IPAddress Plain(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
+}

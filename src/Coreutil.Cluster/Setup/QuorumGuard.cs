@@ -1,0 +1,56 @@
+using Coreutil.Cluster.Join;
+using Coreutil.Etcd.Client;
+using Coreutil.Etcd.Client.Health;
+
+namespace Coreutil.Cluster.Setup;
+
+/// <summary>Keeps <c>coreutil setup</c> from restarting a member without which the cluster would stop.</summary>
+internal static class QuorumGuard
+{
+    /// <summary>The member before this one in an upgrade may need a moment.</summary>
+    private const int Tries = 3;
+
+    /// <summary>Returns the refusal, or null. A lone member has no choice, and an unhealthy one takes nothing away.</summary>
+    public static string? Refuse(CheckedMember[] voters, string ownId)
+    {
+        // The health of an earlier release may be unknown, and must not hold its upgrade back.
+        CheckedMember[] ill = [.. voters.Where(voter => voter.Report is { IsHealthy: false, Doubt: null })];
+        bool counts = voters.Except(ill).Any(voter => voter.Member.IdText == ownId);
+        bool isDecisive = voters.Length - ill.Length == (voters.Length / 2) + 1;
+        if (voters.Length == 1 || !counts || !isDecisive)
+        {
+            return null;
+        }
+
+        string cause = ill.Length == 0
+            ? "it has only two members: add a third"
+            : $"the member at {string.Join(" and ", ill.Select(voter => voter.Member.PeerHost))} is not healthy: repair or remove it";
+        return $"etcd needs a restart, during which the cluster would have no quorum, because {cause}, or add --force";
+    }
+
+    /// <exception cref="SetupException">The restart would cost the quorum.</exception>
+    public static async Task CheckAsync(Uri rootSocket, TimeProvider time, CancellationToken cancel)
+    {
+        for (int tries = 1; await AskAsync(rootSocket, cancel) is { } refusal; tries++)
+        {
+            await (tries < Tries ? Task.Delay(TimeSpan.FromSeconds(1), time, cancel) : throw new SetupException(refusal));
+        }
+    }
+
+    private static async Task<string?> AskAsync(Uri rootSocket, CancellationToken cancel)
+    {
+        try
+        {
+            using var http = new EtcdHttpClient(new() { Endpoints = [rootSocket] });
+            var members = new MembersApi(http);
+            var voters = (await members.ListVotersAsync(cancel)).Select(voter => voter.Id).ToHashSet();
+            var health = await new ClusterHealth(http).CheckAsync(cancel);
+            return Refuse([.. health.Where(one => voters.Contains(one.Member.Id))], await members.IdentifyAsync(cancel));
+        }
+        catch (Exception failure) when (ClusterStore.IsFailure(failure))
+        {
+            // A member that does not answer may need just this restart.
+            return null;
+        }
+    }
+}

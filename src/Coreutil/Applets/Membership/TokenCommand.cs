@@ -1,0 +1,100 @@
+using System.CommandLine;
+using Coreutil.Applets.Fleetctl.Commands;
+using Coreutil.Cluster.Join;
+using Coreutil.Cluster.Tokens;
+using Coreutil.Core.CommandLine;
+using Coreutil.Core.Go;
+using Coreutil.Core.Terminals;
+using Coreutil.Fleet.Hosts;
+
+namespace Coreutil.Applets.Membership;
+
+/// <summary>Manages the tokens with which workers join unattended.</summary>
+/// <param name="findProgram">Returns the command for a new machine, without <c>--join</c>.</param>
+internal sealed class TokenCommand(
+    AppletContext context, string applet, Func<ParseResult, ClusterPlace> findPlace, Func<ParseResult, string> findProgram)
+{
+    private static readonly TimeSpan _shortestLife = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan _longestLife = TimeSpan.FromDays(365);
+
+    private readonly OutputOption _output = new();
+    private readonly Argument<string> _id = new("ID") { Description = "the ID that 'token list' shows" };
+    private readonly Option<string> _life = new("--ttl") { Description = "how long the token is valid", DefaultValueFactory = _ => "24h" };
+    private readonly Option<bool> _allowsRoot =
+        new("--allow-root") { Description = "with an external etcd: accept that the holder can become root on all machines" };
+
+    private delegate Task<string> Work(ParseResult parsed, ClusterPlace place, ClusterStore store, CancellationToken cancel);
+
+    public Command Create() => new("token", "manage reusable tokens, which admit only workers")
+    {
+        With(CreateAsync, new("create", "print a command that lets any number of workers join") { _life, _allowsRoot }),
+        With(ListAsync, new("list", "list the valid tokens")),
+        With(RevokeAsync, new("revoke", "end a token; the workers that it has admitted stay") { _id }),
+    };
+
+    private Command With(Work work, Command command)
+    {
+        _output.AddTo(command);
+        command.SetAction((parsed, cancel) => ClusterCommand.TryAsync(context, applet, () => RunAsync(parsed, cancel), cancel));
+        return command;
+
+        async Task RunAsync(ParseResult parsed, CancellationToken cancel)
+        {
+            var place = findPlace(parsed);
+            using var store = new ClusterStore(place.Files, place.StoreSocket, context.Time);
+            await context.Out.WriteAsync(await work(parsed, place, store, cancel));
+        }
+    }
+
+    private async Task<string> CreateAsync(ParseResult parsed, ClusterPlace place, ClusterStore store, CancellationToken cancel)
+    {
+        if (!GoDuration.TryParse(parsed.GetRequiredValue(_life), out var life) || life < _shortestLife || life > _longestLife)
+        {
+            throw new WrongOptionException($"--ttl takes a time from 1m to {_longestLife.TotalHours}h, such as 720h for 30 days");
+        }
+
+        var tokens = new WorkerTokens(place, store, context.Time);
+        var (stored, token, addresses) = await tokens.CreateAsync(life, parsed.GetValue(_allowsRoot), cancel);
+        string command = $"{JoinToken.Variable}={token} {findProgram(parsed)} --join {addresses}";
+        await context.Error.WriteLineAsync(
+            $"The token {stored.Id} admits workers until {JsonOutput.Show(stored.Expires)}. Keep it secret. It is shown only now.");
+        return !_output.IsJson(parsed) ? $"{command}\n" : JsonOutput.OfObject(json =>
+        {
+            json.WriteString("id", stored.Id);
+            JsonOutput.WriteJoin(json, command, stored.Expires);
+        });
+    }
+
+    private async Task<string> ListAsync(ParseResult parsed, ClusterPlace place, ClusterStore store, CancellationToken cancel)
+    {
+        var roster = await store.Roster.ReadAsync(cancel);
+        var tokens = roster.TokensAt(context.Time.GetUtcNow());
+        if (!_output.IsJson(parsed))
+        {
+            string[][] rows = [["ID", "EXPIRES", "MEMBERS"], .. tokens.Select(RowOf)];
+            return context.OutTerminal?.Table(rows, hasHeading: true) ?? ColumnWriter.Format(rows);
+        }
+
+        return JsonOutput.OfList(tokens, (json, token) =>
+        {
+            json.WriteString("id", token.Id);
+            json.WriteString("expires", JsonOutput.Show(token.Expires));
+            json.WriteStartArray("members");
+            Array.ForEach(ServersOf(token), json.WriteStringValue);
+            json.WriteEndArray();
+        });
+
+        string[] RowOf(WorkerToken token) =>
+            [token.Id, JsonOutput.Show(token.Expires), string.Join(',', ServersOf(token).DefaultIfEmpty("-"))];
+
+        string[] ServersOf(WorkerToken token) =>
+            [.. roster.Members.Where(one => token.Members.Contains(one.Id)).Select(one => one.Address)];
+    }
+
+    private async Task<string> RevokeAsync(ParseResult parsed, ClusterPlace place, ClusterStore store, CancellationToken cancel)
+    {
+        string id = parsed.GetRequiredValue(_id);
+        await new WorkerTokens(place, store, context.Time).RevokeAsync(id, cancel);
+        return _output.IsJson(parsed) ? JsonOutput.OfObject(json => json.WriteString("id", id)) : $"Revoked the token {id}.\n";
+    }
+}

@@ -1,0 +1,100 @@
+using Coreutil.Cluster.Entry;
+using Coreutil.Cluster.Join;
+using Coreutil.Cluster.Setup;
+using Coreutil.Etcd.Client.Health;
+
+namespace Coreutil.Tests.Cluster.Setup;
+
+// setup(8): the decisions that come before any change.
+public sealed class SetupRulesTests
+{
+    [Theory]
+    [InlineData("", "Begin")]
+    [InlineData("force", "Begin")]
+    [InlineData("data", "Continue")]
+    [InlineData("belongs", "Refuse")]
+    [InlineData("belongs force", "Refuse")]
+    [InlineData("belongs worker", "Continue")]
+    [InlineData("belongs Admitted", "Continue")]
+    [InlineData("belongs worker Joining", "Refuse")]
+    [InlineData("belongs worker Joining join used", "Join")]
+    [InlineData("join", "Join")]
+    [InlineData("data join", "Refuse")]
+    [InlineData("data join force", "Join")]
+    [InlineData("belongs data join used force", "Continue")]
+    [InlineData("belongs join used", "Join")]
+    [InlineData("belongs worker Left join", "Refuse")]
+    [InlineData("belongs worker Left join force", "Join")]
+    public void Only_a_machine_of_no_cluster_begins_one(string facts, string way)
+    {
+        string[] words = facts.Split(' ');
+        var decision = EntryRule.Decide(new("store", "root")
+        {
+            HasData = words.Contains("data"),
+            Belongs = words.Contains("belongs"),
+            NeedsNoData = words.Contains("worker"),
+            AsksToJoin = words.Contains("join"),
+            HasUsedToken = words.Contains("used"),
+            IsForced = words.Contains("force"),
+            Stage = Enum.GetValues<Stage>().FirstOrDefault(stage => words.Contains($"{stage}")),
+        });
+
+        Assert.Equal(way, $"{decision.Way}");
+    }
+
+    // The first sign is this member: healthy, ill or unknown.
+    [Theory]
+    [InlineData("+", null)]
+    [InlineData("++", "only two members")]
+    [InlineData("+++", null)]
+    [InlineData("++-", "10.0.0.3 is not healthy")]
+    [InlineData("-++", null)]
+    [InlineData("---", null)]
+    [InlineData("+??", null)]
+    [InlineData("++++-", null)]
+    [InlineData("+++--", "10.0.0.4 and 10.0.0.5")]
+    public void A_restart_must_not_cost_the_quorum(string health, string? refusal)
+    {
+        CheckedMember[] voters =
+        [
+            .. health.Select((sign, at) => new CheckedMember(
+                new((ulong)at + 1, "n", [$"https://10.0.0.{at + 1}:2380"], []), new(sign == '+') { Doubt = sign == '?' ? "old" : null })),
+        ];
+
+        Assert.Matches(refusal ?? "^$", QuorumGuard.Refuse(voters, voters[0].Member.IdText) ?? "");
+    }
+
+    [Theory]
+    [InlineData("restart", "written enabled running current", null)]
+    [InlineData("restart", "written enabled running", "restart")]
+    [InlineData("restart", "enabled running current", "restart")]
+    [InlineData("restart", "written running current", "")]
+    [InlineData("start", "written enabled running", null)]
+    [InlineData("start", "written enabled", "start")]
+    [InlineData("stop", "written enabled", null)]
+    public void A_unit_gets_only_the_command_that_it_needs(string command, string state, string? needed)
+    {
+        Func<string, bool> has = state.Split(' ').Contains;
+
+        var unit = ServiceChanges.Reduce(
+            new() { Command = command, IsEnabled = true }, has("written"), has("enabled"), has("running"), has("current"));
+
+        Assert.Equal(needed, unit?.Command);
+    }
+
+    [Fact]
+    public void A_restore_adds_the_protection_and_names_all_other_settings_that_differ()
+    {
+        var saved = new HostSettings(
+            "# ETCD_DEBUG=true\nETCD_PROTECTED_KEYS=\"/_coreos.com/fleet/, /config\"\r\nETCD_QUOTA_BACKEND_BYTES=1G\n",
+            "FLEET_METADATA=disk=ssd\nFLEET_SOCKET_GROUP=\n",
+            "fence = true\nagent_ttl = \"10s\"\nmemory=1G\n");
+        var here = new HostSettings("", "FLEET_AGENT_TTL=10s\nFLEET_MEMORY=2G\n", "");
+
+        Assert.Equal(
+            ["ETCD_PROTECTED_KEYS=/_coreos.com/fleet,/config", "FLEET_FENCE_MARGIN=10s", "FLEET_FENCE=true"],
+            here.VariablesFor(saved.Protection).Select(variable => $"{variable.Name}={variable.Value}"));
+        Assert.Empty(saved.VariablesFor(saved.Protection));
+        Assert.Equal(["ETCD_QUOTA_BACKEND_BYTES", "FLEET_MEMORY", "FLEET_METADATA"], saved.FindMissingIn(here));
+    }
+}
