@@ -52,6 +52,8 @@ public sealed class SetupTests
             Assert.Equal("3\n", await host.ShellAsync($"PATH=$PATH:/opt/bin; {Machines}"));
         }
 
+        await hosts[0].ShellAsync("/root/new setup 2>&1 | grep -x 'setup: nothing was changed'");
+
         // The machine of a frozen member goes on through the other members, which admit only a member's certificate.
         await hosts[1].UntilAsync("journalctl -u fleet _PID=$(systemctl show -p MainPID --value fleet) | grep 'can use: .*, '");
         await hosts[1].ShellAsync("""
@@ -82,6 +84,7 @@ public sealed class SetupTests
     {
         await using var network = await HostNetwork.StartAsync();
         var hosts = await Task.WhenAll(Enumerable.Range(1, 2).Select(number => network.BootAsync(number, binds: [.. HostNetwork.Installed])));
+        await hosts[0].ShellAsync("echo ETCD_PROTECTED_KEYS=/_coreos.com/fleet,/config >/etc/default/etcd");
         await hosts[0].ShellAsync("systemctl start etcd && coreutil etcdctl set /a 1 && coreutil setup");
 
         await JoinAsync(hosts[0], hosts[1]);
@@ -89,6 +92,17 @@ public sealed class SetupTests
         Assert.Equal("1\n", await hosts[1].ShellAsync("coreutil etcdctl get /a"));
         Assert.Equal("/etc/systemd/system/etcd.service.d/10-setup.conf\n", await hosts[1].ShellAsync("systemctl show -p DropInPaths --value etcd"));
         Assert.Equal("", await hosts[1].ShellAsync("ls /opt/bin 2>/dev/null || true"));
+        await hosts[1].ShellAsync("curl -s -X PUT -d value=1 127.0.0.1:2379/v2/keys/config/a | grep '/config is protected'");
+
+        // Neither a repeated nor a refused command restarts the member.
+        const string Member = "systemctl show -p MainPID etcd; cat /etc/default/etcd";
+        string before = await hosts[0].ShellAsync(Member);
+        await hosts[0].ShellAsync("coreutil setup 2>&1 | grep -x 'setup: nothing was changed'");
+        await hosts[0].ShellAsync("coreutil setup --metadata a=b 2>&1 | grep -x 'setup: changed: fleet.service'");
+        await RefuseAsync(hosts[0], $"NODE_TOKEN={new string('a', 96)} coreutil setup --join 10.0.0.2 --force", "cannot join at");
+        await RefuseAsync(hosts[0], "coreutil setup --etcd-for-containers docker0", "it has only two members");
+        Assert.Equal(before, await hosts[0].ShellAsync(Member));
+        await hosts[0].ShellAsync("echo >>/etc/default/etcd; coreutil setup --force 2>&1 | grep -x 'setup: changed: etcd.service'");
     }
 
     [Fact]
@@ -155,7 +169,7 @@ public sealed class SetupTests
         await hosts[1].ShellAsync($"systemctl stop w@1 && {join} && {join} && coreutil fleetctl start /w@2");
 
         Assert.Equal("inactive\nactive\n", await hosts[1].ShellAsync("systemctl is-active w@1 w@2"));
-        await RefuseAsync(hosts[1], "coreutil setup --address 10.0.0.22", "the other members know this machine as 10.0.0.2:");
+        await RefuseAsync(hosts[1], "coreutil setup --address 10.0.0.1 --force", "is the address of the running machine");
 
         // A new token has the same authority, also if its cluster was restored and no longer has this member.
         await hosts[0].UntilAsync("grep . /root/ended");

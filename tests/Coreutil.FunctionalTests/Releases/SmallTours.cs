@@ -103,6 +103,13 @@ internal static class SmallTours
         const string invite = "node invite --data-dir {dir}/node";
         await tour.UntilAsync(async () => (invitation = await tour.RunAsync(invite)) is not null, "no invitation");
 
+        await tour.RunAllAsync("--data-dir {dir}/node", """
+            node invite -o json
+            node list -o json
+            node token create -o json
+            node token list -o json
+            """);
+
         // The invitation is "NODE_TOKEN=TOKEN coreutil node … --join HOST:PORT". The node connects to the peer URL, so that port is open.
         string[] words = invitation!.TrimEnd('\n').Split(' ');
         string peerUrl = $"https://{new Uri(tour["paas-monitor"]).Authority}";
