@@ -1,6 +1,5 @@
 using Coreutil.Cluster.Join;
 using Coreutil.Etcd.Server.Settings;
-using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Cluster.Entry;
 

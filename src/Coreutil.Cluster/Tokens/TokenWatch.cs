@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using Coreutil.Cluster.Join;
 using Coreutil.Core.Files;
 using Coreutil.Core.Tasks;
+using Coreutil.Core.Tls;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Fleet.Hosts;
 using Microsoft.Extensions.Logging;
@@ -38,8 +39,8 @@ internal static partial class TokenWatch
             await work();
             return null;
         }
-        catch (Exception failure) when (ClusterStore.IsFailure(failure)
-            || failure is JoinException or EtcdStartException or IOException or UnauthorizedAccessException or CryptographicException)
+        catch (Exception failure) when (ClusterStore.IsFailure(failure) || failure is JoinException or TlsFilesException
+            or EtcdStartException or IOException or UnauthorizedAccessException or CryptographicException)
         {
             return failure.Reason();
         }

@@ -28,6 +28,8 @@ public sealed class WorkerTokens(ClusterPlace place, ClusterStore store, TimePro
                 + "add --allow-root, or invite each worker");
         }
 
+        // A node registers its key just after its start. The check names a member that never does.
+        await UntilAsync(async () => (await store.Roster.ReadAsync(cancel)).Hosts.ContainsKey(store.Own.Id), cancel);
         await InvitationCheck.WarnAsync(place.Files, store, new(IsWorker: true), machines: 1, place.Applet, cancel);
         var others = (await store.Roster.ReadAsync(cancel)).Members.Where(member => member.Key != store.Own.Key);
         Host[] members = [.. others.Prepend(store.Own).Take(MostMembers)];
@@ -59,14 +61,21 @@ public sealed class WorkerTokens(ClusterPlace place, ClusterStore store, TimePro
         return new(member.Address, member.JoinPort);
     }
 
-    private async Task<bool> IsServedAsync(CancellationToken cancel)
+    private Task<bool> IsServedAsync(CancellationToken cancel)
     {
-        // The address of a router may not lead back here. The kernel takes "any address" for this host.
+        // The address of a router may not lead back here.
         var own = ClusterMember.Of(store.Own, place.StoreSocket);
-        var port = new Uri($"https://{new IPEndPoint(own.Listener, own.JoinPort)}");
+        var loopback = own.Listener.Equals(IPAddress.IPv6Any) ? IPAddress.IPv6Loopback : IPAddress.Loopback;
+        var port = new Uri($"https://{new IPEndPoint(IPAddress.IsLoopback(own.Address) ? own.Address : loopback, own.JoinPort)}");
+        return UntilAsync(async () => await HostProbe.AskAsync(port, cancel) == PortState.Open, cancel);
+    }
+
+    /// <summary>Returns false if the time is over.</summary>
+    private async Task<bool> UntilAsync(Func<Task<bool>> isReached, CancellationToken cancel)
+    {
         for (long begun = time.GetTimestamp(); time.GetElapsedTime(begun) < _patience; await Task.Delay(_pause, time, cancel))
         {
-            if (await HostProbe.AskAsync(port, cancel) == PortState.Open)
+            if (await isReached())
             {
                 return true;
             }
