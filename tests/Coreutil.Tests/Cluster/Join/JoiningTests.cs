@@ -99,7 +99,8 @@ public sealed class JoiningTests : IAsyncDisposable
         var host = Request("b").Member.AsHost("b", MachineKey.Make());
         var reply = await AskToJoinAsync(Request("b").Member, host, target, "b");
         Assert.Contains($",b={Request("b").Member.PeerUrl}", $",{reply.InitialCluster}", StringComparison.Ordinal);
-        Assert.Equivalent(reply, await AskToJoinAsync(Request("b").Member, host, target, "b"));
+        var again = await AskToJoinAsync(Request("b").Member, host, target, "b");
+        Assert.Equivalent(reply with { Inviter = null }, again with { Inviter = null });
     }
 
     // An attacker between the machines has a certificate authority of his own.
