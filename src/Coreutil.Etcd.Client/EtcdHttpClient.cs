@@ -143,7 +143,8 @@ public sealed class EtcdHttpClient : IDisposable
     {
         using var message = MessageOf(endpoint, request);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        var patience = request.IsLongPoll ? Timeout.InfiniteTimeSpan : LimitOf(request.Patience);
+        long bytes = message.Content?.Headers.ContentLength ?? 0;
+        var patience = request.IsLongPoll ? Timeout.InfiniteTimeSpan : LimitOf(request.Patience, bytes);
         limit.CancelAfter(patience);
 
         using var reply = await _http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, limit.Token);
@@ -163,15 +164,17 @@ public sealed class EtcdHttpClient : IDisposable
         return begun with { Body = body };
     }
 
-    /// <summary>Returns how long a request waits for an endpoint.</summary>
-    internal TimeSpan LimitOf(TimeSpan patience)
+    /// <summary>Returns how long a request waits for an endpoint. A large one gets time to reach the disks of the members.</summary>
+    internal TimeSpan LimitOf(TimeSpan patience, long bytes = 0)
     {
+        const int BytesPerSecond = 256 << 10;
         if (_options.EndpointTimeout == TimeSpan.Zero)
         {
             return Timeout.InfiniteTimeSpan;
         }
 
-        return patience > _options.EndpointTimeout ? patience : _options.EndpointTimeout;
+        var limit = patience > _options.EndpointTimeout ? patience : _options.EndpointTimeout;
+        return limit + TimeSpan.FromSeconds(bytes / BytesPerSecond);
     }
 
     /// <summary>Sends a request over HTTP/2 to one endpoint, and returns its reply as soon as the headers have arrived.</summary>

@@ -86,7 +86,7 @@ internal sealed class GrpcShortcut(EtcdHttpClient http, TimeProvider time)
         string method, IMessage message, MessageParser<T> parser, string token, TimeSpan patience, CancellationToken cancel)
         where T : class, IMessage<T>
     {
-        return TryAsync(http.LimitOf(patience), CallAsync, cancel);
+        return TryAsync(http.LimitOf(patience, message.CalculateSize()), CallAsync, cancel);
 
         async Task<T?> CallAsync(ChosenEndpoint endpoint, CancellationToken limit)
         {

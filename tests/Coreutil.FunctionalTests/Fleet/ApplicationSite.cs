@@ -8,9 +8,6 @@ internal sealed class ApplicationSite : IAsyncDisposable
     /// <summary>Any file that is the same on all machines can be the key of a test.</summary>
     private const string KeyFile = "/etc/os-release";
 
-    /// <summary>On a busy machine, etcd needs more than the default second for the largest secret.</summary>
-    private const int StoreTimeout = 5;
-
     private readonly TemporaryDirectory _directory = new();
     private FleetCluster? _local;
     private SystemdFleet? _hosts;
@@ -29,13 +26,12 @@ internal sealed class ApplicationSite : IAsyncDisposable
         {
             site._local = await FleetCluster.StartAsync(
                 site._directory, kind, machines: 2, $"--secret-key-file={KeyFile}", $"--credentials-dir={site._directory["credentials"]}",
-                "--agent-ttl=20s", $"--etcd-request-timeout={StoreTimeout}");
+                "--agent-ttl=20s");
             return site;
         }
 
         string overlays = Directory.CreateTempSubdirectory("coreutil-fleet-").FullName;
-        site._hosts = await SystemdFleet.StartAsync(
-            overlays, $"secret_key_file={KeyFile}", "agent_ttl=\"20s\"", $"etcd_request_timeout={StoreTimeout}");
+        site._hosts = await SystemdFleet.StartAsync(overlays, $"secret_key_file={KeyFile}", "agent_ttl=\"20s\"");
         return site;
     }
 

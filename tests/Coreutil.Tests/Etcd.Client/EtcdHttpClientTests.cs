@@ -113,6 +113,21 @@ public sealed class EtcdHttpClientTests
     }
 
     [Fact]
+    public async Task A_large_request_gets_more_time()
+    {
+        await using var server = await LoopbackServer.StartAsync(async http =>
+        {
+            await http.Request.Body.CopyToAsync(Stream.Null, http.RequestAborted);
+            await Task.Delay(200, http.RequestAborted);
+        });
+        using var client = new EtcdHttpClient(new() { Endpoints = [server.Url], EndpointTimeout = TimeSpan.FromMilliseconds(1) });
+
+        var reply = await client.SendAsync(new(HttpMethod.Post, "/") { Json = new(' ', 8 << 20) }, CancellationToken.None);
+
+        Assert.Equal(200, reply.Status);
+    }
+
+    [Fact]
     public async Task A_request_may_have_a_longer_time_limit_than_others()
     {
         await using var server = await LoopbackServer.StartAsync(async http =>
