@@ -27,6 +27,9 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
     /// <summary>False for a command without --replace, so that its warnings name another way.</summary>
     public bool OffersReplace { get; init; }
 
+    /// <summary>The arguments as the user has typed them. Only those with the ending .container replace an ordinary service.</summary>
+    public IReadOnlyList<string> Typed { get; init; } = [];
+
     /// <summary>The text of a unit and the path of its local file. The path is empty for a template in the registry.</summary>
     internal sealed record Source(UnitFile File, string Path = "", TextFile? Text = null)
     {
@@ -149,15 +152,20 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
                 continue;
             }
 
-            bool isStored = await IsStoredAsync(name) || await IsStoredAsync(ContainerPaths.AsService(Path.GetFileName(path)));
-            if ((isReplacing || !isStored) && ReadLocal(name, path) is { } local)
+            var present = await api.FindUnitAsync(name, cancel);
+            bool isUsed = present is null
+                ? await api.FindUnitAsync(ContainerPaths.AsService(Path.GetFileName(path)), cancel) is null
+                : isReplacing && TakesContainer(present);
+            if (isUsed && ReadLocal(name, path) is { } local)
             {
                 await PackAsync(local, cancel);
             }
         }
-
-        async Task<bool> IsStoredAsync(string unit) => await api.FindUnitAsync(unit, cancel) is not null;
     }
+
+    /// <summary>An ordinary service may have been made from the .container file beside it, so that file must be asked for.</summary>
+    private bool TakesContainer(UnitEntry present) => present.File.HasSection(ContainerSection.Stored)
+        || Typed.Any(word => ContainerPaths.IsContainer(word) && Path.GetFileName(ContainerPaths.AsService(word)) == present.Name);
 
     private async Task CreateOneAsync(string name, Source source, CancellationToken cancel)
     {
@@ -190,11 +198,8 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
     {
         string? template = UnitName.Template(present.Name);
         string templatePath = template is null ? "" : Path.Combine(Path.GetDirectoryName(path) ?? "", template);
-
-        // An ordinary service may have been made from the .container file beside it, so it is not compared with that.
-        bool readsContainers = isReplacing || present.File.HasSection(ContainerSection.Stored);
         string[] paths = [path, templatePath];
-        var local = paths.Where(one => readsContainers || File.Exists(one))
+        var local = paths.Where(one => TakesContainer(present) || File.Exists(one))
             .Select(one => ReadLocal(present.Name, one))
             .FirstOrDefault(source => source is not null);
         if (local is null)

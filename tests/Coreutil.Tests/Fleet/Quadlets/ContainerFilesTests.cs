@@ -81,6 +81,21 @@ public sealed class ContainerFilesTests : IDisposable
     }
 
     [Fact]
+    public void Only_the_name_of_a_container_file_replaces_an_ordinary_service()
+    {
+        _fleet.Start(ScriptedFleet.Text("a"), "web");
+        Write("web", "[broken");
+        _fleet.Type($"start --replace {_folder}/web");
+
+        string file = Write("web", "Exec=new");
+        _fleet.Type($"start --replace --no-block {_folder}/web.service");
+        Assert.DoesNotContain("Exec=new", _fleet.Type("cat web"), StringComparison.Ordinal);
+
+        _fleet.Type($"start --replace --no-block {file}");
+        _fleet.Type("cat web").Says("Exec=new");
+    }
+
+    [Fact]
     public void Names_get_the_prefix_however_the_file_was_saved()
     {
         Write("db", "ContainerName=base\nNetwork=back.network\nVolume=data.volume:/a");

@@ -14,6 +14,9 @@ internal static class TargetCommand
     {
         /// <inheritdoc cref="UnitArguments.OffersReplace"/>
         public bool OffersReplace { get; init; } = true;
+
+        /// <inheritdoc cref="UnitArguments.Typed"/>
+        public IReadOnlyList<string> Typed { get; init; } = [];
     }
 
     public static Command CreateSubmit(FleetctlSession session) => Create(
@@ -46,14 +49,17 @@ internal static class TargetCommand
         var force = new ForceOption(command);
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed,
-            async api => await RunAsync(
-                api,
-                session.Context,
-                new(verb, targetState, await force.ExpandAsync(api, parsed, units, cancel), parsed.GetValue(isReplacing), wait.Read(parsed) with { Watch = watch.Read(parsed) }),
-                cancel),
+            async api => await RunAsync(api, session.Context, await ReadAsync(api, parsed, cancel), cancel),
             message => targetState is null ? $"Error creating units: {message}" : $"Error {Ing(verb)} units: {message}",
             cancel));
         return command;
+
+        async Task<Request> ReadAsync(IFleetApi api, ParseResult parsed, CancellationToken cancel)
+        {
+            var names = await force.ExpandAsync(api, parsed, units, cancel);
+            var policy = wait.Read(parsed) with { Watch = watch.Read(parsed) };
+            return new(verb, targetState, names, parsed.GetValue(isReplacing), policy) { Typed = parsed.GetValue(units) ?? [] };
+        }
     }
 
     internal static async Task<int> RunAsync(IFleetApi api, AppletContext context, Request request, CancellationToken cancel)
@@ -68,7 +74,7 @@ internal static class TargetCommand
         {
             var (before, sent) = await UnitTargets.KeepLaunchedAsync(api, context, await FindReplacedAsync(api, request, cancel), async () =>
             {
-                using var arguments = new UnitArguments(api, context) { OffersReplace = request.OffersReplace };
+                using var arguments = new UnitArguments(api, context) { OffersReplace = request.OffersReplace, Typed = request.Typed };
                 var (names, created) = await arguments.CreateAsync(
                     request.Units, request.IsReplacing, ReplaceableStates(request.TargetState), cancel);
                 await new UnitWaiter(api, context).WaitForCreationAsync(created, cancel);
