@@ -100,9 +100,9 @@ public sealed class SetupTests
         await hosts[0].ShellAsync("coreutil setup 2>&1 | grep -x 'setup: nothing was changed'");
         await hosts[0].ShellAsync("coreutil setup --metadata a=b 2>&1 | grep -x 'setup: changed: fleet.service'");
         await RefuseAsync(hosts[0], $"NODE_TOKEN={new string('a', 96)} coreutil setup --join 10.0.0.2 --force", "cannot join at");
-        await RefuseAsync(hosts[0], "coreutil setup --etcd-for-containers docker0", "it has only two members");
         Assert.Equal(before, await hosts[0].ShellAsync(Member));
-        await hosts[0].ShellAsync("echo >>/etc/default/etcd; coreutil setup --force 2>&1 | grep -x 'setup: changed: etcd.service'");
+        string edited = await hosts[0].ShellAsync("echo >>/etc/default/etcd; coreutil setup 2>&1");
+        Assert.Matches("(?s)it has only two members.*setup: changed: etcd.service\n", edited);
     }
 
     [Fact]

@@ -70,7 +70,8 @@ internal static class EntryRule
         }
 
         bool canRun = facts.HasData || facts.NeedsNoData;
-        if (facts.AsksToJoin && !(facts.HasUsedToken && canRun))
+        bool isRepeated = facts.HasUsedToken && canRun && facts is not { Stage: Stage.Removed, IsForced: true };
+        if (facts.AsksToJoin && !isRepeated)
         {
             const string Advice = "to join anew, add --force, which stops its units and moves that data aside; "
                 + "to keep the data, leave out --join";

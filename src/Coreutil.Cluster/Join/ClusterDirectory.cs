@@ -21,6 +21,9 @@ public enum Stage
     Admitted,
 
     Left,
+
+    /// <summary>fleetd has learned that a member has removed this machine, and so revoked its key.</summary>
+    Removed,
 }
 
 /// <summary>The files of a machine that describe its cluster, in addition to the store. Only root can read them.</summary>
@@ -188,7 +191,7 @@ public sealed class ClusterDirectory(string dataDirectory)
     /// </summary>
     public MachineKey KeyToJoin(JoinToken token)
     {
-        if (HasJoinedWith(token) && File.Exists(PathOf(MemberName)))
+        if (HasJoinedWith(token) && Stage != Stage.Removed && File.Exists(PathOf(MemberName)))
         {
             return Key;
         }
@@ -229,6 +232,15 @@ public sealed class ClusterDirectory(string dataDirectory)
     /// True if this token has admitted the machine. The same authority is no proof of the same cluster, because a cluster that was restored keeps its authority.
     /// </summary>
     public bool HasJoinedWith(JoinToken token) => Stage != Stage.Left && Read("token") == token.ToString();
+
+    /// <summary>Lets a forced join use the same token again.</summary>
+    public void NoteRemoval()
+    {
+        if (Stage != Stage.Left)
+        {
+            Stage = Stage.Removed;
+        }
+    }
 
     /// <summary>Records that the machine is out. Its token may then admit it anew, with a new key.</summary>
     public void Leave()

@@ -180,11 +180,16 @@ public sealed partial class InvitationSocket : IAsyncDisposable
             return;
         }
 
-        await TellAddressAsync(await _store.Members!.IdentifyAsync(cancel), cancel);
-        for (; ; )
+        for (string? memberId = null; ;)
         {
             try
             {
+                if (memberId is null)
+                {
+                    memberId = await _store.Members!.IdentifyAsync(cancel);
+                    await TellAddressAsync(memberId, cancel);
+                }
+
                 await _store.RegisterAsync(cancel);
                 return;
             }

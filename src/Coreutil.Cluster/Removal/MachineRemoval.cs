@@ -62,9 +62,11 @@ public sealed class MachineRemoval(
     }
 
     /// <summary>
-    /// Removes the member and revokes the key. Returns the addresses of the members that keep the revocation from counting.
+    /// Revokes and forgets the machine, and replaces the key for secrets. Returns the names of the secrets that the machine may know.
+    /// It repeats these steps during an election, because a machine that leaves cannot ask again with its revoked key.
     /// </summary>
-    public async Task<string[]> RevokeAsync(ListedMachine machine, CancellationToken cancel)
+    /// <exception cref="JoinException">The removal is not complete.</exception>
+    public async Task<string[]> FinishAsync(ListedMachine machine, CancellationToken cancel)
     {
         if (machine.Member?.Member is { } member)
         {
@@ -72,17 +74,44 @@ public sealed class MachineRemoval(
             report($"removed member {member.IdText} of etcd");
         }
 
+        for (long? firstFailure = null; ; await Task.Delay(_pause, time, cancel))
+        {
+            try
+            {
+                return await ShutOutAsync(machine, cancel);
+            }
+            catch (Exception failure) when (failure is FleetApiException || ClusterStore.IsFailure(failure))
+            {
+                if (time.GetElapsedTime(firstFailure ??= time.GetTimestamp()) > _longestElection)
+                {
+                    throw;
+                }
+            }
+        }
+    }
+
+    private async Task<string[]> ShutOutAsync(ListedMachine machine, CancellationToken cancel)
+    {
         if (EntryOf(machine) is { IsWellFormed: true } host)
         {
             await store.Roster.WriteAsync(host with { State = HostState.Removed, Name = machine.Known.Name }, cancel);
         }
 
-        return await store.CloseRosterIfCompleteAsync(cancel);
+        string[] unregistered = await store.CloseRosterIfCompleteAsync(cancel);
+        await ForgetAsync(machine, cancel);
+        if (unregistered.Length > 0)
+        {
+            throw new JoinException(
+                $"{machine.Label} is removed, but its key still counts until all members have registered theirs: "
+                + $"{Unregistered.Advise(unregistered, place.Applet)}, then run this command again");
+        }
+
+        return await ReplaceKeyAsync(machine, cancel);
     }
 
     /// <summary>Lets the machine's units start elsewhere, and removes it from all lists.</summary>
     /// <exception cref="JoinException">The machine still writes to the store.</exception>
-    public async Task ForgetAsync(ListedMachine machine, CancellationToken cancel)
+    private async Task ForgetAsync(ListedMachine machine, CancellationToken cancel)
     {
         ulong? beat = await ReadBeatAsync(machine, cancel);
         if (beat is not null)
@@ -117,7 +146,7 @@ public sealed class MachineRemoval(
 
     /// <summary>Replaces the key for secrets. Returns the names of the secrets that the machine may know.</summary>
     /// <exception cref="JoinException">A machine or a secret cannot get the new key.</exception>
-    public async Task<string[]> ReplaceKeyAsync(ListedMachine machine, CancellationToken cancel)
+    private async Task<string[]> ReplaceKeyAsync(ListedMachine machine, CancellationToken cancel)
     {
         var facts = await ClusterFacts.ReadAsync(store, place.Applet, cancel);
         var outsiders =

@@ -61,7 +61,7 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         var changes = new ServiceChanges(_cluster, executable);
         if (way == EntryWay.Continue && !choices.IsForced && await WillRestartMemberAsync(member, choices, settings, changes, cancel))
         {
-            await QuorumGuard.CheckAsync(member.RootSocket, time, cancel);
+            await QuorumGuard.CheckAsync(member.RootSocket, report, time, cancel);
         }
 
         Warn(way, member, choices, settings);

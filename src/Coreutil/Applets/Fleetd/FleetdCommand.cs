@@ -40,7 +40,8 @@ internal static class FleetdCommand
                 config, manager, stop => LocalUnitManager.EnsureRunningAsync(context, config, manager, new(IPAddress.Loopback, 2379), stop), log, context.Time, cancel);
             string file = request.ConfigFile ?? FleetConfig.DefaultFile;
             using var signals = new FleetdSignals(daemon, () => minimum.Follow(Reread(context, request, log)), file, context.Out, log);
-            Task[] ofCluster = LocalCluster.Of(config) is { } place ? ServeCluster(context, place, daemon, log, cancel) : [];
+            var place = LocalCluster.Of(config);
+            Task[] ofCluster = place is null ? [] : ServeCluster(context, place, daemon, log, cancel);
             await Task.WhenAny([daemon.WaitForFailureAsync(cancel), signals.RunAsync(cancel), .. ofCluster]);
             if (cancel.IsCancellationRequested)
             {
@@ -48,7 +49,13 @@ internal static class FleetdCommand
                 return ExitCode.Success;
             }
 
-            return daemon.IsRemoved ? MachineRemovedException.ExitCode : ExitCode.Failure;
+            if (!daemon.IsRemoved)
+            {
+                return ExitCode.Failure;
+            }
+
+            place?.Files.NoteRemoval();
+            return MachineRemovedException.ExitCode;
         }
         catch (Exception refused) when (refused is FleetStartException or JoinException)
         {

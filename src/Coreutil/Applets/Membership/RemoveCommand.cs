@@ -77,16 +77,7 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
             Report($"if {machine.Label} is switched on, its units stop only when its fleetd runs and reaches a member");
         }
 
-        string[] unregistered = await removal.RevokeAsync(machine, cancel);
-        await removal.ForgetAsync(machine, cancel);
-        if (unregistered.Length > 0)
-        {
-            throw new JoinException(
-                $"{machine.Label} is removed, but its key still counts until all members have registered theirs: "
-                + $"{Unregistered.Advise(unregistered, place.Applet)}, then run this command again");
-        }
-
-        await ConcludeAsync(machine, await removal.ReplaceKeyAsync(machine, cancel));
+        await ConcludeAsync(machine, await removal.FinishAsync(machine, cancel));
     }
 
     private async Task<RemovalPlan> PlanAsync(ClusterStore store, string text) =>

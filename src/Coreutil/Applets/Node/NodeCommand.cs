@@ -87,6 +87,7 @@ internal static partial class NodeCommand
         catch (MachineRemovedException removed)
         {
             removal = removed;
+            member.Files.NoteRemoval();
         }
         finally
         {

@@ -45,7 +45,7 @@ public sealed class SetupRulesTests
     // The first sign is this member: healthy, ill or unknown.
     [Theory]
     [InlineData("+", null)]
-    [InlineData("++", "only two members")]
+    [InlineData("++", null)]
     [InlineData("+++", null)]
     [InlineData("++-", "10.0.0.3 is not healthy")]
     [InlineData("-++", null)]

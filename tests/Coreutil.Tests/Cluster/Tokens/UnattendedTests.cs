@@ -95,6 +95,19 @@ public sealed class UnattendedTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_removed_worker_returns_with_the_same_token_and_force()
+    {
+        var first = await _nodes.StartAsync(_nodes.Request("a"));
+        var worker = _nodes.Request("w") with { Join = TargetOf(await SucceedAsync(RunAsync(first, "token create"))) };
+        await StartUnitAsync(first, "all.service", new UnitOption("X-Fleet", "Global", "true"));
+        await _nodes.UntilActiveAsync(await _nodes.StartAsync(worker), "all.service");
+        await SucceedAsync(RunAsync(first, $"remove {IdOf(worker)}"));
+        await _nodes.StopAsync(worker);
+
+        await _nodes.UntilActiveAsync(await _nodes.StartAsync(worker with { IsForced = true }), "all.service");
+    }
+
+    [Fact]
     public async Task A_token_needs_a_sound_time_and_consent_with_an_external_etcd()
     {
         var node = _nodes.Request("a");
