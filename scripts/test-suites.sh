@@ -118,5 +118,5 @@ prepare_system_tests() {
   wait $!
   wait "$peers"
   # shellcheck disable=SC2034 # run_tests reads it.
-  launcher=(with_peers)
+  launcher=(with_peers scripts/in-memory.sh)
 }

@@ -1,4 +1,5 @@
 using Coreutil.FunctionalTests.Cluster;
+using Coreutil.FunctionalTests.Containers;
 using Coreutil.FunctionalTests.Documents;
 using Coreutil.FunctionalTests.Fleet;
 using Coreutil.FunctionalTests.Operation;
@@ -21,7 +22,10 @@ internal static class SlowTests
     [
         new(Pace.Long, typeof(ShopTests)),
         new(Pace.Long, typeof(ExampleTests)),
+        new(Pace.Long, typeof(FeedsTests)),
+        new(Pace.Long, typeof(ContainerUnitTests)),
         new(Pace.Long, typeof(GuideTests)),
+        new(Pace.Long, typeof(UnattendedWorkerTests)),
         new(Pace.Long, typeof(WorkerSetupTests)),
         new(Pace.Long, typeof(ServiceTests)),
         new(Pace.Long, typeof(OverviewTests), Turn: nameof(OverviewTests)),
