@@ -16,6 +16,7 @@ OrderedDictionary<string, Action<Bench>> groups = new()
     ["v3"] = V3.Measure,
     ["etcdctl"] = Etcdctl.Measure,
     ["growth"] = Growth.Measure,
+    ["growth-etcd"] = Growth.MeasureEtcd,
     ["ingress"] = Ingress.Measure,
     ["confd"] = Confd.Measure,
     ["fleet"] = Fleet.MeasureStart,

@@ -6,16 +6,33 @@ namespace Coreutil.Benchmarks.Groups;
 /// <summary>All programs are one binary, so each new feature costs all of them. The peer is the latest release.</summary>
 internal static class Growth
 {
+    private static string Release =>
+        $"{Environment.GetEnvironmentVariable("COREUTIL_UPGRADE_FROM") ?? throw NoRelease()}/usr/bin/coreutil";
+
     public static void Measure(Bench bench)
     {
-        string release = $"{Environment.GetEnvironmentVariable("COREUTIL_UPGRADE_FROM") ?? throw NoRelease()}/usr/bin/coreutil";
         using var cluster = new Cluster(bench, Contender.Ours("etcd"));
-        foreach (var etcdctl in bench.Turns([Contender.Ours("etcdctl"), new("latest release", Role.Peer, release, "etcdctl")]))
+        foreach (var etcdctl in bench.Turns([Contender.Ours("etcdctl"), new("latest release", Role.Peer, Release, "etcdctl")]))
         {
             Hyperfine.Record(bench, etcdctl, "start and end of etcdctl", ["--version"]);
             using var watch = new Child(bench, [.. etcdctl.Command, "--endpoints", cluster.Leader.Url, "watch", "/key"]);
             bench.Pause(1000);
             bench.Record(etcdctl, "private memory of etcdctl watch", watch.Usage.PrivateBytes / 1e6, "MB");
+        }
+    }
+
+    public static void MeasureEtcd(Bench bench)
+    {
+        foreach (var etcd in bench.Turns([Contender.Ours("etcd"), new("latest release", Role.Peer, Release, "etcd")]))
+        {
+            using (var cluster = new Cluster(bench, etcd))
+            {
+                var requests = new Requests(bench, etcd, cluster, bench.Scale.ClusterSeconds);
+                requests.Put("v2: PUT, 64 connections", cluster.Leader, 64);
+                requests.Get("v2: quorum GET, 64 connections", "?quorum=true");
+            }
+
+            V3.With(bench, etcd with { Command = [.. etcd.Command, "--enable-v3"] }, members: 1, v3 => v3.MeasureCalls("alone"));
         }
     }
 
