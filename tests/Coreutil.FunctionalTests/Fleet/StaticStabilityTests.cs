@@ -15,13 +15,14 @@ public abstract class StaticStabilityTests(StoreKind store) : IDisposable
     [Fact]
     public async Task No_outage_restarts_or_stops_a_unit()
     {
-        await using var cluster = await FleetCluster.StartAsync(_directory, store);
+        // A killed fleetd keeps its units only if it is back within the TTL, also on a busy machine.
+        await using var cluster = await FleetCluster.StartAsync(_directory, store, machines: 3, "--agent-ttl=8s");
         await StartUnitsAsync(cluster);
         var before = await cluster.MainPidsAsync(_units);
         Assert.Equal(9, before.Count);
         string ranOnce = await File.ReadAllTextAsync(_directory["once"]);
 
-        // Four times the TTL: the registrations of all machines expire, and no machine can renew its own.
+        // Longer than the TTL: the registrations of all machines expire, and no machine can renew its own.
         await cluster.KillEtcdAsync();
         var refused = await cluster[0].FleetctlAsync("list-units");
         Assert.Equal(1, refused.ExitCode);
@@ -51,7 +52,7 @@ public abstract class StaticStabilityTests(StoreKind store) : IDisposable
             await machine.EndAsync("KILL");
         }
 
-        await Task.Delay(TimeSpan.FromSeconds(5));
+        await Task.Delay(TimeSpan.FromSeconds(10));
         foreach (var machine in cluster.Machines)
         {
             await machine.StartAsync();

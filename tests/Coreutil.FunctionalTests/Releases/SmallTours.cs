@@ -103,13 +103,6 @@ internal static class SmallTours
         const string invite = "node invite --data-dir {dir}/node";
         await tour.UntilAsync(async () => (invitation = await tour.RunAsync(invite)) is not null, "no invitation");
 
-        await tour.RunAllAsync("--data-dir {dir}/node", """
-            node invite -o json
-            node list -o json
-            node token create -o json
-            node token list -o json
-            """);
-
         // The invitation is "NODE_TOKEN=TOKEN coreutil node … --join HOST:PORT". The node connects to the peer URL, so that port is open.
         string[] words = invitation!.TrimEnd('\n').Split(' ');
         string peerUrl = $"https://{new Uri(tour["paas-monitor"]).Authority}";
@@ -118,5 +111,13 @@ internal static class SmallTours
         using var http = new HttpClient(handler);
         using var request = new HttpRequestMessage(HttpMethod.Post, $"https://{words[^1]}/") { Content = new StringContent(body) };
         await tour.SendAsync("join POST /", request, error: null, http);
+
+        // These come last, because a cluster that is ready for workers admits no machine without a key.
+        await tour.RunAllAsync("--data-dir {dir}/node", """
+            node invite -o json
+            node list -o json
+            node token create -o json
+            node token list -o json
+            """);
     }
 }

@@ -44,7 +44,8 @@ internal sealed class NspawnHost : IAsyncDisposable
     /// <summary>The name is short enough for a network interface.</summary>
     public string Name => _name;
 
-    private string[] Entrance => ["-t", _leader, "-m", "-p", "-u", "-i", "-n", "--"];
+    /// <summary>The temporary directory of the tests does not exist in the host.</summary>
+    private string[] Entrance => ["-t", _leader, "-m", "-p", "-u", "-i", "-n", "--", "/usr/bin/env", "-u", "TMPDIR"];
 
     /// <summary>Boots a host. <paramref name="prepare"/> adds files to those of Debian.</summary>
     /// <param name="directory">A directory on a file system that supports overlays.</param>
