@@ -127,7 +127,7 @@ internal sealed partial class CorruptionCheck(LocalMember member, TimeSpan inter
             }
 
             // A member that catches up skips all marks but the newest, so the wait for an older one must not hold that back.
-            bool isWorthWaiting = peer.ActiveSince is not null && _marks.Reader.Count == 0;
+            bool isWorthWaiting = peer.ActiveSince is not null && _computed.Reader.Count == 0;
             if (member.Loop.Time.GetElapsedTime(started) > (isWorthWaiting ? _patience : _reconnection))
             {
                 return null;
