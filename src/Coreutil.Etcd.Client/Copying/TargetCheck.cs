@@ -41,7 +41,7 @@ internal static class TargetCheck
 
         if (target.Client.Options is not { Username: AuthSwitch.Root, Password.Length: > 0 })
         {
-            throw new CopyException("authentication is on in the source, so root needs a password in the target: give --dest-user root");
+            throw new CopyException("authentication is on in the source, so the target needs a password: give --dest-user root:PASSWORD");
         }
     }
 

@@ -8,8 +8,15 @@ namespace Coreutil.Etcd.Client.Grpc;
 /// <summary>The answer to a call of gRPC.</summary>
 internal sealed class RpcStream(HttpResponseMessage reply, Stream body, Uri endpoint) : IDisposable
 {
-    public static RpcException Broken(Exception failure, Uri endpoint) =>
-        new(new(RpcCode.Unavailable, GoNetError.Describe(failure, endpoint)));
+    public static RpcException Broken(Exception failure, Uri endpoint)
+    {
+        // With TLS 1.3 a server judges the client after the handshake, so a refusal only closes the new connection.
+        bool isClosed = failure is HttpRequestException && failure.GetBaseException() is ObjectDisposedException or HttpIOException;
+        string reason = isClosed && endpoint.Scheme == Uri.UriSchemeHttps
+            ? $"{endpoint.Authority} has closed the connection: it may need a client certificate that it trusts, see its log"
+            : GoNetError.Describe(failure, endpoint);
+        return new(new(RpcCode.Unavailable, reason));
+    }
 
     /// <summary>Returns null at the end of a successful call.</summary>
     /// <exception cref="RpcException">The call has failed, or its connection.</exception>

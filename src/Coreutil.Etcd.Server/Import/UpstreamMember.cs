@@ -129,7 +129,7 @@ internal sealed record UpstreamMember(StoreView View, LogPosition Position, Vers
         }
 
         bool hasV3 = hasWrites || buckets.Overlaps(["key", "authUsers", "authRoles"]);
-        return hasV3 ? "the source has keys or users of the v3 API. They are not imported, so keep the source for their clients" : null;
+        return hasV3 ? "the source has keys or users of the v3 API. They are not imported, so move them with 'etcdctl3 copy'" : null;
     }
 
     private static string? DescribeUncommitted(UpstreamCommand.Write[] writes) => writes.Length == 0

@@ -41,6 +41,7 @@ internal static class OriginalData
     {
         string walFlag = walPath == Path.Combine(path, "member", "wal") ? "" : $"--wal-dir {walPath} ";
         return "which coreutil's etcd cannot read; nothing was changed. "
+            + "To take its v3 keys over, start upstream etcd on it, and use 'etcdctl3 copy'. "
             + $"To take its v2 keys and users over, run: etcdctl import-data {walFlag}{path} NEW-DIRECTORY";
     }
 

@@ -24,7 +24,8 @@ internal sealed class SnapshotService(V3Member member)
 
         try
         {
-            await member.ReadAsync(call);
+            // As in upstream etcd, a member without a quorum sends what it has, because a recovery begins with that.
+            _ = await member.Loop.ReadIndexAsync(call.Cancel);
             var position = new LogPosition(member.Loop.Term, member.Loop.AppliedIndex);
             await SendAsync(call, StoreSnapshot.ForBackup(position, member.Local.Store.View));
         }

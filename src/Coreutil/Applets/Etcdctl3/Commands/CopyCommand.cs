@@ -1,4 +1,5 @@
 using Coreutil.Applets.Etcdctl3.Output;
+using Coreutil.Core.CommandLine;
 using Coreutil.Etcd.Client.Copying;
 using Coreutil.Etcd.Rpc;
 
@@ -50,7 +51,8 @@ internal static class CopyCommand
         catch (Exception failure) when (failure is RpcException or CopyException or OperationCanceledException)
         {
             string state = report.IsPartial ? "\nThe target is incomplete: start it with empty data directories, and copy again" : "";
-            throw new Failure($"cannot {report.Step}: {Explain(failure)}{state}");
+            int code = failure is OperationCanceledException ? ExitCode.Interrupted : Failure.CodeOf(failure) ?? ExitCode.Failure;
+            throw new Failure($"cannot {report.Step}: {Explain(failure)}{state}", code);
         }
     }
 
