@@ -73,6 +73,10 @@ internal static class CheckRules
             : new("protection", Level.Warning, $"this machine lacks {missing}, which {view.Member.Address} has: {Remedy}");
     }
 
+    public static CheckResult OfIngress(string? error) => error is null
+        ? new("ingress", Level.Ok, "the ingress runs")
+        : new("ingress", Level.Critical, $"the ingress does not run ({error}): free its ports, or see the log of fleetd");
+
     public static CheckResult OfSpace(string directory, long freeBytes)
     {
         string free = $"{directory} has {freeBytes / Mebibyte} MiB free";

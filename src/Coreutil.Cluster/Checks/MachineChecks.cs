@@ -120,6 +120,7 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
         return
         [
             OfStanding(facts, store.Own),
+            .. running.GetValueOrDefault(store.Own.Id)?.Ingress is { } ingress ? [CheckRules.OfIngress(ingress.Error)] : (CheckResult[])[],
             .. versions.Select(same => CheckRules.OfVersion(same.Count() == 1 ? same.First() : $"{same.Count()} machines", same.Key)),
             .. await Task.WhenAll(workers.Select(worker => TryPortsAsync(worker, hasMember: false, cancel))),
         ];

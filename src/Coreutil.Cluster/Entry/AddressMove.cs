@@ -10,6 +10,14 @@ internal static class AddressMove
     public static async Task AskAsync(
         ClusterDirectory cluster, ClusterMember wanted, bool daemonsRun, bool tellsItself, CancellationToken cancel)
     {
+        // The answer at the old address is this machine's own only while it has that address, and its daemons run.
+        if (cluster.Roster is { } known && (!daemonsRun || known.HasLostAddress()) && await HostProbe.ShowsKeyAsync(known.Own, cancel))
+        {
+            throw new JoinException(
+                $"a machine with the same key runs at {known.Own.Address}, so this one is a copy: "
+                + "give it another machine ID, and let it join with --force");
+        }
+
         using var members = new MemberCalls(cluster);
         try
         {

@@ -37,10 +37,13 @@ internal sealed record EntryFacts(string StoreDirectory, string Root)
 
     public bool IsForced { get; init; }
 
+    /// <inheritdoc cref="ClusterDirectory.NeedsNewKey"/>
+    public bool NeedsNewKey { get; init; }
+
     /// <summary>The data that a forced join has moved aside, or null.</summary>
     public string? KeptData { get; init; }
 
-    public static EntryFacts Read(ClusterDirectory cluster, EtcdConfig store, JoinTarget? join, bool isForced) =>
+    public static EntryFacts Read(ClusterDirectory cluster, EtcdConfig store, string machineId, JoinTarget? join, bool isForced) =>
         new(store.DataDirectory, Path.GetDirectoryName(cluster.Location)!)
         {
             HasData = EtcdServer.HasRunIn(store),
@@ -50,6 +53,7 @@ internal sealed record EntryFacts(string StoreDirectory, string Root)
             AsksToJoin = join is not null,
             HasUsedToken = join is not null && cluster.HasJoinedWith(join.Token),
             IsForced = isForced,
+            NeedsNewKey = cluster.NeedsNewKey(machineId),
             KeptData = EarlierData.FindAside(Path.Combine(store.DataDirectory, "member")),
         };
 }
@@ -70,7 +74,7 @@ internal static class EntryRule
         }
 
         bool canRun = facts.HasData || facts.NeedsNoData;
-        bool isRepeated = facts.HasUsedToken && canRun && facts is not { Stage: Stage.Removed, IsForced: true };
+        bool isRepeated = facts.HasUsedToken && canRun && facts is not { NeedsNewKey: true, IsForced: true };
         if (facts.AsksToJoin && !isRepeated)
         {
             const string Advice = "to join anew, add --force, which stops its units and moves that data aside; "

@@ -47,7 +47,7 @@ public sealed class JoinSteps(ClusterDirectory cluster, ClusterMember member, st
     /// <exception cref="JoinException">This machine did not join. The message tells what to do.</exception>
     internal async Task RunAsync(JoinTarget target, CancellationToken cancel)
     {
-        var key = cluster.KeyToJoin(target.Token);
+        var key = cluster.KeyToJoin(target.Token, machineId);
         var reply = await RepeatAsync(target, key, cancel);
         await LeaveOldClusterAsync();
         cluster.Join(reply, key, member.Address, target.Token);

@@ -189,9 +189,9 @@ public sealed class ClusterDirectory(string dataDirectory)
     /// <summary>
     /// Returns the key for a join. It is a new one, because the present key may be revoked, and it stays the same for all attempts.
     /// </summary>
-    public MachineKey KeyToJoin(JoinToken token)
+    public MachineKey KeyToJoin(JoinToken token, string machineId)
     {
-        if (HasJoinedWith(token) && Stage != Stage.Removed && File.Exists(PathOf(MemberName)))
+        if (HasJoinedWith(token) && !NeedsNewKey(machineId) && File.Exists(PathOf(MemberName)))
         {
             return Key;
         }
@@ -232,6 +232,9 @@ public sealed class ClusterDirectory(string dataDirectory)
     /// True if this token has admitted the machine. The same authority is no proof of the same cluster, because a cluster that was restored keeps its authority.
     /// </summary>
     public bool HasJoinedWith(JoinToken token) => Stage != Stage.Left && Read("token") == token.ToString();
+
+    /// <summary>True if the key is revoked, or belongs to another machine, of which this one is a copy.</summary>
+    public bool NeedsNewKey(string machineId) => Stage == Stage.Removed || (FindRoster() is { } known && known.Own.Id != machineId);
 
     /// <summary>Lets a forced join use the same token again.</summary>
     public void NoteRemoval()

@@ -1,4 +1,6 @@
 using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
+using Coreutil.Core.Tls;
 using Coreutil.Fleet.Hosts;
 
 namespace Coreutil.Cluster.Join;
@@ -31,6 +33,23 @@ internal static class HostProbe
         var states = await Task.WhenAll(urls.Select(url => AskAsync(url, _patienceBeforeRefusal, cancel)));
         var closed = urls.Zip(states).Where(port => port.Second != PortState.Open);
         return [.. closed.Select(port => $"{port.First.Authority} ({(port.Second == PortState.Closed ? "refused" : "no answer")})")];
+    }
+
+    /// <summary>True if a fleetd with the key of this entry answers at its address. Nothing is sent to it.</summary>
+    public static async Task<bool> ShowsKeyAsync(Host host, CancellationToken cancel)
+    {
+        bool isShown = false;
+        using var handler = new SocketsHttpHandler { UseProxy = false };
+        handler.SslOptions.RemoteCertificateValidationCallback = (_, shown, _, _) =>
+        {
+            isShown = shown is X509Certificate2 certificate
+                && ShownKey.FingerprintOf(certificate.PublicKey.ExportSubjectPublicKeyInfo()) == host.Fingerprint;
+            return false;
+        };
+        using var http = new HttpClient(handler) { Timeout = _patienceBeforeRefusal };
+        Task handshake = http.GetAsync(new Uri(host.ApiUrl), cancel);
+        await handshake.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return isShown;
     }
 
     private static async Task<PortState> AskAsync(Uri url, TimeSpan patience, CancellationToken cancel)

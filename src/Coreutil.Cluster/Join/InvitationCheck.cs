@@ -19,6 +19,11 @@ internal static class InvitationCheck
             throw new JoinException("this machine is a worker, and only members can invite: run this command on a member");
         }
 
+        if (cluster.Roster?.HasLostAddress() == true)
+        {
+            throw new JoinException($"this machine no longer has the address {store.Own.Address}: run 'coreutil {command} --address NEW'");
+        }
+
         string[] unregistered = offer.IsWorker ? await store.CloseRosterIfCompleteAsync(cancel) : [];
         if (unregistered.Length > 0)
         {

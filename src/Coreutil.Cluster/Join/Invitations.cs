@@ -63,6 +63,12 @@ public sealed class Invitations(TimeProvider time)
                 return "another machine has used this token: each machine needs its own invitation";
             }
 
+            // A trial may still be refused, so it leaves the token to another machine, unless its answer has credentials.
+            if (request.IsTrial && invitation.Offer.Etcd is null)
+            {
+                return null;
+            }
+
             // From now on, the machine again has the full time to become a member.
             (invitation.Claim, invitation.Since) = (request.Claim, time.GetTimestamp());
             invitation.PeerUrls.Add(request.PeerUrl);

@@ -31,7 +31,7 @@ public sealed record MemberChoices(JoinTarget? Join, IPAddress? Address, string?
 
     /// <summary>A machine keeps its address until the user names another one. Only a new join replaces one that it has lost.</summary>
     public IPAddress FindAddress(ClusterDirectory cluster) =>
-        Join is not null && !cluster.HasJoinedWith(Join.Token) ? FindPresentAddress(cluster) : Choose(cluster.Address);
+        Join is not null && (IsForced || !cluster.HasJoinedWith(Join.Token)) ? FindPresentAddress(cluster) : Choose(cluster.Address);
 
     /// <summary>Returns the address for a join or a restore.</summary>
     public IPAddress FindPresentAddress(ClusterDirectory cluster) =>

@@ -30,15 +30,16 @@ public sealed class NodeMember(NodeRequest request)
     /// <exception cref="JoinException">The node may not start. Its cluster and its data are as they were.</exception>
     public async Task PrepareAsync(Action<string> report, TimeProvider time, CancellationToken cancel)
     {
+        Directory.CreateDirectory(request.DataDirectory, PrivateFiles.DirectoryMode);
+
         // The first node has no record of a join. Nothing here tells whether the units of a worker run, so it counts as having data.
-        var facts = EntryFacts.Read(Files, new() { DataDirectory = StoreDirectory }, request.Join, request.IsForced);
+        var facts = EntryFacts.Read(Files, new() { DataDirectory = StoreDirectory }, ReadMachineId(), request.Join, request.IsForced);
         var decision = EntryRule.Decide(facts with { Belongs = facts.Belongs || !IsAlone, HasData = facts.HasData || facts.NeedsNoData });
         if (decision.Refusal is { } refusal)
         {
             throw new JoinException(refusal);
         }
 
-        Directory.CreateDirectory(request.DataDirectory, PrivateFiles.DirectoryMode);
         await (decision.Way == EntryWay.Join ? JoinAsync(request.Join!, report, time, cancel) : ContinueAsync(cancel));
         Files.Prepare(request.Member, ReadMachineId(), new FleetConfig().EtcdKeyPrefix);
         TryOpenForGroup();

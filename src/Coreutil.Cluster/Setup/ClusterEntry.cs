@@ -20,7 +20,7 @@ internal sealed class ClusterEntry(
     /// <exception cref="SetupException">The command is refused.</exception>
     public EntryWay Decide()
     {
-        var decision = EntryRule.Decide(EntryFacts.Read(cluster, _store, choices.Join, choices.IsForced));
+        var decision = EntryRule.Decide(EntryFacts.Read(cluster, _store, member.Name, choices.Join, choices.IsForced));
         return decision.Refusal is { } refusal ? throw new SetupException(refusal) : decision.Way;
     }
 

@@ -11,6 +11,16 @@ public sealed class InvitationsTests
     public InvitationsTests() => _invitations = new(_time);
 
     [Fact]
+    public void A_trial_leaves_the_token_to_another_machine()
+    {
+        string secret = _invitations.Add();
+
+        Assert.Null(_invitations.Refuse(Request(secret, "first") with { IsTrial = true }));
+        Assert.Null(_invitations.Refuse(Request(secret, "second")));
+        Assert.NotNull(_invitations.Refuse(Request(secret, "first") with { IsTrial = true }));
+    }
+
+    [Fact]
     public void Only_the_machine_that_used_it_may_use_it_again()
     {
         string secret = _invitations.Add();

@@ -108,6 +108,29 @@ public sealed class UnattendedTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_copy_of_a_running_worker_cannot_move_and_joins_with_a_new_ID()
+    {
+        var first = await _nodes.StartAsync(_nodes.Request("a"));
+        var target = TargetOf(await SucceedAsync(RunAsync(first, "token create")));
+        await StartUnitAsync(first, "all.service", new UnitOption("X-Fleet", "Global", "true"));
+        var original = await _nodes.StartAsync(_nodes.Request("w") with { Join = target });
+        await _nodes.UntilActiveAsync(original, "all.service");
+        var copy = _nodes.Request("c") with { Join = target };
+        Directory.CreateDirectory($"{copy.DataDirectory}/cluster");
+        foreach (string file in Directory.GetFiles($"{original.DataDirectory}/cluster").Append($"{original.DataDirectory}/machine-id"))
+        {
+            File.Copy(file, file.Replace(original.DataDirectory, copy.DataDirectory, StringComparison.Ordinal), overwrite: true);
+        }
+
+        await RefuseStartAsync(copy, "so this one is a copy");
+        await File.WriteAllTextAsync($"{copy.DataDirectory}/machine-id", new string('c', 32), Cancel);
+        await _nodes.UntilActiveAsync(await _nodes.StartAsync(copy with { IsForced = true }), "all.service");
+
+        using var store = StoreOf(first);
+        Assert.Equal(3, (await store.Roster.ReadAsync(Cancel)).Hosts.Values.DistinctBy(host => host.Key).Count());
+    }
+
+    [Fact]
     public async Task A_token_needs_a_sound_time_and_consent_with_an_external_etcd()
     {
         var node = _nodes.Request("a");
