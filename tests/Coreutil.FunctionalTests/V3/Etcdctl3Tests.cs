@@ -70,6 +70,20 @@ public sealed partial class Etcdctl3Tests : IDisposable
     }
 
     [Fact]
+    public async Task The_last_member_saves_a_snapshot_without_a_quorum()
+    {
+        await using var cluster = await TestCluster.StartAsync(2, "--enable-v3");
+        string own = $"{Published.Link("etcdctl3")} --endpoints {cluster.Members[0].ClientUrl} --command-timeout 30s";
+        await Published.ShellAsync($"until {own} put k v; do sleep 0.2; done");
+        await cluster.Members[1].EndAsync("KILL");
+
+        await Published.ShellAsync($"{own} snapshot save {_directory["saved"]}");
+
+        string status = await Published.ShellAsync($"{own} snapshot status {_directory["saved"]} -w json");
+        Assert.Contains("\"totalKey\":1,", status, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_cluster_without_v3_says_so_and_one_command_switches_it_on()
     {
         await using var cluster = await TestCluster.StartAsync(3);
