@@ -140,7 +140,9 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
             MetricsListen = choices.Metrics is null ? fleet.MetricsListen : null,
             SocketGroup = choices.Group is null ? fleet.SocketGroup : null,
         };
-        CheckResult.Warn([.. MachineChecks.OfSideFeatures(kept), .. MachineChecks.OfDirectories(settings.Store.DataDirectory, fleet)], report);
+        var sideFeatures = MachineChecks.OfSideFeatures(kept);
+        var directories = MachineChecks.OfDirectories(settings.Store.DataDirectory, fleet);
+        CheckResult.Warn([.. sideFeatures, .. directories], report);
     }
 
     /// <summary>Foresees the restart, because a refusal must come before the first change.</summary>
