@@ -76,9 +76,10 @@ Long tests:
   debian13
       build the packages in a minimal Debian 13, and test that binary (needs root)
   bench [--quick] [--target limits,etcd,cluster,watchers,keys,v3,etcdctl,confd,fleet,fleet-idle,fleetctl,deploy,units]
-      compare the speed with the upstream programs in ORIGINALS, and write docs/performance.md; --quick uses tiny sizes and writes only to out
+      compare the speed with the upstream programs in ORIGINALS, and write docs/reference/performance.md;
+      --quick uses tiny sizes and writes only to out
   bench --target page
-      write docs/performance.md again from the samples in out/bench
+      write docs/reference/performance.md again from the samples in out/bench
 TEXT
 }
 

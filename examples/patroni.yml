@@ -4,7 +4,8 @@ scope: main
 name: pg1
 restapi: { listen: '10.0.0.1:8008', connect_address: '10.0.0.1:8008', allowlist_include_members: true }
 
-# The section `etcd` is for the v2 API. Name it `etcd3` if the v3 API is on; docs/v3.md tells how a running cluster moves there.
+# The section `etcd` is for the v2 API. Name it `etcd3` if the v3 API is on.
+# docs/reference/etcd-v3-api.md tells how a running cluster moves there.
 # If etcd has users, add the `username` and `password` of one that may read and write /service/*.
 etcd:
   hosts: 10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379

@@ -185,7 +185,8 @@ remove_program() {
   fi
   remove_all <"$list"
   rm "$list"
-  rmdir "${list%/*}" "$root/$prefix/share/doc/coreutil/docs" "$root/$prefix/share/doc/coreutil" 2>/dev/null || true
+  rmdir "${list%/*}" 2>/dev/null || true
+  find "$root/$prefix/share/doc/coreutil" -depth -type d -exec rmdir {} + 2>/dev/null || true
 }
 
 source='' sum='' root='' architecture='' has_etcd=true purges=false action=install_all

@@ -19,7 +19,7 @@ install -D -m 644 -t "$usr/lib/coreutil" packaging/prometheus/alerts.yml
 
 for page in man/*.[1-8]; do install -D -m 644 -t "$usr/share/man/man${page##*.}" "$page"; done
 install -D -m 644 -t "$usr/share/doc/coreutil" LICENSE THIRD-PARTY-NOTICES README.md CHANGELOG.md
-install -D -m 644 -t "$usr/share/doc/coreutil/docs" docs/*.*
+find docs -type f -exec install -D -m 644 {} "$usr/share/doc/coreutil/{}" \;
 
 mkdir -p "$usr"/share/{bash-completion/completions,zsh/vendor-completions,fish/vendor_completions.d}
 for name in coreutil "${links[@]}"; do

@@ -1,4 +1,5 @@
-# Alert rules for the addresses of "coreutil setup --metrics", which docs/metrics.md describes. Give each cluster a job of its own.
+# Alert rules for the addresses of "coreutil setup --metrics", which docs/reference/metrics.md describes.
+# Give each cluster a job of its own.
 # Every machine reports the whole cluster, so the rules aggregate by job, and one fault fires one alert.
 groups:
   - name: coreutil

@@ -1,6 +1,8 @@
 namespace Coreutil.Tests.Shared;
 
-/// <summary>The files of an etcd 3 that demands client certificates, and of a client as docs/etcd3.md describes it.</summary>
+/// <summary>
+/// The files of an etcd 3 that demands client certificates, and of a client as docs/reference/external-etcd-logins.md describes it.
+/// </summary>
 internal sealed class EtcdCertificates
 {
     private readonly string _directory;

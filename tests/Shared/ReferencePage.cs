@@ -12,7 +12,7 @@ internal sealed partial class ReferencePage
         string section = "";
         string subsection = "";
         string? firstColumn = null;
-        foreach (string line in File.ReadLines(Path.Combine(root, "docs", file)))
+        foreach (string line in File.ReadLines(Path.Combine(root, "docs", "reference", file)))
         {
             if (line.StartsWith('|'))
             {

@@ -4,7 +4,7 @@ using Coreutil.Etcd.Server.Startup;
 
 namespace Coreutil.Cluster.Backups;
 
-/// <summary>One backup whose files have passed all checks. docs/formats.md describes them.</summary>
+/// <summary>One backup whose files have passed all checks. docs/internals/formats.md describes them.</summary>
 /// <param name="Manifest">Null for a backup of <c>etcdctl backup</c>.</param>
 /// <param name="Members">The members of the built-in etcd. Empty for a backup of an external etcd.</param>
 internal sealed record Backup(string Location, BackupManifest? Manifest, ImmutableArray<Member> Members)

@@ -42,7 +42,7 @@ internal sealed class RestoreStaging(ThisMachine machine, RestoreSource source, 
         {
             throw new BackupException(source.IsExternal
                 ? "this backup lacks the settings for its external etcd: use 'coreutil setup restore' with --etcd URLS"
-                : "--etcd is only for the backup of a cluster with an external etcd: docs/etcd3.md tells how to move a fleet");
+                : "--etcd is only for the backup of a cluster with an external etcd: to move a fleet, see docs/guides/move-registry.md");
         }
 
         ExternalEtcd.Save(etcd.Over(saved), _staged.EtcdDirectory);

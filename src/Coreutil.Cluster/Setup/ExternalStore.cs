@@ -21,7 +21,8 @@ internal static class ExternalStore
 
         if (cluster.Etcd is null && (cluster.JoinedCluster is not null || (hasData && cluster.Address is not null)))
         {
-            throw new SetupException("this machine belongs to a cluster with built-in members: docs/etcd3.md tells how to move its fleet");
+            throw new SetupException(
+                "this machine belongs to a cluster with built-in members: docs/guides/move-registry.md tells how to move its fleet");
         }
 
         var roster = await TryAsync(etcd, prefix, cancel);

@@ -45,7 +45,7 @@ public static class InputBytes
         return buffer[..length];
     }
 
-    /// <summary>Returns a limit as docs/limits.md writes it.</summary>
+    /// <summary>Returns a limit as docs/reference/limits.md writes it.</summary>
     public static string Describe(long bytes)
     {
         if (bytes % Mebibyte == 0)
@@ -88,6 +88,6 @@ public static class InputBytes
     }
 }
 
-/// <summary>An input is past its limit in docs/limits.md.</summary>
+/// <summary>An input is past its limit in docs/reference/limits.md.</summary>
 public sealed class InputTooLargeException(string name, long limit)
     : IOException($"{name} is larger than the limit of {InputBytes.Describe(limit)}");

@@ -3,7 +3,7 @@ using Coreutil.Core.Tasks;
 
 namespace Coreutil.Fleet.Inspection;
 
-/// <summary>The kinds of messages. docs/fleet-api.md defines their content.</summary>
+/// <summary>The kinds of messages. docs/reference/fleet-api.md defines their content.</summary>
 public enum ExecMessage
 {
     Input = 0,

@@ -5,7 +5,7 @@ using Coreutil.Units;
 
 namespace Coreutil.Fleet.Overview;
 
-/// <summary>Gives a unit on a live machine its state in the overview. docs/overview.md defines the states.</summary>
+/// <summary>Gives a unit on a live machine its state in the overview. docs/reference/states.md defines the states.</summary>
 internal static class UnitRows
 {
     /// <param name="published">The state that the machine has published.</param>

@@ -84,7 +84,7 @@ public sealed class RegistryHome(EtcdHttpClient http, RegistryKeys paths, ApiVer
         {
             throw new RegistryConflictException(
                 $"the machines of {paths.Root} use the API v2, which this etcd does not serve: start etcd 3.5 or older with --enable-v2, "
-                + "and move the registry as docs/etcd3.md describes");
+                + "and move the registry as docs/guides/move-registry.md describes");
         }
 
         if (isMember && record != Word(chosen))

@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace Coreutil.Proxy.Ingress;
 
-/// <summary>What an ingress allows its clients. docs/routes.md states the defaults.</summary>
+/// <summary>What an ingress allows its clients. docs/reference/ingress.md states the defaults.</summary>
 public sealed record IngressLimits
 {
     private const int HeaderBytes = 32 << 10;

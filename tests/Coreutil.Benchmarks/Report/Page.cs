@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Coreutil.Benchmarks.Report;
 
-/// <summary>Replaces each line {NAME} of page.md with a table or the plots.</summary>
+/// <summary>Replaces each line {NAME} of page.md with a table or the plots, and each cell {ROW} with that row's figures.</summary>
 public static class Page
 {
     /// <summary>Returns the texts of the page and its plots by their file names.</summary>
@@ -15,8 +15,10 @@ public static class Page
         parts["plots"] = string.Join('\n', plots.Select(plot => $"![{plot.Title}, by the number of {plot.Noun}s]({plot.FileName})"));
 
         var files = plots.ToDictionary(plot => plot.FileName, plot => plot.Draw([.. rows.Where(plot.Shows)]));
+        string summarized = Regex.Replace(
+            template, @"(?<=\| )\{(.+)\}", match => Tables.SummaryOf(rows.FirstOrDefault(row => row.Name == match.Groups[1].Value)));
         files["performance.md"] = Regex.Replace(
-            template, @"(?m)^\{(.+)\}$", match => parts.GetValueOrDefault(match.Groups[1].Value, "This group was not measured."));
+            summarized, @"(?m)^\{(.+)\}$", match => parts.GetValueOrDefault(match.Groups[1].Value, "This group was not measured."));
         return files;
     }
 }

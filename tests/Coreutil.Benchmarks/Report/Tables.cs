@@ -12,6 +12,11 @@ internal static class Tables
         results.GroupBy(result => result.Origin, result => result.Group)
             .Select(groups => (string[])[groups.Key.Machine, $"{groups.Key.Date:O}", $"{groups.Key.BinaryHash}…", string.Join(", ", groups)]));
 
+    /// <summary>Returns four cells: the peer, its figure, ours and the ratio.</summary>
+    public static string SummaryOf(Row? row) => row is null
+        ? "not measured | | |"
+        : string.Join(" | ", row.Peer?.Program, Figure(row.Peer?.Median, row.Unit), Figure(row.Ours.Median, row.Unit), Figure(row.Ratio));
+
     private static string[] Cells(Row row) =>
     [
         row.Name, Figure(row.SecondPeer?.Median, row.Unit), Figure(row.Peer?.Median, row.Unit), Figure(row.Ours.Median, row.Unit),

@@ -37,7 +37,7 @@ internal sealed record Scale
 
     public string SampleDirectory { get; init; } = "out/bench";
 
-    public string PageDirectory { get; init; } = "docs";
+    public string PageDirectory { get; init; } = "docs/reference";
 
     public int Rounds { get; init; } = 3;
 

@@ -45,6 +45,16 @@ public sealed class ReportTests
     }
 
     [Fact]
+    public void The_summary_takes_its_figures_from_the_named_rows()
+    {
+        var result = new Result("etcd", new("machine", default, "hash"), Round(Rate, 300, 100));
+
+        string page = Page.Files($"| writes | {{{Rate}}} |\n| reads | {{GET}} |", [result])["performance.md"];
+
+        Assert.Equal("| writes | peer | 100 | 300 | 3 |\n| reads | not measured | | | |", page);
+    }
+
+    [Fact]
     public void A_group_of_one_round_has_no_range()
     {
         var result = new Result("etcd", new("machine", default, "hash"), Round(Rate, 300, 100));

@@ -1,6 +1,6 @@
 namespace Coreutil.FunctionalTests.Builds;
 
-/// <summary>The version and the commit that a build gets (docs/compatibility.md, "Releases").</summary>
+/// <summary>The version and the commit that a build gets (docs/reference/compatibility.md, "Releases").</summary>
 public sealed class VersionTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();

@@ -3,7 +3,9 @@ using static Coreutil.FunctionalTests.Containers.EngineSetup;
 
 namespace Coreutil.FunctionalTests.Containers;
 
-/// <summary>docs/containers.md on a worker. The member builds with the other engine, and runs nothing. Podman is called docker.</summary>
+/// <summary>
+/// docs/reference/container-files.md on a worker. The member builds with the other engine, and runs nothing. Podman is called docker.
+/// </summary>
 public sealed class ContainerUnitTests
 {
     private const string Deploy = "fleetctl deploy --wait 0s --app shop /app 2>&1";

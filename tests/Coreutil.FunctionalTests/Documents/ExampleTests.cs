@@ -117,7 +117,7 @@ public sealed class ExampleTests
             network, $"{Published.Root}/examples:/examples", traefik, "/bin/busybox:/usr/bin/busybox");
         await hosts[0].ShellAsync("cp /examples/traefik/* /root/");
         using var reader = new Reader(network);
-        await reader.FollowAsync("docs/v3.md", "Switch it on");
+        await reader.FollowAsync("docs/reference/etcd-v3-api.md", "Switch it on");
         await reader.FollowAsync("examples/traefik/README.md");
 
         string answers = await hosts[0].ShellAsync("""

@@ -3,7 +3,9 @@ using Coreutil.FunctionalTests.Releases;
 
 namespace Coreutil.FunctionalTests.Documents;
 
-/// <summary>Compares docs/fleet-api.md with a running fleetd. The unit test FleetApiFieldTests covers the fields of rare states.</summary>
+/// <summary>
+/// Compares docs/reference/fleet-api.md with a running fleetd. The unit test FleetApiFieldTests covers the fields of rare states.
+/// </summary>
 public sealed partial class FleetApiPageTests
 {
     private readonly ReferencePage _page = new(Published.Root, "fleet-api.md");

@@ -13,17 +13,27 @@ public sealed class GuideTests
 
     [Fact]
     public Task One_machine_grows_to_three_and_is_operated() =>
-        FollowAsync(4, _ => Task.CompletedTask, "docs/first-steps.md", "docs/cluster.md", "docs/operation.md", "docs/troubleshooting.md");
+        FollowAsync(
+            4,
+            _ => Task.CompletedTask,
+            "docs/start/first-steps.md",
+            "docs/start/cluster.md",
+            "docs/guides/deployments.md",
+            "docs/guides/monitoring.md",
+            "docs/guides/upgrade.md",
+            "docs/guides/machines.md",
+            "docs/guides/backup.md",
+            "docs/guides/troubleshooting.md");
 
     [Fact]
     public Task Every_way_of_installation_works() => FollowAsync(3, async network =>
     {
         await network["n3"].ShellAsync("cp /root/release/*.tar.gz /var/www/html/ && systemctl start nginx docker");
-    }, "docs/install.md");
+    }, "docs/start/install.md");
 
     [Fact]
     public Task The_keys_of_fleet_are_protected() =>
-        FollowAsync(1, network => network["n1"].ShellAsync($"useradd -m ann && {SetUp}"), "docs/security.md");
+        FollowAsync(1, network => network["n1"].ShellAsync($"useradd -m ann && {SetUp}"), "docs/reference/security.md");
 
     [Fact]
     public Task Keys_templates_and_programs_migrate() => FollowAsync(1, async network =>
@@ -36,7 +46,7 @@ public sealed class GuideTests
             echo 'database = 10.0.0.7:5432' >/etc/app.conf
             """);
         await network["n1"].ShellAsync($"{SetUp} && export ETCDCTL_ENDPOINT=http://10.0.0.9:2379 && etcdctl set /app/database 10.0.0.7:5432 && etcdctl set /_private/note hidden");
-    }, "docs/migration.md");
+    }, "docs/guides/from-etcd2.md", "docs/guides/from-fleet.md", "docs/guides/from-confd.md", "docs/guides/from-supervisord.md");
 
     [Fact]
     public Task A_fleet_moves_to_etcd_3() => FollowAsync(1, async network =>
@@ -56,7 +66,7 @@ public sealed class GuideTests
             """);
         string flags = $"{string.Join(' ', files.ServerFlags)} --listen-client-urls http://10.0.0.9:2379,https://10.0.0.9:2381";
         await StartDebianEtcdAsync(network, EtcdVersion.V35, flags, network.Directory["certificates"]);
-    }, "docs/etcd3.md");
+    }, "docs/reference/external-etcd-rules.md", "docs/guides/move-registry.md", "docs/reference/external-etcd-logins.md");
 
     [Fact]
     public Task A_cluster_forms_on_etcd_3() => FollowAsync(0, async network =>
@@ -64,7 +74,7 @@ public sealed class GuideTests
         string tls = await ExternalEtcdTests.StartEtcdAsync(network);
         var host = await network.BootAsync(1, binds: [$"{await Published.Release}:/root/release", tls]);
         await host.ShellAsync("/root/release/install.sh /root/release");
-    }, "docs/cluster-on-etcd3.md");
+    }, "docs/guides/external-etcd.md");
 
     private static async Task FollowAsync(int hosts, Func<HostNetwork, Task> prepare, params string[] pages)
     {

@@ -3,7 +3,7 @@ using Coreutil.FunctionalTests.Releases;
 
 namespace Coreutil.FunctionalTests.Documents;
 
-/// <summary>Compares docs/metrics.md with running daemons. Each program has a section of the page.</summary>
+/// <summary>Compares docs/reference/metrics.md with running daemons. Each program has a section of the page.</summary>
 public sealed partial class MetricsPageTests
 {
     private readonly ReferencePage _page = new(Published.Root, "metrics.md");
@@ -22,7 +22,7 @@ public sealed partial class MetricsPageTests
     [Fact]
     public void The_alerts_use_only_metrics_of_the_page()
     {
-        string rules = string.Join('\n', Page.CodeLines(Page.Read("docs/metrics.md")).Select(line => line.Text))
+        string rules = string.Join('\n', Page.CodeLines(Page.Read("docs/reference/metrics.md")).Select(line => line.Text))
             + Page.Read("packaging/prometheus/alerts.yml");
         string[] used = [.. MetricInRule().Matches(rules).Select(metric => metric.Groups["name"].Value)];
 

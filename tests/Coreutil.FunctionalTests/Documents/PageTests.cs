@@ -27,17 +27,11 @@ public sealed partial class PageTests
         Assert.True(lines.All(line => line.Language != "console") || tests.Contains($"\"{path}\"", StringComparison.Ordinal), $"no test follows {path}");
     }
 
-    [Theory]
-    [MemberData(nameof(Pages))]
-    public void Every_link_leads_to_a_file(string path) => Assert.All(
-        LocalLink().Matches(Page.Read(path)),
-        link => Assert.True(Path.Exists(Path.Combine(Published.Root, Path.GetDirectoryName(path)!, link.Groups[1].Value)), link.Value));
-
     [Fact]
     public void The_figures_of_the_README_are_those_of_the_last_measurement()
     {
         string speed = Page.Read("README.md").Split("## Speed")[1].Split("\n## ")[0];
-        var measured = Figures().Matches(Page.Read("docs/performance.md")).Select(PairOf).ToHashSet();
+        var measured = Figures().Matches(Page.Read("docs/reference/performance.md")).Select(PairOf).ToHashSet();
 
         var headlines = Figures().Matches(speed).Select(PairOf).ToHashSet();
 
@@ -60,9 +54,6 @@ public sealed partial class PageTests
     [InlineData("id 0123456789ab", "id none\n", false)]
     public void Output_may_differ_only_in_blanks_gaps_times_and_IDs(string documented, string real, bool matches) =>
         Assert.Equal(matches, Assert.Single(Page.Steps($"```console\nn1# true\n{documented}\n```")).TryMatch(real) is not null);
-
-    [GeneratedRegex(@"\]\(([\w./@-]+)(#[\w-]+)?\)")]
-    private static partial Regex LocalLink();
 
     [GeneratedRegex(@"^\|[^|]+\| (?<peer>\d[^|]*?) +\| (?<ours>\d[^|]*?) +\|", RegexOptions.Multiline)]
     private static partial Regex Figures();

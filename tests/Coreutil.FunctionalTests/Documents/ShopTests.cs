@@ -8,7 +8,7 @@ namespace Coreutil.FunctionalTests.Documents;
 /// <summary>Follows the guide of examples/shop on three hosts with systemd, and with Debian's Node.js, PostgreSQL and pebble.</summary>
 public sealed class ShopTests
 {
-    private const string Guide = "docs/application.md";
+    private const string Guide = "docs/start/shop.md";
     private const string LoseMachine = "Lose a machine";
     private const string LosePower = "Reboot all machines";
     private const int NightSeconds = 10;

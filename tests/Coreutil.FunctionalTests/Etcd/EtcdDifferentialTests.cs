@@ -118,7 +118,7 @@ public sealed partial class EtcdDifferentialTests : IDisposable
         }
 
         // The test does not wait at the index of a refresh. The answer would be the next event of the history, and etcd 2.3 does not find past events of the
-        // watched key itself there (docs/differences.md).
+        // watched key itself there (docs/reference/differences.md).
         for (ulong index = start + 1; index <= end; index++)
         {
             if (!silent.Contains(index))

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Coreutil.FunctionalTests.Etcd;
 
-/// <summary>The way of docs/migration.md from a backup of upstream's etcdctl to a cluster of three.</summary>
+/// <summary>The way of docs/guides/from-etcd2.md from a backup of upstream's etcdctl to a cluster of three.</summary>
 public sealed class ImportTests : IAsyncDisposable
 {
     private readonly TemporaryDirectory _directory = new();

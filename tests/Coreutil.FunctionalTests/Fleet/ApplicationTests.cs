@@ -2,7 +2,7 @@ using Coreutil.FunctionalTests.Fleet.Apps;
 
 namespace Coreutil.FunctionalTests.Fleet;
 
-/// <summary>Secrets, jobs, timers and repair with each real unit manager and store (fleetctl(1)).</summary>
+/// <summary>Secrets, jobs, timers and repair with each real unit manager and store (docs/reference/unit-settings.md).</summary>
 /// <param name="store">The store of machines with unitd. Null: hosts with systemd.</param>
 public abstract class ApplicationTests(StoreKind? store)
 {

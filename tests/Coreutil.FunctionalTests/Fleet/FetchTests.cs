@@ -2,7 +2,7 @@ using System.Net.Sockets;
 
 namespace Coreutil.FunctionalTests.Fleet;
 
-/// <summary><c>Fetch=</c> with unitd, a real archive and a real web server (fleetctl(1)).</summary>
+/// <summary><c>Fetch=</c> with unitd, a real archive and a real web server (docs/reference/unit-settings.md).</summary>
 public sealed class FetchTests : IDisposable
 {
     private const string Busybox = "/bin/busybox";

@@ -1,6 +1,8 @@
 namespace Coreutil.FunctionalTests.Fleet;
 
-/// <summary>The registry of a running fleet moves to another etcd, as docs/etcd3.md describes. No unit may notice it.</summary>
+/// <summary>
+/// The registry of a running fleet moves to another etcd, as docs/guides/move-registry.md describes. No unit may notice it.
+/// </summary>
 public sealed class FleetMoveTests : IDisposable
 {
     private static readonly string[] _units = ["s@1.service", "s@2.service", "s@3.service", "all.service"];

@@ -3,7 +3,7 @@ using Coreutil.FunctionalTests.Cluster;
 
 namespace Coreutil.FunctionalTests.Fleet;
 
-// The members of etcd in "fleetctl status" and on the web page, as docs/overview.md describes them.
+// The members of etcd in "fleetctl status" and on the web page, as docs/reference/states.md describes them.
 public sealed class MemberStatusTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();

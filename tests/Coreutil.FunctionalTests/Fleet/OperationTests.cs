@@ -2,7 +2,9 @@ using Coreutil.FunctionalTests.Units;
 
 namespace Coreutil.FunctionalTests.Fleet;
 
-/// <summary>Deployments, drains and resources on hosts with systemd. docs/operation.md and examples/announce test the usual ways.</summary>
+/// <summary>
+/// Deployments, drains and resources on hosts with systemd. docs/guides/deployments.md and examples/announce test the usual ways.
+/// </summary>
 public sealed class OperationTests
 {
     private const string Sleep = @"[Service]\nExecStart=/bin/sleep 1001\n";

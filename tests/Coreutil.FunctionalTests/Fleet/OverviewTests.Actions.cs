@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Coreutil.FunctionalTests.Fleet;
 
-// The buttons of the page, and its deployments, timers and drains: docs/overview.md, "Change the cluster".
+// The buttons of the page, and its deployments, timers and drains: docs/guides/dashboard.md, "Change the cluster".
 public sealed partial class OverviewTests
 {
     private const int PhoneWidth = 360;

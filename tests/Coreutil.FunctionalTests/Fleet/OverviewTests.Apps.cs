@@ -1,6 +1,6 @@
 namespace Coreutil.FunctionalTests.Fleet;
 
-// The groups and figures of the page, and the same applications in logs, exec and top: docs/overview.md.
+// The groups and figures of the page, and the same applications in logs, exec and top: docs/reference/states.md.
 public sealed partial class OverviewTests
 {
     private const string RowNames = "[...document.querySelectorAll('#units tbody :is(b, button)')].map(name => name.textContent).join()";

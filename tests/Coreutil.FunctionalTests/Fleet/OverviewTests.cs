@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 
 namespace Coreutil.FunctionalTests.Fleet;
 
-// "fleetctl status" and the web page, as docs/overview.md describes them.
+// "fleetctl status" and the web page, as docs/reference/states.md describes them.
 public sealed partial class OverviewTests : IAsyncLifetime
 {
     private const string Service = "[Service]\nExecStart=/bin/sh -c 'echo \"<b>hello</b> from %n\"; exec sleep 1000'\n";

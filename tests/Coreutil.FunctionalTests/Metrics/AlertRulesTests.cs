@@ -1,6 +1,6 @@
 namespace Coreutil.FunctionalTests.Metrics;
 
-/// <summary>The packaged rules with made-up series (docs/metrics.md, "Alerts").</summary>
+/// <summary>The packaged rules with made-up series (docs/reference/metrics.md, "Alerts").</summary>
 public sealed class AlertRulesTests
 {
     private static readonly string _cases = Path.Combine(Published.Root, "tests", "Coreutil.FunctionalTests", "Metrics", "alerts-test.yml");

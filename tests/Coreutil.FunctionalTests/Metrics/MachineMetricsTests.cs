@@ -3,7 +3,7 @@ using Coreutil.FunctionalTests.Fleet;
 
 namespace Coreutil.FunctionalTests.Metrics;
 
-/// <summary>The address of metrics_listen with real daemons, Prometheus and promtool (docs/metrics.md).</summary>
+/// <summary>The address of metrics_listen with real daemons, Prometheus and promtool (docs/reference/metrics.md).</summary>
 public sealed class MachineMetricsTests : IAsyncLifetime
 {
     private const string UnitFailed = "broken.service has failed. See 'fleetctl journal broken.service'.";

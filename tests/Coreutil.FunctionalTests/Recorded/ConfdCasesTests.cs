@@ -10,7 +10,7 @@ public sealed partial class ConfdCasesTests
 {
     private const string ReplacedPrefix = @"^WARNING .*: prefix in line \d+ is replaced by the general prefix /dev.*";
 
-    /// <summary>Patterns of what coreutil adds to the log of some cases (docs/differences.md). The rest must be equal.</summary>
+    /// <summary>Patterns of what coreutil adds to the log of some cases (docs/reference/differences.md). The rest must be equal.</summary>
     private static readonly Dictionary<string, string> _additions = new()
     {
         ["mode-no-leading-zero-decimal"] = @"^WARNING .* is a decimal number .* did you mean ""0644""\?",

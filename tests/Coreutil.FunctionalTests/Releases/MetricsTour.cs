@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Coreutil.FunctionalTests.Releases;
 
-/// <param name="Section">The section of docs/metrics.md that describes its server.</param>
+/// <param name="Section">The section of docs/reference/metrics.md that describes its server.</param>
 internal sealed record ServedMetric(string Section, string Name, string Type, string[] Labels);
 
 /// <summary>Brings each daemon into a state in which it serves all its metrics, and collects them.</summary>

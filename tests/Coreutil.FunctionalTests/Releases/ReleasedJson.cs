@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace Coreutil.FunctionalTests.Releases;
 
-/// <summary>Compares JSON of a release with today's, whose objects may have further fields (docs/compatibility.md).</summary>
+/// <summary>Compares JSON of a release with today's, whose objects may have further fields (docs/reference/compatibility.md).</summary>
 internal static class ReleasedJson
 {
     public static void AssertKept(string question, JsonNode? released, JsonNode? today) =>

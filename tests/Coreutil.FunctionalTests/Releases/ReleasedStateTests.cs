@@ -146,7 +146,9 @@ public sealed class ReleasedStateTests
         Assert.Equal("inactive\n", await UnitctlAsync(data, "is-active once"));
     }
 
-    /// <summary>Text stays exactly the same. The objects of a list in JSON may get further fields (docs/compatibility.md).</summary>
+    /// <summary>
+    /// Text stays exactly the same. The objects of a list in JSON may get further fields (docs/reference/compatibility.md).
+    /// </summary>
     private static bool Keeps(string released, string output)
     {
         if (!released.StartsWith("[{", StringComparison.Ordinal) || !output.StartsWith("[{", StringComparison.Ordinal))

@@ -23,7 +23,7 @@ public sealed class ReleasedV3Tests
         }
     }
 
-    // A restore compacts the history (docs/v3.md, "Backups").
+    // A restore compacts the history (docs/reference/etcd-v3-api.md, "Backups").
     [Theory]
     [MemberData(nameof(Releases))]
     public async Task A_backup_keeps_its_keys_and_each_lease_still_takes_its_key_along(string release)

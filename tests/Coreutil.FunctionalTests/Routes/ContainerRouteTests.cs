@@ -2,7 +2,7 @@ using Coreutil.FunctionalTests.Units;
 
 namespace Coreutil.FunctionalTests.Routes;
 
-/// <summary>docs/routes.md, "From a container", on a worker with Docker behind the ingress of a member.</summary>
+/// <summary>docs/reference/ingress.md, "From a container", on a worker with Docker behind the ingress of a member.</summary>
 public sealed class ContainerRouteTests
 {
     private const string Units = """

@@ -2,7 +2,7 @@ using Coreutil.FunctionalTests.Fleet;
 
 namespace Coreutil.FunctionalTests.Routes;
 
-/// <summary>docs/routes.md with real proxies, pebble, curl, h2load, Chromium and Redis.</summary>
+/// <summary>docs/reference/ingress.md with real proxies, pebble, curl, h2load, Chromium and Redis.</summary>
 public sealed class RouteTests : IAsyncDisposable
 {
     private readonly RouteSite _site = new();

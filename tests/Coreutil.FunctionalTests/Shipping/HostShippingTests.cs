@@ -3,7 +3,7 @@ using static Coreutil.FunctionalTests.SetupTests;
 
 namespace Coreutil.FunctionalTests.Shipping;
 
-/// <summary>The rules of docs/shipping.md, with <c>coreutil setup</c> on hosts with systemd.</summary>
+/// <summary>The rules of docs/reference/fetch.md, with <c>coreutil setup</c> on hosts with systemd.</summary>
 public sealed class HostShippingTests(ITestOutputHelper output)
 {
     /// <summary>Returns a script that deploys web.service, which writes the version to /run/web/version.</summary>

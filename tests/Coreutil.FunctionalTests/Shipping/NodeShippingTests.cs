@@ -1,6 +1,6 @@
 namespace Coreutil.FunctionalTests.Shipping;
 
-/// <summary>The rules of docs/shipping.md, with <c>coreutil node</c>.</summary>
+/// <summary>The rules of docs/reference/fetch.md, with <c>coreutil node</c>.</summary>
 public sealed class NodeShippingTests
 {
     private const string Deploy = "deploy --wait 0s project";

@@ -2,7 +2,9 @@ using Coreutil.Etcd.Rpc;
 
 namespace Coreutil.FunctionalTests.SmallMachines;
 
-/// <summary>No accepted request ends a member or prevents its start (docs/memory.md). The quota is the higher default.</summary>
+/// <summary>
+/// No accepted request ends a member or prevents its start (docs/reference/etcd-memory.md). The quota is the higher default.
+/// </summary>
 public sealed class MemorySoakTests
 {
     public static MatrixTheoryData<string, int> Cases => new(["cgroup", "machine"], [50, 3_000, 200_000]);

@@ -3,7 +3,7 @@ using Coreutil.FunctionalTests.Units;
 
 namespace Coreutil.FunctionalTests.Upgrades;
 
-/// <summary>Three machines with systemd go from an earlier release to this tree, by the steps of docs/compatibility.md.</summary>
+/// <summary>Three machines with systemd go from an earlier release to this tree, by the steps of docs/guides/upgrade.md.</summary>
 public sealed class ClusterUpgradeTests
 {
     private const string Units = "coreutil fleetctl list-units --no-legend --full";
@@ -127,7 +127,7 @@ public sealed class ClusterUpgradeTests
 
     private static async Task UpgradeOneAtATimeAsync(NspawnHost[] hosts)
     {
-        // The v3 API came with 0.3.0, which this help tells from 0.2.0 (docs/compatibility.md).
+        // The v3 API came with 0.3.0, which this help tells from 0.2.0 (docs/reference/compatibility.md).
         bool hadV3 = (await hosts[0].ShellAsync("coreutil setup --help")).Contains("backup", StringComparison.Ordinal);
         foreach (var (at, host) in hosts.Index())
         {

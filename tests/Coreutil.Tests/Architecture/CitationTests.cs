@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Coreutil.Tests.Architecture;
 
-// A comment names the source of a rule as "etcd.md §1.2": a file below docs/upstream, and a section in it.
+// A comment names the source of a rule as "etcd.md §1.2": a file below docs/internals/upstream, and a section in it.
 public sealed partial class CitationTests
 {
     [Theory]
@@ -24,14 +24,15 @@ public sealed partial class CitationTests
     [Fact]
     public void Each_file_named_in_the_architecture_exists()
     {
-        string[] named = [.. SourceFile().Matches(File.ReadAllText(Path.Combine(Repository.Root, "docs", "architecture.md"))).Select(file => file.Groups[1].Value)];
+        string page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "internals", "architecture.md"));
+        string[] named = [.. SourceFile().Matches(page).Select(file => file.Groups[1].Value)];
 
         Assert.NotEmpty(named);
         Assert.Empty(named.Except(Repository.Sources("src").Concat(Repository.Sources("tests")).Select(path => Path.GetFileName(path))));
     }
 
     private static IEnumerable<string> Sections() =>
-        Directory.EnumerateFiles(Path.Combine(Repository.Root, "docs", "upstream"), "*.md")
+        Directory.EnumerateFiles(Path.Combine(Repository.Root, "docs", "internals", "upstream"), "*.md")
             .SelectMany(path => Heading().Matches(File.ReadAllText(path)).Select(heading => $"{Path.GetFileName(path)} §{heading.Groups[1].Value}"));
 
     [GeneratedRegex(@"(?<document>[a-z]+\.md)(?:,? ?(?:and |to )?(?<section>§[0-9]+(?:\.[0-9]+)?))+")]

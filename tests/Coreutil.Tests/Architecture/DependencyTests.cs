@@ -3,7 +3,7 @@ using System.Xml.Linq;
 
 namespace Coreutil.Tests.Architecture;
 
-// The references that each assembly may have, as in docs/architecture.md.
+// The references that each assembly may have, as in docs/internals/architecture.md.
 public sealed class DependencyTests
 {
     [Theory]

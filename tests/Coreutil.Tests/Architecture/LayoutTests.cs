@@ -1,6 +1,6 @@
 namespace Coreutil.Tests.Architecture;
 
-// The places of files, as in docs/architecture.md.
+// The places of files, as in docs/internals/architecture.md.
 public sealed class LayoutTests
 {
     private const int MaxFiles = 30;

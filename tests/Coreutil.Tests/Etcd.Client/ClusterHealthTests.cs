@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Tests.Etcd.Client;
 
-// docs/overview.md says how the members are asked. In the URLs of these tests, "@" stands for the test's server.
+// docs/reference/states.md says how the members are asked. In the URLs of these tests, "@" stands for the test's server.
 public sealed class ClusterHealthTests
 {
     private const string Closed = "http://127.0.0.1:1";

@@ -2,7 +2,7 @@ using Coreutil.Fleet.Jobs;
 
 namespace Coreutil.Tests.Fleet;
 
-// fleetctl(1), WARNINGS ABOUT FILES.
+// docs/reference/unit-settings.md.
 public sealed class XFleetWarningsTests
 {
     private const string BothPairs = "MachineMetadata=\"disk=ssd\" \"region=eu\"";

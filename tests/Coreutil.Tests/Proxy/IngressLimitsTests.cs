@@ -2,7 +2,7 @@ using static Coreutil.Tests.Proxy.ProxyBench;
 
 namespace Coreutil.Tests.Proxy;
 
-// docs/routes.md
+// docs/reference/ingress.md
 public sealed class IngressLimitsTests : IAsyncDisposable
 {
     private readonly ProxyBench _bench = new();

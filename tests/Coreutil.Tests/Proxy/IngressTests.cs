@@ -15,7 +15,7 @@ using static Coreutil.Tests.Proxy.ProxyBench;
 
 namespace Coreutil.Tests.Proxy;
 
-// docs/routes.md
+// docs/reference/ingress.md
 public sealed class IngressTests : IAsyncDisposable
 {
     private readonly ProxyBench _bench = new();

@@ -6,7 +6,7 @@ using static Coreutil.Tests.Proxy.ProxyBench;
 
 namespace Coreutil.Tests.Proxy;
 
-// docs/routes.md
+// docs/reference/ingress.md
 public sealed class ProxyServerTests : IAsyncDisposable
 {
     private readonly ProxyBench _bench = new();

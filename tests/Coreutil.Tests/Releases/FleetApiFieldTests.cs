@@ -2,7 +2,7 @@ using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Releases;
 
-/// <summary>Compares docs/fleet-api.md with the serializers. FleetApiPageTests covers the routes and the other bodies.</summary>
+/// <summary>Compares docs/reference/fleet-api.md with the serializers. FleetApiPageTests covers the routes and the other bodies.</summary>
 public sealed class FleetApiFieldTests
 {
     /// <summary>The page's heading for each of fleet's bodies in <see cref="DeclaredFields"/>.</summary>

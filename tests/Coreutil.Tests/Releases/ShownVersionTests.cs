@@ -5,7 +5,7 @@ using Coreutil.Tests.Cluster;
 
 namespace Coreutil.Tests.Releases;
 
-// docs/compatibility.md, "Releases".
+// docs/reference/compatibility.md, "Releases".
 public sealed class ShownVersionTests : IAsyncDisposable
 {
     private static readonly string _version = File.ReadAllText(Path.Combine(Repository.Root, "VERSION")).Trim();

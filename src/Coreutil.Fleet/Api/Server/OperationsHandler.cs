@@ -48,7 +48,8 @@ internal sealed class OperationsHandler(IRegistry registry, RegistryOperations o
                 ("POST", ["x-secrets", var name]) =>
                     await WithBodyAsync(http, json.SecretValue, (value, stop) => Recorded().StoreSecretAsync(name, value, stop)),
                 ("DELETE", ["x-secrets", var name]) => await Recorded().RemoveSecretAsync(name, cancel),
-                _ => new Refusal(StatusCodes.Status405MethodNotAllowed, "this resource has no such method: see docs/fleet-api.md"),
+                _ => new Refusal(
+                    StatusCodes.Status405MethodNotAllowed, "this resource has no such method: see docs/reference/fleet-api.md"),
             };
             await (answer is Refusal refusal
                 ? ApiReply.RefuseAsync(http, refusal.Status, refusal.Message)

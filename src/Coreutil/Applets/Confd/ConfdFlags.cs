@@ -111,7 +111,10 @@ internal sealed class ConfdFlags
 
     public bool NamesConfigFile(ParseResult parsed) => IsGiven(parsed, _configFile) && ConfigFile(parsed).Length > 0;
 
-    /// <summary>Returns the settings. The order of priority is flags, confd.toml, environment, defaults (as documented, see docs/differences.md).</summary>
+    /// <summary>
+    /// Returns the settings. The order of priority is flags, confd.toml, environment, defaults (as documented, see
+    /// docs/reference/differences.md).
+    /// </summary>
     public ConfdSettings Settings(ParseResult parsed, ConfdToml toml, AppletContext context)
     {
         bool isForkForm = IsForkForm(parsed);

@@ -4,7 +4,7 @@ namespace Coreutil.Applets.Etcd;
 
 /// <summary>
 /// All flags that etcd 3.5 and 3.6 have beyond those of 2.3. Each one works, has a note because it has nothing to do, or is refused with a
-/// remedy. A test compares them with docs/etcd-flags.md.
+/// remedy. A test compares them with docs/reference/etcd3-flags.md.
 /// </summary>
 internal static class Etcd3Flags
 {

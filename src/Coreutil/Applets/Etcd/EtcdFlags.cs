@@ -55,7 +55,7 @@ internal static class EtcdFlags
         new("security", "protected-keys", "", "comma-separated keys that, with all below them, only root and users with a right to them may write (not in upstream etcd).", EtcdFlagKind.List),
         new("security", "root-socket", "", "path to a socket over which root of this machine writes the protected keys (not in upstream etcd)."),
         new("security", "root-for-peers", "false", "serve clients with a peer's certificate as root (not in upstream etcd).", Boolean),
-        new("security", "roster-file", "", "path to the file of coreutil setup that admits only present machines (not in upstream etcd)."),
+        new("security", "roster-file", "", "path to the file of coreutil setup that admits only current machines (not in upstream etcd)."),
         new("security", "ca-file", "", "path to the client server TLS CA file."),
         new("security", "cert-file", "", "path to the client server TLS cert file."),
         new("security", "key-file", "", "path to the client server TLS key file."),

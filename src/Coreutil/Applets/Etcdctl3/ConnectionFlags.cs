@@ -32,9 +32,9 @@ internal sealed class ConnectionFlags(AppletContext context, Given given, string
 
     public static Option[] DeclareAccess(string prefix) =>
     [
-        Flag.Text($"{prefix}cacert", "the authorities that verify the server"),
+        Flag.Text($"{prefix}cacert", "the CAs that verify the server"),
         Flag.Text($"{prefix}cert", "the certificate of this client"),
-        Flag.Text($"{prefix}key", "the key of that certificate"),
+        Flag.Text($"{prefix}key", "the private key of that certificate"),
         Flag.Switch($"{prefix}insecure-transport", "use no TLS for an address without a scheme, unless a file for TLS is given", "true"),
         Flag.Switch($"{prefix}insecure-skip-tls-verify", "accept any certificate of the server"),
         Flag.Text($"{prefix}user", "NAME or NAME:PASSWORD"),

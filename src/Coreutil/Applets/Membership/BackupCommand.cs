@@ -14,7 +14,7 @@ internal static class BackupCommand
     {
         var directory = DirectoryArgument($"the directory that collects the backups (default: {usualDirectory})");
         var keep = new Option<int?>("--keep") { Description = "delete this machine's older backups in DIR, so that this many stay" };
-        var command = new Command("backup", "save the store and the keys of the cluster in a new folder of DIR") { directory, keep };
+        var command = new Command("backup", "save etcd's data and the cluster's key files in a new folder of DIR") { directory, keep };
         command.SetAction(async (parsed, cancel) =>
         {
             if (parsed.GetValue(keep) < 1)

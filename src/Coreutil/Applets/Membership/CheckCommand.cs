@@ -12,7 +12,7 @@ internal static class CheckCommand
 
     public static Command Create(AppletContext context, string applet, Func<ParseResult, CancellationToken, Task<MachineChecks>> findChecks)
     {
-        var command = new Command("check", "examine this machine and its ways to the others, and change nothing");
+        var command = new Command("check", "examine this machine and its connections to the others, and change nothing");
         var output = new OutputOption();
         output.AddTo(command);
         command.SetAction(async (parsed, cancel) =>

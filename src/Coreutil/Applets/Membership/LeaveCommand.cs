@@ -10,7 +10,7 @@ internal static class LeaveCommand
     public static Command Create(AppletContext context, string applet, Func<ParseResult, ClusterPlace> findPlace)
     {
         var (force, yes) = (RemoveCommand.CreateForce(), RemoveCommand.CreateYes());
-        var command = new Command("leave", "drain this machine, remove it from the cluster, and revoke its key") { force, yes };
+        var command = new Command("leave", "drain this machine, remove it, and revoke its machine key") { force, yes };
         command.SetAction((parsed, cancel) => ClusterCommand.TryAsync(context, applet, () => RunAsync(parsed, cancel), cancel));
         return command;
 

@@ -25,7 +25,7 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
         var machine = new Argument<string>("MACHINE") { Description = "the address, host name or ID of the machine" };
         var (force, yes) = (CreateForce(), CreateYes());
         var now = new Option<bool>("--now") { Description = "revoke the machine without a drain, as after a break-in" };
-        var command = new Command("remove", "drain a machine, remove it from the cluster, and revoke its key") { machine, force, now, yes };
+        var command = new Command("remove", "drain a machine, remove it, and revoke its machine key") { machine, force, now, yes };
         command.SetAction((parsed, cancel) => ClusterCommand.TryAsync(context, applet, () => RunAsync(parsed, cancel), cancel));
         return command;
 

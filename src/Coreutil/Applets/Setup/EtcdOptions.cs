@@ -9,9 +9,9 @@ namespace Coreutil.Applets.Setup;
 internal sealed class EtcdOptions
 {
     private readonly Option<string> _urls = new("--etcd") { Description = "use this etcd 3 in place of built-in members: URL,URL" };
-    private readonly Option<string> _authorities = new("--etcd-ca-file") { Description = "the authorities of that etcd's certificate" };
+    private readonly Option<string> _authorities = new("--etcd-ca-file") { Description = "the CAs of that etcd's certificate" };
     private readonly Option<string> _certificate = new("--etcd-cert-file") { Description = "the client certificate for that etcd" };
-    private readonly Option<string> _key = new("--etcd-key-file") { Description = "the key of that certificate" };
+    private readonly Option<string> _key = new("--etcd-key-file") { Description = "the private key of that certificate" };
     private readonly Option<string> _user = new("--etcd-user") { Description = "the user in that etcd" };
     private readonly Option<string> _password = new("--etcd-password-file") { Description = "the file with that user's password" };
 

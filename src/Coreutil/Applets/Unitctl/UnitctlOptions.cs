@@ -29,7 +29,7 @@ internal sealed class UnitctlOptions(AppletContext context)
 
     public Option<bool> IsFull { get; } = new("--full", "-l") { Description = "do not fit lists and status into the terminal" };
 
-    public Option<bool> IsQuiet { get; } = new("--quiet", "-q") { Description = "say less" };
+    public Option<bool> IsQuiet { get; } = new("--quiet", "-q") { Description = "print less" };
 
     public Option<bool> IsNotWaiting { get; } = new("--no-block") { Description = "do not wait until the operation is finished" };
 

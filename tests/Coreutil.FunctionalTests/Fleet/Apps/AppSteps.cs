@@ -1,6 +1,6 @@
 namespace Coreutil.FunctionalTests.Fleet.Apps;
 
-/// <summary>The parts of <see cref="ApplicationTests"/> for docs/apps.md.</summary>
+/// <summary>The parts of <see cref="ApplicationTests"/> for docs/reference/application-rules.md.</summary>
 internal static class AppSteps
 {
     public static async Task ValuesAndSecretsArriveUnchangedAsync(ApplicationSite site)

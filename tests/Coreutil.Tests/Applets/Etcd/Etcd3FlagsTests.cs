@@ -6,7 +6,7 @@ using static Coreutil.Tests.Applets.Etcd.RunningEtcd;
 
 namespace Coreutil.Tests.Applets.Etcd;
 
-// docs/etcd-flags.md.
+// docs/reference/etcd3-flags.md.
 public sealed partial class Etcd3FlagsTests : IAsyncDisposable
 {
     private readonly RunningEtcd _etcd = new();
@@ -18,7 +18,7 @@ public sealed partial class Etcd3FlagsTests : IAsyncDisposable
         start.RedirectStandardError = true;
         using var upstream = Process.Start(start)!;
         string[] ofUpstream = [.. FlagInHelp().Matches(await upstream.StandardOutput.ReadToEndAsync()).Select(flag => flag.Value)];
-        var rows = new ReferencePage(Repository.Root, "etcd-flags.md").Rows("flag");
+        var rows = new ReferencePage(Repository.Root, "etcd3-flags.md").Rows("flag");
 
         Assert.Contains("name", ofUpstream);
         ReferencePage.AssertSame(

@@ -4,7 +4,7 @@ using static Coreutil.Tests.Applets.Etcd.RunningEtcd;
 
 namespace Coreutil.Tests.Applets.Etcd;
 
-// docs/metrics.md, "Health" and "The names of etcd 3".
+// docs/reference/metrics.md, "Health" and "The names of etcd 3".
 public sealed class MonitoringTests : IAsyncDisposable
 {
     private readonly RunningEtcd _etcd = new();

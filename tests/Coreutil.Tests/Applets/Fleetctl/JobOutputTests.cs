@@ -4,7 +4,7 @@ using Coreutil.Supervisor.Journal;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 
-// fleetctl(1), JOBS: the output of run.
+// docs/reference/job-rules.md: the output of run.
 public sealed class JobOutputTests
 {
     private static readonly string _start = Entry(1, "Starting a.service...", JournalLine.Own);

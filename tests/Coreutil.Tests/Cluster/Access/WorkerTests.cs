@@ -14,7 +14,7 @@ using static Coreutil.Tests.Cluster.TestNodes;
 
 namespace Coreutil.Tests.Cluster.Access;
 
-// What a worker can do and cannot do (docs/security.md), with a real member, proxy and TLS.
+// What a worker can do and cannot do (docs/reference/security.md), with a real member, proxy and TLS.
 public sealed class WorkerTests : IAsyncDisposable
 {
     private const string Root = "/_coreos.com/fleet";

@@ -3,7 +3,7 @@ using Coreutil.Cluster.Backups;
 
 namespace Coreutil.Tests.Cluster.Backups;
 
-// The folders of backups, their checks and their deletion (docs/formats.md).
+// The folders of backups, their checks and their deletion (docs/internals/formats.md).
 public sealed class BackupDirectoryTests : IDisposable
 {
     private static readonly DateTimeOffset _first = new(2026, 1, 1, 3, 0, 0, TimeSpan.Zero);

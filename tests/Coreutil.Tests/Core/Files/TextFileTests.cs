@@ -5,7 +5,7 @@ using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Core.Files;
 
-// docs/limits.md, "Text files".
+// docs/reference/limits.md, "Text files".
 public sealed class TextFileTests : IDisposable
 {
     private readonly string _path = Path.GetTempFileName();

@@ -5,7 +5,7 @@ using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Etcd.Client.V3;
 
-/// <summary>A real etcd 3 with <c>--client-cert-auth</c> (docs/etcd3.md).</summary>
+/// <summary>A real etcd 3 with <c>--client-cert-auth</c> (docs/reference/external-etcd-logins.md).</summary>
 public sealed class ClientCertificateTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("etcd-certificates-").FullName;

@@ -8,7 +8,7 @@ using static Coreutil.Tests.Shared.V3Client;
 
 namespace Coreutil.Tests.Etcd.Server.Heap;
 
-/// <summary>docs/memory.md.</summary>
+/// <summary>docs/reference/etcd-memory.md.</summary>
 public sealed class FullMemberTests : MemberWithV3
 {
     private static readonly string _large = new('x', FakeHeap.Megabyte);

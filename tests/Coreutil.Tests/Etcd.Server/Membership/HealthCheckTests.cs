@@ -9,7 +9,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Tests.Etcd.Server.Membership;
 
-// docs/metrics.md describes the answers of /health.
+// docs/reference/metrics.md describes the answers of /health.
 public sealed class HealthCheckTests
 {
     private const string NoSpace = "no space left";

@@ -6,7 +6,7 @@ using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Etcd.Server.V3;
 
-// docs/v3.md, "Users and rights".
+// docs/reference/etcd-v3-api.md, "Users and rights".
 public sealed class AccountTests : MemberWithV3
 {
     private const string Auth = "etcdserverpb.Auth";

@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Coreutil.Tests.Etcd.Server.V3;
 
-// docs/v3.md, "What is served".
+// docs/reference/etcd-v3-api.md, "What is served".
 public sealed class GatewayTests : MemberWithV3
 {
     [Fact]

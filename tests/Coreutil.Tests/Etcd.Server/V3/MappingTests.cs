@@ -4,7 +4,7 @@ using static Coreutil.Tests.Shared.V3Client;
 
 namespace Coreutil.Tests.Etcd.Server.V3;
 
-/// <summary>The rules of docs/v3.md, as clients of both APIs see them.</summary>
+/// <summary>The rules of docs/reference/etcd-v3-api.md, as clients of both APIs see them.</summary>
 public sealed class MappingTests : MemberWithV3
 {
     [Fact]

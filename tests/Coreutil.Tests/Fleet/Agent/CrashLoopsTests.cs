@@ -2,7 +2,7 @@ using Coreutil.Fleet.Agent;
 
 namespace Coreutil.Tests.Fleet.Agent;
 
-// The state "restarting" of docs/overview.md.
+// The state "restarting" of docs/reference/states.md.
 public sealed class CrashLoopsTests
 {
     [Theory]

@@ -5,7 +5,7 @@ using Coreutil.Tests.Etcd.Client;
 
 namespace Coreutil.Tests.Fleet.Agent;
 
-// fleetctl(1), DEPLOYMENTS: the conditions of health.
+// docs/reference/operations.md: the conditions of health.
 public sealed class UnitHealthTests : IAsyncDisposable
 {
     private const string Name = "a.service";

@@ -4,7 +4,7 @@ using static Coreutil.Tests.Fleet.Fetching.Archives;
 
 namespace Coreutil.Tests.Fleet.Fetching;
 
-// fleetctl(1), DOWNLOADS, the options format= and dir=.
+// docs/reference/fetch.md, the options format= and dir=.
 public sealed class FetchFormatTests : IDisposable
 {
     private static readonly byte[] _content = new Random(1).GetItems("abc\n"u8, 300_000);

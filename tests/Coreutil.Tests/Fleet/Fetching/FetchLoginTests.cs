@@ -1,6 +1,6 @@
 namespace Coreutil.Tests.Fleet.Fetching;
 
-// fleetctl(1), DOWNLOADS, the option login=.
+// docs/reference/fetch.md, the option login=.
 public sealed class FetchLoginTests : IDisposable
 {
     private readonly FetchBench _bench = new() { Secret = "hunter2" };

@@ -5,7 +5,7 @@ using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Tests.Fleet.Hosts;
 
-// docs/security.md, "Workers". The worker is w. It has own.service, has had old.service, and other.service is on m.
+// docs/reference/security.md, "Workers". The worker is w. It has own.service, has had old.service, and other.service is on m.
 public sealed class WorkerRightsTests
 {
     private const string GlobalText = "[X-Fleet]\nGlobal=true\n";

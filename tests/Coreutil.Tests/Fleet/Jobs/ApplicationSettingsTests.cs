@@ -4,7 +4,7 @@ using Coreutil.Units.Files;
 
 namespace Coreutil.Tests.Fleet.Jobs;
 
-/// <summary>The settings for secrets, downloads, jobs and repair (fleetctl(1)).</summary>
+/// <summary>The settings for secrets, downloads, jobs and repair (docs/reference/unit-settings.md).</summary>
 public sealed class ApplicationSettingsTests
 {
     [Theory]

@@ -7,7 +7,7 @@ using static Coreutil.Tests.Fleet.Fleets;
 
 namespace Coreutil.Tests.Fleet.Jobs;
 
-// fleetctl(1), DOWNLOADS, and docs/compatibility.md.
+// docs/reference/fetch.md, and docs/reference/compatibility.md.
 public sealed class FetchOptionsTests
 {
     private static readonly string _sum = $"sha256:{new string('a', 64)}";

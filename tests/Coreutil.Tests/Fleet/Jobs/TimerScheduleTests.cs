@@ -3,7 +3,7 @@ using Coreutil.Fleet.Jobs;
 
 namespace Coreutil.Tests.Fleet.Jobs;
 
-/// <summary>When a timer with <c>Once=true</c> fires (fleetctl(1)).</summary>
+/// <summary>When a timer with <c>Once=true</c> fires (docs/reference/job-rules.md).</summary>
 public sealed class TimerScheduleTests
 {
     private const string Nightly = "OnCalendar=03:00 UTC";

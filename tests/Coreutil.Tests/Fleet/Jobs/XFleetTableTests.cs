@@ -2,7 +2,9 @@ using Coreutil.Fleet.Jobs;
 
 namespace Coreutil.Tests.Fleet.Jobs;
 
-/// <summary>Stored units keep their hashes and their machines (docs/compatibility.md). The expected values are those of 0.3.0.</summary>
+/// <summary>
+/// Stored units keep their hashes and their machines (docs/reference/compatibility.md). The expected values are those of 0.3.0.
+/// </summary>
 public sealed class XFleetTableTests
 {
     [Theory]

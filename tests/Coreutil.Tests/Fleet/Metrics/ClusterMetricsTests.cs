@@ -9,7 +9,7 @@ using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Tests.Fleet.Metrics;
 
-// docs/metrics.md, "The cluster".
+// docs/reference/metrics.md, "The cluster".
 public sealed class ClusterMetricsTests
 {
     [Fact]

@@ -9,7 +9,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Tests.Fleet.Metrics;
 
-// docs/metrics.md, "One address for each machine": a source that fails is left out and named, and the others stay.
+// docs/reference/metrics.md, "One address for each machine": a source that fails is left out and named, and the others stay.
 public sealed class MachineMetricsTests : IAsyncLifetime
 {
     private const string OfEtcd = "# TYPE etcd_server_has_leader gauge\netcd_server_has_leader 1\n";

@@ -3,7 +3,7 @@ using Coreutil.Fleet.Overview;
 
 namespace Coreutil.Tests.Fleet.Overview;
 
-// docs/overview.md, "Who changed what". The mirror does not run here, so it is as old as it can be.
+// docs/reference/states.md, "Who changed what". The mirror does not run here, so it is as old as it can be.
 public sealed class ChangeRecorderTests : IAsyncLifetime
 {
     private readonly FakeMachine _machine = new();

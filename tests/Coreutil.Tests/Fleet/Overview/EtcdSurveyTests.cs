@@ -4,7 +4,7 @@ using Coreutil.Fleet.Overview;
 
 namespace Coreutil.Tests.Fleet.Overview;
 
-// docs/overview.md describes the members of etcd in the overview.
+// docs/reference/states.md describes the members of etcd in the overview.
 public sealed class EtcdSurveyTests
 {
     private readonly SteppedTime _time = new();

@@ -4,7 +4,7 @@ using Coreutil.Fleet.Overview;
 
 namespace Coreutil.Tests.Fleet.Overview;
 
-// docs/overview.md has the rules for events.
+// docs/reference/states.md has the rules for events.
 public sealed class EventTests : IAsyncLifetime
 {
     private readonly FakeMachine _machine = new();

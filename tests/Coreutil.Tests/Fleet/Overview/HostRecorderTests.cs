@@ -5,7 +5,7 @@ using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Tests.Fleet.Overview;
 
-// docs/formats.md, x-hosts.
+// docs/internals/formats.md, x-hosts.
 public sealed class HostRecorderTests : IAsyncLifetime
 {
     private readonly FakeMachine _machine = new();

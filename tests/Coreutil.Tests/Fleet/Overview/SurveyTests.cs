@@ -6,7 +6,7 @@ using Coreutil.Units;
 
 namespace Coreutil.Tests.Fleet.Overview;
 
-// docs/overview.md defines the states.
+// docs/reference/states.md defines the states.
 public sealed class SurveyTests
 {
     [Theory]

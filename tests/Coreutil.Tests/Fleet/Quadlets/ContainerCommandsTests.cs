@@ -7,7 +7,7 @@ using static Coreutil.Tests.Fleet.Quadlets.EngineCommands;
 
 namespace Coreutil.Tests.Fleet.Quadlets;
 
-// docs/containers.md
+// docs/reference/container-files.md
 public sealed class ContainerCommandsTests
 {
     [Theory]
@@ -80,7 +80,7 @@ public sealed class ContainerCommandsTests
     [Fact]
     public void The_page_names_every_key()
     {
-        string page = File.ReadAllText($"{Repository.Root}/docs/containers.md");
+        string page = File.ReadAllText($"{Repository.Root}/docs/reference/container-files.md");
 
         Assert.All(ContainerKeys.Rows, key => Assert.Contains($"`{key.Name}`", page, StringComparison.Ordinal));
     }

@@ -2,7 +2,7 @@ using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Tests.Fleet.Registry;
 
-// docs/fleet-api.md, x-trouble-code.
+// docs/reference/fleet-api.md, x-trouble-code.
 public sealed class TroubleJsonTests
 {
     [Theory]

@@ -9,7 +9,7 @@ using Coreutil.Fleet.Supplies;
 
 namespace Coreutil.Tests.Fleet.Routing;
 
-// docs/routes.md
+// docs/reference/ingress.md
 public sealed class RoutingTests
 {
     private const string InContainer = "\n[Service]\nExecStart=docker run image";

@@ -5,7 +5,7 @@ using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation;
 
-// fleetctl(1), Announce=.
+// docs/reference/unit-settings.md, Announce=.
 public sealed class AnnouncementTests : IDisposable
 {
     private const string Key = "/services/a";

@@ -6,7 +6,7 @@ using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation;
 
-// fleetctl(1), DEPLOYMENTS: the order of the steps, the evidence of health, and what "done" and "restored" mean.
+// docs/reference/operations.md: the order of the steps, the evidence of health, and what "done" and "restored" mean.
 public sealed class DeploymentStepTests : IDisposable
 {
     private const string Check = "Check=http://:808%i/";

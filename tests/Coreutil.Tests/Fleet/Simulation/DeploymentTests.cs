@@ -6,7 +6,7 @@ using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation;
 
-// fleetctl(1), DEPLOYMENTS.
+// docs/reference/operations.md.
 public sealed class DeploymentTests : IDisposable
 {
     private const string Old = "w@1/m1/v1 w@2/m2/v1 w@3/m3/v1";

@@ -3,7 +3,7 @@ using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation;
 
-// fleetctl(1), MOVES, and the settings Sticky= and Memory=.
+// docs/reference/operations.md, and the settings Sticky= and Memory=.
 public sealed class MoveTests : IDisposable
 {
     private readonly ScriptedFleet _fleet = new();

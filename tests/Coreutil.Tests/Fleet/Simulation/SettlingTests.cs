@@ -3,7 +3,7 @@ using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation;
 
-// docs/formats.md, x-registry/unsettled.
+// docs/internals/formats.md, x-registry/unsettled.
 public sealed class SettlingTests : IDisposable
 {
     private readonly ScriptedFleet _fleet = new();

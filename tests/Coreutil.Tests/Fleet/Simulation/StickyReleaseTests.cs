@@ -4,7 +4,7 @@ using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation;
 
-// fleetctl(1), DEPLOYMENTS: a deployment that removes Sticky=true keeps the units on their machines until its end.
+// docs/reference/operations.md: a deployment that removes Sticky=true keeps the units on their machines until its end.
 public sealed class StickyReleaseTests : IDisposable
 {
     private const string InZone = "MachineMetadata=zone=a";

@@ -6,7 +6,7 @@ using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation;
 
-// fleetctl(1), WHEN AN INSTANCE MAY STOP, for drain, rebalance, scale and restart.
+// docs/reference/operations.md, for drain, rebalance, scale and restart.
 public sealed class StopRuleTests : IDisposable
 {
     private const string Check = "Check=http://:808%i/";

@@ -9,7 +9,7 @@ using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation;
 
-// fleetctl(1), DEPLOYMENTS, "An extra instance".
+// docs/reference/operations.md, "An extra instance".
 public sealed class SurgeTests : IDisposable
 {
     private const string Check = "Check=http://:%i/";

@@ -4,7 +4,7 @@ using Coreutil.Fleet.Supplies;
 
 namespace Coreutil.Tests.Fleet.Supplies;
 
-// docs/apps.md: secrets as variables.
+// docs/reference/unit-settings.md: secrets as variables.
 public sealed class SecretEnvironmentTests
 {
     [Theory]

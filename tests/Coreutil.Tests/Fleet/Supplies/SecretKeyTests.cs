@@ -5,7 +5,7 @@ using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Fleet.Supplies;
 
-/// <summary>The key for secrets (docs/security.md).</summary>
+/// <summary>The key for secrets (docs/reference/security.md).</summary>
 public sealed class SecretKeyTests : IDisposable
 {
     private const string Text = "first line of a key that nobody guesses\nand its second line\n";

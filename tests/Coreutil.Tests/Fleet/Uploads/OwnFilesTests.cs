@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Tests.Fleet.Uploads;
 
-// docs/shipping.md has the rules.
+// docs/reference/fetch.md has the rules.
 public sealed class OwnFilesTests : IDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("uploads-").FullName;

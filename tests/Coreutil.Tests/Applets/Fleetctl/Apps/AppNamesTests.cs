@@ -2,7 +2,7 @@ using Coreutil.Applets.Fleetctl.Apps;
 
 namespace Coreutil.Tests.Applets.Fleetctl.Apps;
 
-// docs/apps.md
+// docs/reference/application-rules.md
 public sealed class AppNamesTests
 {
     [Theory]

@@ -5,7 +5,7 @@ using Coreutil.Units.Files;
 
 namespace Coreutil.Tests.Applets.Fleetctl.Apps;
 
-// docs/apps.md
+// docs/reference/application-rules.md
 public sealed class PlaceholdersTests
 {
     [Theory]

@@ -7,7 +7,8 @@ using Coreutil.Units.Files;
 
 namespace Coreutil.Tests.Applets.Fleetctl.Import;
 
-// docs/compose.md has the rules. The inputs have the forms that Docker Compose 5.5 prints, with ` for " and ~ for the project's directory.
+// docs/reference/compose.md has the rules.
+// The inputs have the forms that Docker Compose 5.5 prints, with ` for " and ~ for the project's directory.
 public sealed class ImportTests : IDisposable
 {
     private const string Shop = """

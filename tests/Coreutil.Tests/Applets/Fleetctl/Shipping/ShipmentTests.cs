@@ -9,7 +9,7 @@ using Coreutil.Units.Files;
 
 namespace Coreutil.Tests.Applets.Fleetctl.Shipping;
 
-// docs/shipping.md has the rules.
+// docs/reference/fetch.md has the rules.
 public sealed class ShipmentTests : IDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("ship-").FullName;

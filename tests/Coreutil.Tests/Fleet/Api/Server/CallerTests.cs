@@ -15,7 +15,7 @@ using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Fleet.Api.Server;
 
-// docs/overview.md, "Who changed what", with a whole fleetd and whole command lines.
+// docs/reference/states.md, "Who changed what", with a whole fleetd and whole command lines.
 public sealed class CallerTests : IAsyncLifetime
 {
     private readonly FakeMachine _machine = new();

@@ -6,7 +6,7 @@ using Coreutil.Fleet.Jobs;
 
 namespace Coreutil.Tests.Fleet.Api.Server;
 
-// docs/fleet-api.md, "Commands and usage".
+// docs/reference/fleet-api.md, "Commands and usage".
 public sealed partial class FleetApiTests
 {
     private Workloads Workloads => new(_machine.Manager, _machine.Units, _machine.Containers);

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Tests.Fleet.Api.Server;
 
-// docs/overview.md has the rights and the limits of the page.
+// docs/reference/fleet-api.md has the rights and the limits of the page.
 public sealed class WebPageTests
 {
     [Theory]

@@ -3,7 +3,7 @@ using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation.Applications;
 
-// fleetctl(1), the setting Fetch=.
+// docs/reference/unit-settings.md, the setting Fetch=.
 public sealed class FetchTests : IDisposable
 {
     private readonly ScriptedFleet _fleet = new();

@@ -4,7 +4,7 @@ using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation.Applications;
 
-// fleetctl(1), the command run and the setting Once= of a service.
+// docs/reference/job-rules.md, the command run and the setting Once= of a service.
 public sealed class JobTests : IDisposable
 {
     private const string NeedsJob = "[Unit]\nRequires=job.service\nAfter=job.service\n";

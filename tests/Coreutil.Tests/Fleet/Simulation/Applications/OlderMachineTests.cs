@@ -2,7 +2,7 @@ using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation.Applications;
 
-// docs/compatibility.md: units with settings that a fleetd before revision 3 does not know.
+// docs/reference/compatibility.md: units with settings that a fleetd before revision 3 does not know.
 public sealed class OlderMachineTests : IDisposable
 {
     private readonly ScriptedFleet _fleet = new();

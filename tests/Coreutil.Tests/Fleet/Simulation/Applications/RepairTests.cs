@@ -2,7 +2,7 @@ using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation.Applications;
 
-// fleetctl(1), the settings CheckRestartSec= and MoveAfterRestarts=.
+// docs/reference/unit-settings.md, the settings CheckRestartSec= and MoveAfterRestarts=.
 public sealed class RepairTests : IDisposable
 {
     private const string Restarts = "Check=http://localhost:80/%i\nCheckRestartSec=10";

@@ -3,7 +3,7 @@ using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation.Apps;
 
-// docs/apps.md
+// docs/reference/application-rules.md
 public sealed class PruningTests : IDisposable
 {
     private readonly ScriptedFleet _fleet = new();

@@ -6,7 +6,7 @@ using static Coreutil.Tests.Fleet.Simulation.SimulatedDownloads;
 
 namespace Coreutil.Tests.Fleet.Simulation.Retries;
 
-// docs/fleet-api.md, "Operations".
+// docs/reference/fleet-api.md, "Operations".
 public sealed class OperationStatusTests : IDisposable
 {
     private readonly ScriptedFleet _fleet = new();

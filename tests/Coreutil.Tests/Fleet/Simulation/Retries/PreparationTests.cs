@@ -4,7 +4,7 @@ using static Coreutil.Tests.Fleet.Simulation.SimulatedDownloads;
 
 namespace Coreutil.Tests.Fleet.Simulation.Retries;
 
-// docs/retries.md: prepare, then stop.
+// docs/reference/operations.md: prepare, then stop.
 public sealed class PreparationTests : IDisposable
 {
     private readonly ScriptedFleet _fleet = new();

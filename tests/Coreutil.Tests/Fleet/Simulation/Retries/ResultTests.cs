@@ -4,7 +4,7 @@ using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation.Retries;
 
-// docs/retries.md: a running job ends first, and the result is true.
+// docs/reference/operations.md: a running job ends first, and the result is true.
 public sealed class ResultTests : IDisposable
 {
     private readonly ScriptedFleet _fleet = new();

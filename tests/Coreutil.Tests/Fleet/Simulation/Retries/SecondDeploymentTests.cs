@@ -4,7 +4,7 @@ using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation.Retries;
 
-// docs/retries.md: order survives a retry, and data keeps its unit.
+// docs/reference/operations.md: order survives a retry, and data keeps its unit.
 public sealed class SecondDeploymentTests : IDisposable
 {
     private readonly ScriptedFleet _fleet = new();
