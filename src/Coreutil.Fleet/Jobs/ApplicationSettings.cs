@@ -194,7 +194,7 @@ public sealed record ApplicationSettings
     {
         if (schedule.Unreadable is { } line)
         {
-            return $"Once cannot be used with {line}, because fleet does not know this form or time zone: see fleetctl(1)";
+            return $"Once cannot be used with {line}, because fleet does not know this form or time zone: see docs/reference/job-rules.md";
         }
 
         return file.Options.Any(option => TimerSchedule.FirstTriggers.Contains(option.Name))

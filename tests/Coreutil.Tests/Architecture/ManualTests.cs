@@ -57,10 +57,8 @@ public sealed partial class ManualTests
     [InlineData("packaging", "*")]
     public void Every_mentioned_page_exists(string directory, string files)
     {
-        string[] pages =
-        [
-            .. Repository.Sources(directory, files).SelectMany(file => Mention().Matches(File.ReadAllText(file))).Select(page => page.Value),
-        ];
+        var texts = Repository.Sources(directory, files).Select(File.ReadAllText);
+        string[] pages = [.. texts.SelectMany(text => Mention().Matches(text)).Select(page => page.Value)];
 
         Assert.NotEmpty(pages);
         Assert.All(pages, page => Assert.True(File.Exists(Path.Combine(Repository.Root, page)), page));
