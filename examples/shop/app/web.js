@@ -2,7 +2,9 @@ const http = require("node:http");
 const { Pool } = require("pg");
 
 // The address and the login come from the variables PGHOST, PGUSER and so on.
-const database = new Pool();
+// A login can block this program for a tenth of a second, so it opens its connections first, and keeps them.
+const CONNECTIONS = 3;
+const database = new Pool({ max: CONNECTIONS, idleTimeoutMillis: 0 });
 database.on("error", (error) => console.error(`lost a connection: ${error.message}`));
 
 async function answer(request) {
@@ -21,7 +23,8 @@ async function answer(request) {
 }
 
 // The port opens only after a login has worked, so a wrong password fails the check of a deployment.
-database.query("SELECT 1").then(() => {
+const logins = Array.from({ length: CONNECTIONS }, () => database.query("SELECT 1"));
+Promise.all(logins).then(() => {
   const server = http.createServer(async (request, response) => {
     try {
       response.end(await answer(request));
@@ -30,6 +33,9 @@ database.query("SELECT 1").then(() => {
       response.writeHead(503).end("Try again later.\n");
     }
   });
+
+  // The ingress closes idle connections. After a stall, Node's own timeout would also close one on which a request waits.
+  server.keepAliveTimeout = 0;
   server.listen(process.env.PORT);
 
   // Open requests still get their answers.

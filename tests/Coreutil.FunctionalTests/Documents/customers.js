@@ -2,11 +2,14 @@
 // At the end of the input it prints a line for each order: its step, the answer's status or 0, and its milliseconds.
 const https = require("node:https");
 const readline = require("node:readline");
+const tls = require("node:tls");
 
 const PATIENCE_MS = 30000;
 
 const [url, host] = process.argv.slice(2);
-const options = { method: "POST", headers: { host }, rejectUnauthorized: false };
+// Each waiting order opens a connection, so costly handshakes would turn a short stall into an overload.
+const secureContext = tls.createSecureContext({ ecdhCurve: "X25519" });
+const options = { method: "POST", headers: { host }, rejectUnauthorized: false, secureContext };
 const regulars = new https.Agent({ keepAlive: true });
 const orders = [];
 let step;
