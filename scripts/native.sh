@@ -62,7 +62,8 @@ cross_cmake_options() {
 
 # compile_native DIRECTORY
 compile_native() {
-  local environment=()
+  # Its own intermediate files let it run beside a managed build, which has other options.
+  local environment=() artifacts=$out/artifacts
   if [ -n "$sysroot" ]; then
     # The objcopy of binutils knows only this machine's architecture.
     need llvm=llvm-objcopy
@@ -72,13 +73,11 @@ compile_native() {
     )
   fi
   # Remove the native folders, because a change of linker properties alone does not start the linker.
-  rm -rf src/*/bin/"${configuration:?}/net10.0/$runtime/native"
-  # Remove the assemblies, because a change of DebugType alone does not start the compiler.
-  rm -f src/*/obj/"$configuration"/net10.0/{,"$runtime"/}*.{dll,pdb}
+  rm -rf "$artifacts"/bin/*/*/native
   # The generator of [LoggerMessage] writes its classes in a random order. Debug symbols would carry that order into the ID of each
   # assembly, and so into the binary. The analyzers belong to the verb build.
-  env "${environment[@]}" dotnet publish src/Coreutil/Coreutil.csproj -c "$configuration" -nodeReuse:false -v quiet -p:DebugType=none \
-    -p:RunAnalyzers=false -p:TargetRuntime="$runtime" -p:SysRoot="$sysroot" -o "$1"
+  env "${environment[@]}" dotnet publish src/Coreutil/Coreutil.csproj -c "${configuration:?}" -nodeReuse:false -v quiet -p:DebugType=none \
+    -p:RunAnalyzers=false -p:TargetRuntime="$runtime" -p:SysRoot="$sysroot" --artifacts-path "$artifacts" -o "$1"
 }
 
 # publish [--arch NAME]
@@ -101,7 +100,7 @@ publish() {
 # is_stale [--arch NAME]
 is_stale() {
   choose_target "$@"
-  local sources=(VERSION src packaging/systemd Directory.* global.json)
+  local sources=(VERSION src packaging/{systemd,stop-services} Directory.* global.json)
   [ ! -x "$binary" ] || [ -n "$(find "${sources[@]}" -newer "$binary" -type f -not -path '*/obj/*' -not -path '*/bin/*' -print -quit)" ]
 }
 

@@ -89,7 +89,7 @@ run_linter() {
   fi
 }
 
-# Gives out/managed the layout of out. It uses the unit tests' copy of the program, because a publish replaces the files below src.
+# Gives out/managed the layout of out. It uses the unit tests' copy of the program.
 link_managed_build() {
   local programs=$PWD/tests/$unit_tests/bin/${configuration:?}/net10.0/${host_runtime:?}
   link_managed "$programs"

@@ -68,6 +68,7 @@ internal sealed class NspawnHost : IAsyncDisposable
             Directory.CreateDirectory(Path.Combine(directory, part));
         }
 
+        MaskGenerators(root ?? Root, Path.Combine(directory, "upper"));
         await prepare(Path.Combine(directory, "upper"));
 
         // The script uses nsenter, because "ip netns exec" would mount /sys again.
@@ -168,6 +169,16 @@ internal sealed class NspawnHost : IAsyncDisposable
         }
 
         await Published.RunAsync("rm", ["-rf", _directory]);
+    }
+
+    /// <summary>Each reload would run systemd's dozen generators for disks and consoles, which these hosts do not have.</summary>
+    private static void MaskGenerators(string root, string upper)
+    {
+        string masks = Directory.CreateDirectory($"{upper}/etc/systemd/system-generators").FullName;
+        foreach (string generator in Directory.GetFiles($"{root.Split(':')[^1]}/lib/systemd/system-generators", "systemd-*"))
+        {
+            File.CreateSymbolicLink(Path.Combine(masks, Path.GetFileName(generator)), "/dev/null");
+        }
     }
 
     private static async Task<string> LeaderOfAsync(Process nspawn)
