@@ -75,6 +75,7 @@ public sealed class SetupTests
         await hosts[2].UntilAsync($"PATH=$PATH:/opt/bin; [ $({Machines}) = 3 ]");
         await hosts[2].ShellAsync("systemctl stop fleet etcd");
         await hosts[0].UntilAsync("/opt/bin/fleetctl status | grep -zP '2 up, 0 lost, 1 away\\n.*\\netcd: 2 of 3 members healthy'");
+        await hosts[2].ShellAsync("/opt/lib/coreutil/stop-services && ! systemctl is-enabled etcd fleet confd");
 
         async Task<string[]> PidsAsync() => await Task.WhenAll(hosts.Select(host => host.UntilAsync("[ $(pgrep -cx sleep -P 1) = 2 ] && pgrep -x sleep -P 1")));
     }
@@ -206,6 +207,14 @@ public sealed class SetupTests
         Assert.Equal(
             "COREOS_PRIVATE_IPV4=10.1.0.1\npeerURLs=https://10.1.0.1:2380\n",
             await host.ShellAsync("grep PRIVATE /etc/environment; coreutil etcdctl member list | grep -o 'peerURLs=[^ ]*'"));
+        await RefuseAsync(host, "ip addr del 10.1.0.1/24 dev host0; coreutil setup", "no longer has the address 10.1.0.1");
+
+        // An invitation names the certificate, which a move or a restore replaces.
+        await host.ShellAsync("ip addr add 10.1.0.1/24 dev host0");
+        await host.StartInsideAsync("coreutil setup invite >/root/invitation 2>&1");
+        await host.UntilAsync("grep -e --join /root/invitation");
+        await host.ShellAsync("coreutil setup --address 10.0.0.1");
+        await host.UntilAsync("grep 'was restored or moved' /root/invitation");
     }
 
     [Fact]

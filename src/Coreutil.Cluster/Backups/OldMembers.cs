@@ -71,6 +71,6 @@ internal sealed class OldMembers(ClusterDirectory cluster)
         OldAnswer.None => null,
         OldAnswer.Yes => $"the old member at {member.PeerUrl} has answered, and was told to stop its units for good",
         _ => $"a member of the old cluster answers at {member.PeerUrl} and cannot be told to stop, so units may run twice: "
-            + "run /usr/lib/coreutil/stop-services there, or let that machine join again",
+            + "run /usr/lib/coreutil/stop-services there (without a package it is in /opt/lib), or let that machine join again",
     };
 }

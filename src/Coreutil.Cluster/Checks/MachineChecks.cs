@@ -33,11 +33,13 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
         ];
     }
 
-    internal static CheckResult[] OfIdentity(RosterFile file, string machineId, string applet)
+    internal static CheckResult[] OfIdentity(RosterFile file, string machineId, string applet) =>
+        [OfAddress(file, applet), CheckRules.OfMachineId(file.Own.Id, machineId)];
+
+    internal static CheckResult OfAddress(RosterFile file, string applet)
     {
         var address = IPAddress.Parse(file.Own.Address);
-        var ofAddress = CheckRules.OfAddress(address, LocalAddress.Has(address), file.IsAddressLocal, applet);
-        return [ofAddress, CheckRules.OfMachineId(file.Own.Id, machineId)];
+        return CheckRules.OfAddress(address, LocalAddress.Has(address), file.IsAddressLocal, applet);
     }
 
     /// <summary>A directory that does not exist yet is judged by the one in which it will be made.</summary>

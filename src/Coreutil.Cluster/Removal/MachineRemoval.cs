@@ -58,7 +58,8 @@ public sealed class MachineRemoval(
             return;
         }
 
-        report($"warning: {machine.Label} has not stopped its remaining units: run /usr/lib/coreutil/stop-services there");
+        report($"warning: {machine.Label} has not stopped its remaining units: "
+            + "run /usr/lib/coreutil/stop-services there (without a package it is in /opt/lib)");
     }
 
     /// <summary>

@@ -1,5 +1,6 @@
 using System.Net;
 using Coreutil.Cluster.Join;
+using Coreutil.Core.Linux;
 using Coreutil.Fleet.Settings;
 using Microsoft.Extensions.Logging;
 
@@ -77,10 +78,16 @@ public sealed class SetupInvitations : IAsyncDisposable
     /// <exception cref="SetupException">The invitations have expired before.</exception>
     public async Task WaitAsync(Action<string> onJoined, CancellationToken cancel)
     {
+        string? certificate = SmallFile.TryReadText(_cluster.Tls.CertificateFile);
         var joined = new HashSet<string>(StringComparer.Ordinal);
         while (joined.Count < _invited)
         {
             await Task.Delay(_interval, _time, cancel);
+            if (SmallFile.TryReadText(_cluster.Tls.CertificateFile) != certificate)
+            {
+                throw new SetupException("this machine was restored or moved, which ends its invitations: invite the machines again");
+            }
+
             foreach (string address in (await _admission.FindJoinedAsync(cancel)).Where(joined.Add))
             {
                 onJoined(address);

@@ -58,13 +58,14 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         var settings = await HostSettings.ReadAsync(cancel);
         var entry = new ClusterEntry(_cluster, member, choices, settings, report, time);
         var way = entry.Decide();
+        CheckIdentity(way, member, choices);
         var changes = new ServiceChanges(_cluster, executable);
         if (way == EntryWay.Continue && !choices.IsForced && await WillRestartMemberAsync(member, choices, settings, changes, cancel))
         {
             await QuorumGuard.CheckAsync(member.RootSocket, report, time, cancel);
         }
 
-        Warn(way, member, choices, settings);
+        Warn(member, choices, settings);
         var addresses = AddressVariables(member.Address, previous);
         await entry.EnterAsync(way, role => CheckRole(role, member, choices), cancel);
         string? program = FindProgram();
@@ -117,13 +118,24 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         RoleRule.Check(role, choices.EnablesV3, WillHaveIngress(choices));
     }
 
-    private void Warn(EntryWay way, ClusterMember member, MemberChoices choices, HostSettings settings)
+    /// <summary>The command would otherwise report that the daemons run on an address that is gone.</summary>
+    private void CheckIdentity(EntryWay way, ClusterMember member, MemberChoices choices)
     {
-        if (way == EntryWay.Continue && member.Address.Equals(_cluster.Address) && _cluster.Roster is { } known)
+        if (way != EntryWay.Continue || !member.Address.Equals(_cluster.Address) || _cluster.Roster is not { } known)
         {
-            CheckResult.Warn(MachineChecks.OfIdentity(known, member.Name, "setup"), report);
+            return;
         }
 
+        if (!choices.IsForced && MachineChecks.OfAddress(known, "setup") is { Level: Level.Critical } lost)
+        {
+            throw new SetupException(lost.Text);
+        }
+
+        CheckResult.Warn(MachineChecks.OfIdentity(known, member.Name, "setup"), report);
+    }
+
+    private void Warn(ClusterMember member, MemberChoices choices, HostSettings settings)
+    {
         if (IPAddress.IsLoopback(member.Address) || !LocalAddress.All().Contains(member.Address))
         {
             report($"warning: other machines may not reach this one at {member.Address}; --address chooses another address");

@@ -1,3 +1,4 @@
+using System.Text;
 using Coreutil.CloudInit;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
@@ -10,6 +11,7 @@ internal static class UnpackagedProgram
     public const string Location = $"{ProgramDirectory}/coreutil";
 
     private const string ProgramDirectory = "/opt/bin";
+    private const string ScriptDirectory = "/opt/lib/coreutil";
     private const string UnitDirectory = "/etc/systemd/system";
     private const UnixFileMode Executable = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
         | UnixFileMode.GroupRead | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
@@ -28,7 +30,19 @@ internal static class UnpackagedProgram
             throw new SetupException($"the links in {ProgramDirectory} cannot be made");
         }
 
+        InstallStopScript();
         InstallOldUnitNames(hasEtcd);
+    }
+
+    private static void InstallStopScript()
+    {
+        const string Name = "stop-services";
+        string script = InstalledServices.PackagedUnit(Name);
+        if (SmallFile.TryReadText($"{ScriptDirectory}/{Name}") != script)
+        {
+            HeldPath.OpenDirectory(ScriptDirectory, Executable).Dispose();
+            AtomicFile.Write($"{ScriptDirectory}/{Name}", Encoding.UTF8.GetBytes(script), Executable);
+        }
     }
 
     /// <summary>Units and cloud-config files of the CoreOS era name these two units. The administrator's own versions stay.</summary>

@@ -112,8 +112,10 @@ internal static class SmallTours
         using var request = new HttpRequestMessage(HttpMethod.Post, $"https://{words[^1]}/") { Content = new StringContent(body) };
         await tour.SendAsync("join POST /", request, error: null, http);
 
-        // These come last, because a cluster that is ready for workers admits no machine without a key.
-        await tour.RunAllAsync("--data-dir {dir}/node", """
+        // The member above never starts, and a cluster with such a member creates no token.
+        await tour.StartAsync($"node --data-dir {{dir}}/lone --address 127.0.0.1 --port {FreePorts.NextRow(4)}");
+        await tour.UntilAsync(async () => await tour.RunAsync("node invite --data-dir {dir}/lone") is not null, "no invitation");
+        await tour.RunAllAsync("--data-dir {dir}/lone", """
             node invite -o json
             node list -o json
             node token create -o json
