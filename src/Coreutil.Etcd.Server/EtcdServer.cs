@@ -311,22 +311,14 @@ public sealed partial class EtcdServer : IAsyncDisposable
         var node = NodeOf(id, snapshot, content);
         var loop = new ConsensusLoop(node, storage, machine, _snapshots, transport, metrics, times, machine.Clock, _log);
         transport.Connect(loop.TryPost);
-        var store = new ReplicatedStore(loop, machine, FindQuota());
-        machine.OnImport = () => RaiseQuota(store.Quota);
+        var store = new ReplicatedStore(loop, machine, _config.QuotaBytes ?? DefaultQuota.Of(_data.SnapshotPath));
+        store.Quota.MaximumAfterImport = _config.QuotaBytes ?? DefaultQuota.Higher;
         var member = new LocalMember(self, identity.Cluster, store, transport);
         var ports = new MemberPorts(
             _config, member, machine.Watchers, machine.Statistics, metrics, _data.WalPath, _data.SnapshotPath, _log,
             _draining.Token, _stopping.Token);
         machine.OnMark = ports.Corruption.OnMark;
         return (member, ports);
-    }
-
-    private long FindQuota() => _config.QuotaBytes ?? DefaultQuota.Of(_data!.SnapshotPath);
-
-    private void RaiseQuota(StoreQuota quota)
-    {
-        DefaultQuota.ForgetFounding(_data!.SnapshotPath);
-        quota.Maximum = FindQuota();
     }
 
     private RaftNode NodeOf(NodeId id, StoreSnapshot snapshot, WalContent content)

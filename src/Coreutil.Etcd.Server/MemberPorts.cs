@@ -49,7 +49,7 @@ internal sealed class MemberPorts
         Clients = new ClientHandler(
             guard, new(member, auth, _access), new(member.Store, _access), Discovery(ClientHandler.DiscoveryPrefix), keys, members,
             measured, status, new FormatsHandler(member.Store), calls, new(V3, _access), new(member, health, Corruption),
-            config.ServesV2Keys, draining).HandleAsync;
+            new(member.Store, _access), config.ServesV2Keys, draining).HandleAsync;
         bool servesPeersAsRoot = config is { HasRootForPeers: true, PeerTls.RequiresClientCertificate: true };
         var peers = new PeerHandler(member, guard, _access, members, status, streams, servesPeersAsRoot ? Clients : null);
         Peers = config.PeerRules is { } rules ? new PeerGate(rules, peers.HandleAsync, Clients).HandleAsync : peers.HandleAsync;

@@ -49,6 +49,7 @@ public sealed class StoreCopy
         using var client = from.With(to with { Username = login.Username, Password = login.Password });
         var target = await Store.OpenAsync(client, cancel);
         await TargetCheck.DemandEmptyAsync(target, cancel);
+        await TargetCheck.DemandWritableKeysAsync(source, target, cancel);
         TargetCheck.DemandLogin(source, target);
         if (!allowsOpen)
         {

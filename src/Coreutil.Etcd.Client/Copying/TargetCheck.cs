@@ -1,5 +1,6 @@
 using Coreutil.Core.Go;
 using Coreutil.Etcd.Client.Grpc;
+using Google.Protobuf;
 
 namespace Coreutil.Etcd.Client.Copying;
 
@@ -23,6 +24,18 @@ internal static class TargetCheck
         if (content is [var first, ..])
         {
             throw new CopyException($"it is not empty, because it has {first}: start a cluster with empty data directories");
+        }
+    }
+
+    /// <summary>coreutil keeps one prefix for its discovery service.</summary>
+    public static async Task DemandWritableKeysAsync(Store source, Store target, CancellationToken cancel)
+    {
+        const string Reserved = "/_etcd/registry/";
+        var request = ByteRange.WithPrefix(ByteString.CopyFromUtf8(Reserved)).ToRead();
+        request.CountOnly = true;
+        if (target.IsCoreutil && (await source.Client.RangeAsync(request, cancel)).Count > 0)
+        {
+            throw new CopyException($"it reserves {Reserved} for discovery: delete or rename the keys that the source has there");
         }
     }
 

@@ -14,8 +14,8 @@ namespace Coreutil.Etcd.Server.Api;
 /// <summary>The client port. It first does the same as Go's router and CORS, and then calls the handler of the path (etcd.md §1.1).</summary>
 internal sealed class ClientHandler(
     BrowserGuard guard, AuthHandler auth, BackupHandler backup, DiscoveryHandler discovery, KeysHandler keys, MembersHandler members, MetricsHandler metrics,
-    StatusHandlers status, FormatsHandler formats, V3Handler v3, V3SwitchHandler v3Switch, ProbeHandler probes, bool servesV2Keys,
-    CancellationToken draining)
+    StatusHandlers status, FormatsHandler formats, V3Handler v3, V3SwitchHandler v3Switch, ProbeHandler probes, ImportHandler import,
+    bool servesV2Keys, CancellationToken draining)
 {
     public const string DiscoveryPrefix = "/discovery";
     private const string KeysPrefix = "/v2/keys";
@@ -104,6 +104,7 @@ internal sealed class ClientHandler(
         "/v2/stats/store" => status.StoreStatisticsAsync(context),
         "/v2/stats/health" => status.ClusterHealthAsync(context),
         "/v2/stats/formats" => Reply.ByMethodAsync(context, ("GET", () => formats.SendAsync(context))),
+        "/v2/import" => import.HandleAsync(context),
         "/v2/apis/v3" => v3Switch.HandleAsync(context),
         "/config/local/log" => status.LogLevelAsync(context),
         _ when path.StartsWith(AuthPrefix + "/", StringComparison.Ordinal) => auth.HandleAsync(context, path[AuthPrefix.Length..]),

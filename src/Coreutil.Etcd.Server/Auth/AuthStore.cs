@@ -13,9 +13,6 @@ namespace Coreutil.Etcd.Server.Auth;
 /// </summary>
 internal sealed class AuthStore(ReplicatedStore store, int passwordCost = EtcdConfig.UsualPasswordCost)
 {
-    /// <summary>Stands for a slash in the key of a user or role. Unicode reserves this character for such internal uses.</summary>
-    public const char StoredSlash = '\uFFFF';
-
     /// <summary>The path of this data in upstream etcd, which keeps the keys of clients under <c>/1</c>.</summary>
     private const string Top = "/2";
     private const string EnabledKey = Top + "/enabled";
@@ -32,7 +29,7 @@ internal sealed class AuthStore(ReplicatedStore store, int passwordCost = EtcdCo
 
     public bool HasV3 => store.View.V3 is not null;
 
-    public IEnumerable<string> UserNames => Names("users");
+    public IEnumerable<string> UserNames => Names("users").Order(StringComparer.Ordinal);
 
     public IEnumerable<string> RoleNames => Names("roles").Append(AuthRole.Root).Order(StringComparer.Ordinal);
 
@@ -183,15 +180,21 @@ internal sealed class AuthStore(ReplicatedStore store, int passwordCost = EtcdCo
 
     private static AuthRefusal RootIsFixed { get; } = new(HttpStatusCode.Forbidden, "Cannot modify role root: is root role.");
 
-    private static string Escape(string name) => name.Replace('/', StoredSlash);
+    private static string EscapedDirectory(string kind) => $"escaped_{kind}";
 
-    private static string KeyOf(string kind, string name) => $"{Top}/{kind}/{Escape(name)}";
+    /// <summary>Names with a slash have their own directory, because any escape could also be the name of another user or role.</summary>
+    private static string[] PathOf(string kind, string name) =>
+        name.Contains('/', StringComparison.Ordinal) ? ["2", EscapedDirectory(kind), Uri.EscapeDataString(name)] : ["2", kind, name];
+
+    private static string KeyOf(string kind, string name) => $"/{string.Join('/', PathOf(kind, name))}";
+
+    private IEnumerable<string> NamesIn(string directory) => Version.Find(["2", directory])?.Children?.Names ?? [];
 
     private IEnumerable<string> Names(string kind) =>
-        (Version.Find(["2", kind])?.Children?.Names ?? []).Select(name => name.Replace(StoredSlash, '/'));
+        NamesIn(kind).Concat(NamesIn(EscapedDirectory(kind)).Select(name => Uri.UnescapeDataString(name)));
 
     private JsonElement? Record(string kind, string name) =>
-        name.Length > 0 && Version.Find(["2", kind, Escape(name)])?.Value is { } record ? JsonElement.Parse(record) : null;
+        name.Length > 0 && Version.Find(PathOf(kind, name))?.Value is { } record ? JsonElement.Parse(record) : null;
 
     /// <summary>False if a record to create already exists, or a record to change or delete does not.</summary>
     private async Task<bool> WriteAsync(StoreAction action, string key, string value, CancellationToken cancel)
@@ -211,7 +214,7 @@ internal sealed class AuthStore(ReplicatedStore store, int passwordCost = EtcdCo
 
     private async Task<bool> TrySwapAsync(string kind, string name, Func<JsonElement, string?> change, CancellationToken cancel)
     {
-        if (Version.Find(["2", kind, Escape(name)]) is not { Value: { } record } present)
+        if (Version.Find(PathOf(kind, name)) is not { Value: { } record } present)
         {
             return false;
         }

@@ -47,6 +47,10 @@ internal sealed class ReplicatedStore(ConsensusLoop loop, StoreStateMachine mach
         return StoreResult.Of(await loop.ProposeAsync(QueueOrder.Marked(command, View), cancel));
     }
 
+    /// <summary>Gives all members the default quota for imported keys. Returns the refusal, or null.</summary>
+    public async Task<EtcdError?> BeginImportAsync(CancellationToken cancel) =>
+        Quota.HasImported ? null : (await ProposeAsync(StoreQuota.MarkImport(loop.Time.GetUtcNow()), cancel)).Outcome.Refusal;
+
     /// <summary>Waits until the heap has room for a write. Returns null if it has none.</summary>
     /// <param name="cost">0 for a write that adds nothing to the store.</param>
     public ValueTask<WriteBudget.Share?> TakeRoomAsync(long cost, CancellationToken cancel)

@@ -13,13 +13,22 @@ internal sealed class StoreQuota(KeyStore store, long maximum)
     /// <summary>An existing key may always get a value this short. Authentication can thus be switched off in a full store.</summary>
     private const int TinyValue = 16;
 
-    /// <summary>The number of bytes from <c>--quota-backend-bytes</c>.</summary>
-    public long Maximum { get; set; } = maximum;
+    private const string ImportMark = "imported";
+
+    /// <summary>The number of bytes from <c>--quota-backend-bytes</c>, or its default.</summary>
+    public long Maximum => MaximumAfterImport > maximum && HasImported ? MaximumAfterImport : maximum;
+
+    /// <summary>The default is higher for keys that have grown in another store.</summary>
+    public long MaximumAfterImport { get; set; }
+
+    public bool HasImported => store.View.Cluster.Find([ImportMark]) is not null;
 
     /// <summary>Null while the store has room.</summary>
     public string? Alarm => store.View.Bytes is var bytes && bytes > Maximum
         ? $"the store is full: it takes {bytes} bytes of memory, and --quota-backend-bytes allows {Maximum}; delete keys"
         : null;
+
+    public static StoreCommand MarkImport(DateTimeOffset now) => new(StoreAction.Set, $"/{ImportMark}", now) { Space = StoreSpace.Cluster };
 
     /// <summary>
     /// The reason why a command is refused, or null. A command that does not enlarge the store is always allowed. The members' own records are allowed too,

@@ -57,9 +57,6 @@ internal sealed class StoreStateMachine : IStateMachine
     /// <summary>Called for each mark in the log, with its raft index and the store at that position.</summary>
     public Action<ulong, StoreView>? OnMark { get; set; }
 
-    /// <summary>Called for each part of the copy of another store.</summary>
-    public Action? OnImport { get; set; }
-
     /// <summary>
     /// The store's index after the last command of format 2, or 0. Release d8eabb7 has made all changes up to this index.
     /// </summary>
@@ -219,7 +216,6 @@ internal sealed class StoreStateMachine : IStateMachine
         {
             // Imported keys are not in the history, so the open watches must find that they have missed something.
             V3Watches.Restore(Store.View.V3!);
-            OnImport?.Invoke();
         }
 
         Publish(outcome.Events);

@@ -10,11 +10,14 @@ internal static class DefaultQuota
 {
     private const string FileName = "founded-empty";
 
-    public static long Of(string snapshotDirectory) =>
-        GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / (File.Exists(Path.Combine(snapshotDirectory, FileName)) ? 3 : 2);
+    public static long Higher => Memory / 2;
+
+    private static long Memory => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+
+    public static long Of(string snapshotDirectory) => File.Exists(Path.Combine(snapshotDirectory, FileName)) ? Memory / 3 : Higher;
 
     public static void NoteFounding(string snapshotDirectory) => AtomicFile.WriteAllText(Path.Combine(snapshotDirectory, FileName), "");
 
-    /// <summary>Call it when the store is restored or imported.</summary>
+    /// <summary>Call it when the store is restored.</summary>
     public static void ForgetFounding(string snapshotDirectory) => File.Delete(Path.Combine(snapshotDirectory, FileName));
 }

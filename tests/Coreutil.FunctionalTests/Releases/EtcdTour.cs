@@ -135,6 +135,7 @@ internal static partial class EtcdTour
             GET /v2/backup
             GET /v2/stats/formats
             GET /v2/apis/v3
+            PUT /v2/import
             GET /v2/stats/health
             GET /v2/stats/leader
             GET /v2/stats/store

@@ -3,15 +3,17 @@ using System.Globalization;
 namespace Coreutil.FunctionalTests.SmallMachines;
 
 /// <param name="Megabytes">The memory that the runtime reports, in MiB.</param>
-/// <param name="Variable">Tells it to the runtime. Null if it follows from the cgroup.</param>
+/// <param name="Variables">They tell it to the runtime. None if it follows from the cgroup.</param>
 /// <param name="CgroupMegabytes">The kernel kills the member above it. Null without a cgroup.</param>
-internal sealed record SmallMachine(long Megabytes, string? Variable, long? CgroupMegabytes)
+internal sealed record SmallMachine(long Megabytes, string[] Variables, long? CgroupMegabytes)
 {
     public static SmallMachine Named(string name) => name switch
     {
-        "cgroup" => new(384, null, 512),
-        "machine" => new(960, "DOTNET_GCTotalPhysicalMemory", 900),
-        _ => new(64, "DOTNET_GCHeapHardLimit", null),
+        "cgroup" => new(384, [], 512),
+
+        // With only the first variable, the runtime would assume a container, and use three quarters of it.
+        "machine" => new(960, ["DOTNET_GCTotalPhysicalMemory", "DOTNET_GCHeapHardLimit"], 900),
+        _ => new(64, ["DOTNET_GCHeapHardLimit"], null),
     };
 }
 
@@ -44,11 +46,11 @@ internal sealed class SmallMember(SmallMachine machine, long quotaBytes) : IAsyn
     {
         _cgroup ??= machine.CgroupMegabytes is { } limit ? CreateCgroup(limit << 20) : null;
         string enter = _cgroup is null ? "" : $"echo $$ >{_cgroup}/cgroup.procs; ";
-        string variable = machine.Variable is null ? "" : $"export {machine.Variable}={machine.Megabytes << 20:x}; ";
+        string variables = string.Concat(machine.Variables.Select(name => $"export {name}={machine.Megabytes << 20:x}; "));
         string cluster = string.Join(',', others.Union([this]).Select(member => $"{member._name}={member._peerUrl}"));
         string[] arguments =
         [
-            "-ec", $"{enter}{variable}exec \"$@\"", "sh", Published.Link("etcd"), "--enable-v3", $"--name={_name}",
+            "-ec", $"{enter}{variables}exec \"$@\"", "sh", Published.Link("etcd"), "--enable-v3", $"--name={_name}",
             $"--data-dir={_directory["m"]}", $"--listen-client-urls={Url}", $"--advertise-client-urls={Url}",
             $"--listen-peer-urls={_peerUrl}", $"--initial-advertise-peer-urls={_peerUrl}", $"--initial-cluster={cluster}",
             $"--quota-backend-bytes={quotaBytes}", "--max-snapshots=2", "--corrupt-check-time=20s",

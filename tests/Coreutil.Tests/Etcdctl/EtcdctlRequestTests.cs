@@ -300,7 +300,9 @@ public sealed class EtcdctlRequestTests
 
         File.Delete(file);
         Assert.Equal((0, $"starting to import snapshot {file} with {clients} clients\nfinished importing 3 keys\n", ""), result);
-        Assert.Equal(["PUT /v2/keys/_hidden/c value=3", "PUT /v2/keys/a value=1", "PUT /v2/keys/b ttl=300&value=2"], _asked.Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["PUT /v2/import ", "PUT /v2/keys/_hidden/c value=3", "PUT /v2/keys/a value=1", "PUT /v2/keys/b ttl=300&value=2"],
+            _asked.Order(StringComparer.Ordinal));
     }
 
     [Fact]
@@ -327,7 +329,7 @@ public sealed class EtcdctlRequestTests
         Assert.Equal((0, "{\"loaded\":3}\n", ""), await RunAsync($"-o json load {file}", "", _ => Leaf));
 
         File.Delete(file);
-        Assert.Equal(["PUT /v2/keys/d/k value=1", "PUT /v2/keys/d/s?dir=true ", "PUT /v2/keys/e?dir=true "], _asked);
+        Assert.Equal(["PUT /v2/import ", "PUT /v2/keys/d/k value=1", "PUT /v2/keys/d/s?dir=true ", "PUT /v2/keys/e?dir=true "], _asked);
     }
 
     // A key has a time limit of one second, and a tree of one minute. The server holds the trees back until a later request for a key has timed out.
@@ -350,7 +352,7 @@ public sealed class EtcdctlRequestTests
                 return;
             }
 
-            if (context.Request.Path == "/v3/cluster/member/list")
+            if (context.Request.Path.Value is "/v3/cluster/member/list" or "/v2/import")
             {
                 context.Response.StatusCode = StatusCodes.Status404NotFound;
                 return;

@@ -89,6 +89,19 @@ public sealed class CopyTests : Etcdctl3Bench
     }
 
     [Fact]
+    public async Task A_reserved_key_is_refused_before_the_first_write_and_similar_names_stay_apart()
+    {
+        await using var source = await StartUpstreamAsync();
+        await StartAsync();
+        await CtlAsync(source.Url, "put /_etcd/registry/token 1", "role add a/b", "role add a%2Fb", "role add a\uFFFFb");
+
+        AssertFails(await RunAsync(source.Url, $"etcdctl3 copy {Own}"), 1, "it reserves /_etcd/registry/");
+        await CtlAsync(source.Url, "del /_etcd/registry/token", $"copy {Own}");
+
+        Assert.Equal(await CtlAsync(source.Url, "role list"), await CtlAsync(Own, "role list"));
+    }
+
+    [Fact]
     public async Task A_source_that_demands_certificates_is_not_copied_into_an_open_target()
     {
         await StartAsync();

@@ -37,7 +37,8 @@ public abstract class Etcdctl3Bench : MemberWithV3
         Assert.True(run.Code == code && run.Error.Contains(reason, StringComparison.Ordinal), run.ToString());
 
     private protected static async Task<ProgramRun> RunAsync(
-        Uri url, string line, string input = "", TextWriter? error = null, CancellationToken signal = default)
+        Uri url, string line, string input = "", TextWriter? error = null, Dictionary<string, string>? variables = null,
+        CancellationToken signal = default)
     {
         using var output = new MemoryStream();
         using var given = new MemoryStream(Encoding.UTF8.GetBytes(input));
@@ -50,7 +51,11 @@ public abstract class Etcdctl3Bench : MemberWithV3
             OpenCheckedOutput = () => output,
             InvokedAs = "coreutil",
             ExecutablePath = "/proc/self/exe",
-            Environment = [new("ETCDCTL_ENDPOINTS", url.OriginalString), new("ETCDCTL_COMMAND_TIMEOUT", "30s"), new("ETCDCTL_API", "3")],
+            Environment =
+            [
+                new("ETCDCTL_ENDPOINTS", url.OriginalString), new("ETCDCTL_COMMAND_TIMEOUT", "30s"), new("ETCDCTL_API", "3"),
+                .. variables ?? [],
+            ],
         };
         int code = await Multicall.RunAsync(AppletTable.All, context, ["coreutil", .. line.Split(' ')], signal).Soon();
         return new(code, Encoding.UTF8.GetString(output.ToArray()), context.Error.ToString()!);

@@ -15,6 +15,14 @@ public sealed class HandOverTests : Etcdctl3Bench
         Assert.StartsWith("Incorrect Usage", (await RunAsync(Own, "etcdctl get put --frob")).Output, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_command_of_etcdctl_2_that_cannot_connect_names_the_variables_that_it_ignores()
+    {
+        var run = await RunAsync(Own, "etcdctl --total-timeout 1m get /a", variables: new() { ["ETCDCTL_CACERT"] = "ca.pem" });
+
+        AssertFails(run, 2, "ignores ETCDCTL_CACERT");
+    }
+
     // The member is not started.
     [Theory]
     [InlineData("endpoint health --command-timeout 1ms", 1, "is unhealthy")]

@@ -10,6 +10,9 @@ public sealed class SnapshotTests : Etcdctl3Bench
     {
         await StartAsync();
         string file = PathOf("saved.db");
+        string ofKilledSave = $"{file}.0badcafe.part";
+        await File.WriteAllTextAsync(ofKilledSave, "");
+        File.SetLastWriteTimeUtc(ofKilledSave, DateTime.UtcNow.AddDays(-1));
         await CtlAsync(Own, "put a 1", $"snapshot save {file}");
         await Member.StopAsync();
 

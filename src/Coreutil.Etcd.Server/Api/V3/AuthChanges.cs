@@ -7,13 +7,7 @@ namespace Coreutil.Etcd.Server.Api.V3;
 /// <summary>Runs a change of users or roles for root, on their newest state.</summary>
 internal sealed class AuthChanges(V3Member member)
 {
-    public static void CheckName(string name, RpcError ifEmpty) => RpcException.ThrowIfRefused(name switch
-    {
-        "" => ifEmpty,
-        _ when name.Contains(AuthStore.StoredSlash, StringComparison.Ordinal) =>
-            V3Errors.Of(RpcCode.InvalidArgument, "a name cannot contain U+FFFF"),
-        _ => null,
-    });
+    public static void CheckName(string name, RpcError ifEmpty) => RpcException.ThrowIfRefused(name.Length == 0 ? ifEmpty : null);
 
     /// <param name="tryChange">Returns false if somebody else has changed its record meanwhile. It is then called again.</param>
     public async Task<EmptyResponse> RunAsync(RpcCall call, Func<Task<bool>> tryChange)

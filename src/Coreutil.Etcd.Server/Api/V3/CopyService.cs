@@ -52,6 +52,11 @@ internal sealed class CopyService(V3Member member)
     {
         member.RightsOf(call).DemandAdministration();
         RpcException.ThrowIfRefused(Refuse(request));
+        if (await member.Local.Store.BeginImportAsync(call.Cancel) is { } refusal)
+        {
+            throw new RpcException(new(RpcCode.Unavailable, refusal.Cause));
+        }
+
         int components = request.Leases.Count + request.Kvs.Sum(key => 1 + key.Key.Span.Count((byte)'/'));
         long cost = WriteBudget.CostOf(request.CalculateSize(), components);
         var outcome = await member.ProposeAsync(call, new V3Command.Import(request), cost);

@@ -33,6 +33,19 @@ internal sealed class EtcdctlClient(EtcdHttpClient http, ApiVersion api, TimePro
         return reply.IsSuccess && reply.Body.AsSpan().IndexOf("\"enabled\":true"u8) >= 0;
     }
 
+    /// <summary>Asks for the higher default quota. Other servers lack the route, so its answer does not matter.</summary>
+    public async Task BeginImportAsync(CancellationToken cancel)
+    {
+        try
+        {
+            await http.SendAsync(new(HttpMethod.Put, "/v2/import"), cancel);
+        }
+        catch (EtcdUnavailableException)
+        {
+            // The first write reports it, together with its key.
+        }
+    }
+
     public void Dispose() => http.Dispose();
 
     public async Task<bool> IsV3Async(CancellationToken cancel) =>

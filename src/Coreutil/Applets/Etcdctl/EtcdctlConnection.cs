@@ -53,7 +53,7 @@ internal sealed class EtcdctlConnection(EtcdctlSession session, ParseResult pars
         }
         catch (EtcdUnavailableException unreachable)
         {
-            throw new EtcdctlFailure(Text(unreachable), EtcdctlExit.BadConnection);
+            throw new EtcdctlFailure(Text(unreachable) + NameIgnoredVariable(settings), EtcdctlExit.BadConnection);
         }
         catch (EtcdApiException refused)
         {
@@ -94,6 +94,20 @@ internal sealed class EtcdctlConnection(EtcdctlSession session, ParseResult pars
             + $"Try '--no-sync' if you want to access non-published client endpoints({Join(given)}).\n"
             + "Error:  client: no endpoints available\n",
         EtcdctlExit.ServerError);
+
+    /// <summary>A shell that is set up for etcdctl 3 has other variables for the certificates.</summary>
+    private string NameIgnoredVariable(EtcdClientOptions settings)
+    {
+        bool lacksAuthority = settings.CaFile is null && _context.Variable("ETCDCTL_CACERT") is not null;
+        bool lacksCertificate = settings.CertFile is null && _context.Variable("ETCDCTL_CERT") is not null;
+        if (!lacksAuthority && !lacksCertificate)
+        {
+            return "";
+        }
+
+        return "etcdctl: this command of etcdctl 2 ignores ETCDCTL_CACERT, ETCDCTL_CERT and ETCDCTL_KEY: "
+            + "run etcdctl3, or set ETCDCTL_CA_FILE, ETCDCTL_CERT_FILE and ETCDCTL_KEY_FILE\n";
+    }
 
     /// <summary>Returns a client for the published endpoints, or for the given ones if only these answer.</summary>
     private async Task<EtcdctlClient> OpenUsableAsync(

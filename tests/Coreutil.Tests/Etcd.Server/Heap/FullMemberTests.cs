@@ -3,13 +3,13 @@ using System.Text.RegularExpressions;
 using Coreutil.Etcd.Rpc;
 using Coreutil.Etcd.Server.Heap;
 using Coreutil.Etcd.Server.V3;
-using Coreutil.Tests.Etcd.Server.V3;
+using Coreutil.Tests.Etcdctl3;
 using static Coreutil.Tests.Shared.V3Client;
 
 namespace Coreutil.Tests.Etcd.Server.Heap;
 
 /// <summary>docs/memory.md.</summary>
-public sealed class FullMemberTests : MemberWithV3
+public sealed class FullMemberTests : Etcdctl3Bench
 {
     private static readonly string _large = new('x', FakeHeap.Megabyte);
     private readonly FakeHeap _heap = new();
@@ -64,6 +64,17 @@ public sealed class FullMemberTests : MemberWithV3
 
         await StartAsync();
         Assert.Equal(memory / 2, await ReadQuotaAsync());
+    }
+
+    [Fact]
+    public async Task A_new_cluster_that_loads_a_dump_gets_the_higher_quota()
+    {
+        await StartAsync();
+
+        var run = await RunAsync(Own, "etcdctl load", """{"key":"/a","value":"1"}""" + "\n");
+
+        Assert.Equal(0, run.Code);
+        Assert.Equal(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2, await ReadQuotaAsync());
     }
 
     private async Task<double> ReadQuotaAsync()

@@ -27,13 +27,14 @@ internal static class ImportCommand
                 var store = Read(session.Context, path);
                 var keys = store.Keys([.. parsed.GetValue(hidden) ?? []], session.Context.Time.GetUtcNow()).ToImmutableArray();
                 var request = new Request(path, keys, (int)Math.Clamp(parsed.GetValue(clients), 1, 1000));
-                return session.OnKeysUnlimitedAsync(parsed, (api, unlimited) => RunAsync(api, session, parsed, request, unlimited), cancel);
+                return session.OnUnlimitedAsync(parsed, (client, inner) => RunAsync(client, session, parsed, request, inner), cancel);
             },
             cancel));
         return command;
     }
 
-    private static async Task<int> RunAsync(IKeysApi keys, EtcdctlSession session, ParseResult parsed, Request request, CancellationToken cancel)
+    private static async Task<int> RunAsync(
+        EtcdctlClient client, EtcdctlSession session, ParseResult parsed, Request request, CancellationToken cancel)
     {
         bool isJson = session.IsJson(parsed);
         if (!isJson)
@@ -41,6 +42,8 @@ internal static class ImportCommand
             await session.Context.Out.WriteLineAsync($"starting to import snapshot {request.Path} with {request.Clients} clients");
         }
 
+        await client.BeginImportAsync(cancel);
+        var keys = client.Keys;
         int imported = 0;
         using var step = session.Context.Progress?.Begin(() => $"Imported {imported} of {request.Keys.Length} keys");
         await Parallel.ForEachAsync(

@@ -70,6 +70,7 @@ internal static class LoadCommand
     {
         var context = session.Context;
         using var input = Open(context, words);
+        await client.BeginImportAsync(cancel);
         var writer = new TreeWriter(client.Keys, context.Time);
         DumpCheck dump;
         try

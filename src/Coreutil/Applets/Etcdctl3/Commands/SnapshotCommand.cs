@@ -41,7 +41,7 @@ internal static class SnapshotCommand
             throw new Failure($"cannot save to {GoQuote.Quote(path)}: name a file in a directory that exists", Failure.Canceled);
         }
 
-        string staged = $"{path}.{Random.Shared.Next():x}.part";
+        string staged = $"{path}.{Random.Shared.Next():x8}.part";
         try
         {
             await ReceiveAsync(call, staged);
@@ -56,7 +56,29 @@ internal static class SnapshotCommand
             File.Delete(staged);
         }
 
+        RemoveAbandonedParts(directory, Path.GetFileName(path), call.Context.Time);
         call.Printer.Say($"Snapshot saved at {path}");
+    }
+
+    /// <summary>A killed save leaves its part behind. A running save has written to its own within the hour.</summary>
+    private static void RemoveAbandonedParts(string directory, string name, TimeProvider time)
+    {
+        var abandonedBefore = time.GetUtcNow().AddHours(-1);
+        try
+        {
+            foreach (var part in new DirectoryInfo(directory).GetFiles("*.????????.part", new EnumerationOptions()))
+            {
+                bool isOwn = part.Name[..^".01234567.part".Length] == name;
+                if (isOwn && part.LastWriteTimeUtc < abandonedBefore)
+                {
+                    part.Delete();
+                }
+            }
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            // The snapshot is saved, and a directory may allow nothing but that.
+        }
     }
 
     private static async Task ReceiveAsync(Call call, string path)
