@@ -7,6 +7,7 @@ using Coreutil.FunctionalTests.Patroni;
 using Coreutil.FunctionalTests.Releases;
 using Coreutil.FunctionalTests.Routes;
 using Coreutil.FunctionalTests.Shipping;
+using Coreutil.FunctionalTests.SmallMachines;
 using Coreutil.FunctionalTests.Upgrades;
 
 namespace Coreutil.FunctionalTests.Running;
@@ -35,6 +36,7 @@ internal static class SlowTests
         new(Pace.Long, typeof(BackupTests)),
         new(Pace.Long, typeof(HostShippingTests)),
         new(Pace.Long, typeof(ClusterUpgradeTests)),
+        new(Pace.Usual, typeof(MemorySoakTests), Turn: nameof(MemorySoakTests)),
         new(Pace.Usual, typeof(ReleasedClusterTests), Turn: nameof(NodePorts)),
         new(Pace.Usual, typeof(NodeTests), Turn: nameof(NodePorts)),
         new(Pace.Usual, typeof(ReleasedStateTests), nameof(ReleasedStateTests.A_node_keeps_its_keys_its_units_and_its_authority),
