@@ -1,5 +1,4 @@
 using Coreutil.Etcd.Rpc;
-using Coreutil.Etcd.Server.Auth;
 using Coreutil.Etcd.Server.V3;
 
 namespace Coreutil.Etcd.Server.Api.V3;
