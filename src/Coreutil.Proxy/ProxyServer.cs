@@ -49,7 +49,7 @@ public sealed class ProxyServer : IAsyncDisposable
     {
         (_options, _log, _time) = (options, log, time);
         _listeners = new(inherited);
-        _backends = new(time);
+        _backends = new(log, time);
         _ports = new(_listeners, _backends, time, _stop.Token);
     }
 

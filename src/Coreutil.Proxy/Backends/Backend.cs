@@ -9,7 +9,7 @@ namespace Coreutil.Proxy.Backends;
 internal sealed class UnreachableException(Exception? inner = null) : IOException("no instance accepts a connection", inner);
 
 /// <summary>One instance of a service, with the connections to it.</summary>
-internal sealed class Backend(string endpoint, TimeProvider time)
+internal sealed class Backend(string endpoint, Action<string> log, TimeProvider time)
 {
     private const int Probes = 3;
     private static readonly TimeSpan _connectTimeout = TimeSpan.FromSeconds(1);
@@ -18,6 +18,7 @@ internal sealed class Backend(string endpoint, TimeProvider time)
     private readonly ConcurrentDictionary<BackendConnection, bool> _connections = new();
     private long _failedAt;
     private int _waiting;
+    private bool _isReported;
 
     public string Origin { get; } = $"http://{endpoint}";
 
@@ -31,21 +32,21 @@ internal sealed class Backend(string endpoint, TimeProvider time)
     /// <exception cref="UnreachableException">The instance refuses, or is silent.</exception>
     public async Task<NetworkStream> ConnectAsync()
     {
-        using var limit = new CancellationTokenSource(_connectTimeout, time);
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            await socket.ConnectAsync(_address.DnsSafeHost, _address.Port, limit.Token);
-            KeepAlive.EnableForClient(socket);
-            var connection = new BackendConnection(socket, closed => _connections.TryRemove(closed, out _));
-            _connections[connection] = true;
+            var connection = await OpenAsync();
+            _isReported = false;
             return connection;
         }
-        catch (Exception failure) when (failure is SocketException or OperationCanceledException)
+        catch (UnreachableException)
         {
-            socket.Dispose();
-            _failedAt = time.GetTimestamp();
-            throw new UnreachableException(failure);
+            // Only the instance's own machine checks its health, so nothing else reveals a firewall on the way.
+            if (!Interlocked.Exchange(ref _isReported, true))
+            {
+                log($"the instance at {endpoint} accepts no connection: check that it runs, and that its port is open to this machine");
+            }
+
+            throw;
         }
     }
 
@@ -66,11 +67,31 @@ internal sealed class Backend(string endpoint, TimeProvider time)
         }
     }
 
+    private async Task<NetworkStream> OpenAsync()
+    {
+        using var limit = new CancellationTokenSource(_connectTimeout, time);
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            await socket.ConnectAsync(_address.DnsSafeHost, _address.Port, limit.Token);
+            KeepAlive.EnableForClient(socket);
+            var connection = new BackendConnection(socket, closed => _connections.TryRemove(closed, out _));
+            _connections[connection] = true;
+            return connection;
+        }
+        catch (Exception failure) when (failure is SocketException or OperationCanceledException)
+        {
+            socket.Dispose();
+            _failedAt = time.GetTimestamp();
+            throw new UnreachableException(failure);
+        }
+    }
+
     private async Task<bool> HostAnswersAsync()
     {
         try
         {
-            await (await ConnectAsync()).DisposeAsync();
+            await (await OpenAsync()).DisposeAsync();
             return true;
         }
         catch (UnreachableException failure)

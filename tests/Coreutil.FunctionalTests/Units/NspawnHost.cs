@@ -177,7 +177,9 @@ internal sealed class NspawnHost : IAsyncDisposable
         string masks = Directory.CreateDirectory($"{upper}/etc/systemd/system-generators").FullName;
         foreach (string generator in Directory.GetFiles($"{root.Split(':')[^1]}/lib/systemd/system-generators", "systemd-*"))
         {
-            File.CreateSymbolicLink(Path.Combine(masks, Path.GetFileName(generator)), "/dev/null");
+            string mask = Path.Combine(masks, Path.GetFileName(generator));
+            File.Delete(mask);
+            File.CreateSymbolicLink(mask, "/dev/null");
         }
     }
 

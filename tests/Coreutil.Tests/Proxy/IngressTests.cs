@@ -85,7 +85,8 @@ public sealed class IngressTests : IAsyncDisposable
     {
         string summer = await _bench.ServeAsync(
             async http => await http.Response.Body.WriteAsync(await SHA256.HashDataAsync(http.Request.Body)));
-        await _bench.StartAsync(TableOf(summer, $"127.0.0.1:{FreePorts.Next()}"));
+        string closed = $"127.0.0.1:{FreePorts.Next()}";
+        await _bench.StartAsync(TableOf(summer, closed));
         using var client = _bench.NewClient(version);
         byte[] body = new byte[32 << 20];
         new Random(1).NextBytes(body);
@@ -93,6 +94,7 @@ public sealed class IngressTests : IAsyncDisposable
         using var answer = await client.PostAsync(client.BaseAddress, new ByteArrayContent(body), Cancel);
 
         Assert.Equal(SHA256.HashData(body), await answer.Content.ReadAsByteArrayAsync(Cancel));
+        Assert.Single(_bench.Log, line => line.StartsWith($"the instance at {closed} accepts no connection", StringComparison.Ordinal));
     }
 
     [Theory]

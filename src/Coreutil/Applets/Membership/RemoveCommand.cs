@@ -152,6 +152,11 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
                 $"It may know these secrets, so change them with 'fleetctl secret set': {string.Join(", ", secrets)}");
         }
 
+        if (secrets.Any(name => name.StartsWith("acme-", StringComparison.Ordinal)))
+        {
+            await context.Out.WriteLineAsync("The ingress replaces acme-account and each acme-cert.HOST after 'fleetctl secret rm'.");
+        }
+
         if (place.Files.Etcd is { } etcd)
         {
             await context.Out.WriteLineAsync(

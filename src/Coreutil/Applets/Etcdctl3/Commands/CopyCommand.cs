@@ -61,7 +61,7 @@ internal static class CopyCommand
         OperationCanceledException => "interrupted",
         RpcException { Error.Code: RpcCode.OutOfRange } => $"{failure.Message}: stop the clients that write or compact",
         RpcException { Error.Code: RpcCode.PermissionDenied } or { Message: "etcdserver: user name is empty" } =>
-            $"{failure.Message}: a copy needs root, see --user and --dest-user",
+            $"{failure.Message}: a copy needs root, see --user and --dest-user (etcd.service: unix:///run/etcd-root/etcd.sock)",
         _ => failure.Message,
     };
 
