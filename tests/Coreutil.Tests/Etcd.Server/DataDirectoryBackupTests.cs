@@ -44,7 +44,7 @@ public sealed class DataDirectoryBackupTests : IDisposable
         Assert.Equal(Enumerable.Range(covered + 1, 42 - covered).Select(Payload), content.Entries.Select(entry => entry.Payload.ToArray()));
         Assert.Equal(new HardState(1, null, 41), content.State);
         Assert.EndsWith(MemberIdentity.OfBackup, log.Writer, StringComparison.Ordinal);
-        Assert.DoesNotContain("1/1", log.Writer, StringComparison.Ordinal);
+        Assert.DoesNotContain("1", log.Writer.Split('/'));
         Assert.All(
             Directory.GetFiles($"{_directory}/copy", "*", SearchOption.AllDirectories),
             file => Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file)));
