@@ -4,11 +4,24 @@
 groups:
   - name: coreutil
     rules:
-      # The second line finds the jobs of coreutil, whatever their names are.
-      - alert: FleetdDown
+      # The jobs of coreutil, whatever their names are. The rule reads its own result, so a job counts for as long as it has targets.
+      - record: job:coreutil:info
         expr: |
-          up == 0
-          and on (job) max_over_time(fleet_metrics_source_up{source="registry"}[1d])
+          group by (job) (up) and on (job) (
+            max_over_time(fleet_metrics_source_up{source="registry"}[1d]) or max_over_time(job:coreutil:info[1d])
+          )
+
+      # All other rules have no data then.
+      - alert: FleetClusterDown
+        expr: max by (job) (up) == 0 and on (job) job:coreutil:info
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "No machine of {{ $labels.job }} answers. Check the network, and see 'journalctl -u fleet' on the machines."
+
+      - alert: FleetdDown
+        expr: up == 0 and on (job) job:coreutil:info and on (job) up == 1
         for: 3m
         labels:
           severity: warning
@@ -27,8 +40,11 @@ groups:
           summary: "{{ $labels.source }} on {{ $labels.instance }} gives no metrics. See 'journalctl -u {{ $labels.source }}' there."
 
       # Running units continue, but nothing is placed, and the rules for units and machines have no data.
+      # A full etcd 3 has the same effect, which EtcdHasAlarm reports with its cause.
       - alert: FleetRegistryUnreachable
-        expr: max by (job) (fleet_metrics_source_up{source="registry"}) == 0
+        expr: |
+          max by (job) (fleet_metrics_source_up{source="registry"}) == 0
+          unless on (job) fleet_etcd_member_alarm{alarm="store_full"} == 1
         for: 1m
         labels:
           severity: critical
@@ -69,8 +85,17 @@ groups:
         annotations:
           summary: "{{ $labels.unit }} should run, but does not or is not healthy. See 'fleetctl status'."
 
+      # increase() extrapolates three restarts to more, so the second part counts exactly, unless the counter has begun anew.
       - alert: FleetUnitRestartsOften
-        expr: max by (job, unit) (increase(fleet_unit_restarts_total[15m])) > 3 and on (job, unit) fleet_unit_wanted
+        expr: |
+          max by (job, unit) (
+            increase(fleet_unit_restarts_total[15m]) > 3
+            and (
+              fleet_unit_restarts_total - min_over_time(fleet_unit_restarts_total[15m]) > 3
+              or resets(fleet_unit_restarts_total[15m]) > 0
+            )
+          )
+          and on (job, unit) fleet_unit_wanted
         labels:
           severity: warning
         annotations:
@@ -116,6 +141,17 @@ groups:
           severity: warning
         annotations:
           summary: "The etcd member on {{ $labels.address }} is not healthy. See 'etcdctl cluster-health'."
+
+      # EtcdMemberUnhealthy and EtcdHasAlarm have no data then.
+      - alert: EtcdMembersUnknown
+        expr: |
+          max by (job) (fleet_metrics_source_up{source="members"}) == 0
+          unless on (job) max by (job) (fleet_metrics_source_up{source="registry"}) == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "No machine can read the health of etcd's members, so their alarms go unnoticed. See 'etcdctl cluster-health'."
 
       # All members raise these alarms together.
       - alert: EtcdHasAlarm

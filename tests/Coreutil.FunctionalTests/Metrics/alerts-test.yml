@@ -8,6 +8,7 @@ tests:
     interval: 1m
     input_series:
       - { series: 'up{job="c",instance="a"}', values: 1 0x10 }
+      - { series: 'up{job="c",instance="b"}', values: 1x10 }
       - { series: 'up{job="other",instance="x"}', values: 0x10 }
       - { series: 'fleet_metrics_source_up{job="c",instance="a",source="registry"}', values: 1 stale }
     promql_expr_test:
@@ -16,6 +17,53 @@ tests:
         eval_time: 10m
         exp_samples:
           - { labels: '{alertname="FleetdDown",job="c",instance="a"}', value: 1 }
+
+  - name: a cluster that is wholly down fires once, also after a day, until a machine answers
+    interval: 5m
+    input_series:
+      - { series: 'up{job="c",instance="a"}', values: 1 0x300 1x3 }
+      - { series: 'fleet_metrics_source_up{job="c",instance="a",source="registry"}', values: 1 stale }
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 25h
+        exp_samples:
+          - { labels: 'ALERTS{alertname="FleetClusterDown",alertstate="firing",job="c",severity="critical"}', value: 1 }
+      - { expr: *firing, eval_time: 25h15m }
+
+  - name: unknown members fire when the last machine cannot read them
+    interval: 1m
+    input_series:
+      - { series: 'fleet_metrics_source_up{job="c",instance="a",source="members"}', values: 0x15 }
+      - { series: 'fleet_metrics_source_up{job="c",instance="b",source="members"}', values: 1x6 0x9 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 6m }
+      - expr: *firing
+        eval_time: 13m
+        exp_samples:
+          - { labels: '{alertname="EtcdMembersUnknown",job="c"}', value: 1 }
+
+  - name: a full etcd 3 fires only its alarm
+    interval: 1m
+    input_series:
+      - { series: 'fleet_metrics_source_up{job="c",instance="a",source="registry"}', values: 0x5 }
+      - { series: 'fleet_etcd_member_alarm{job="c",instance="a",member="1",address="h1",alarm="store_full"}', values: 1x5 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 4m
+        exp_samples:
+          - { labels: '{alertname="EtcdHasAlarm",job="c",alarm="store_full"}', value: 1 }
+
+  - name: the fourth restart fires, and the third does not
+    interval: 1m
+    input_series:
+      - { series: 'fleet_unit_restarts_total{job="c",instance="a",unit="u",machine="m1"}', values: 1 2 3 4 4 5 }
+      - { series: 'fleet_unit_wanted{job="c",instance="a",unit="u"}', values: 0x5 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 4m }
+      - expr: *firing
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="FleetUnitRestartsOften",job="c",unit="u"}', value: 1 }
 
   - name: a daemon that has ended fires, and a confd that never ran does not
     interval: 1m
