@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
 using Coreutil.Core.Files;
+using Coreutil.Core.Tasks;
 using Coreutil.Supervisor.Exec;
 using Coreutil.Supervisor.Guard;
 using Coreutil.Supervisor.Journal;
@@ -234,11 +235,11 @@ public sealed class UnitdServer : IDisposable
             await writer.FlushAsync(cancel);
             if (request.Verb == "journal" && reply.ExitCode == 0)
             {
-                await WriteJournalAsync(request, writer, cancel);
+                await WhileConnectedAsync(stream, stop => WriteJournalAsync(request, writer, stop), cancel);
             }
             else if (request.Verb == "monitor")
             {
-                await WriteChangesAsync(writer, cancel);
+                await WhileConnectedAsync(stream, stop => WriteChangesAsync(writer, stop), cancel);
             }
 
             await writer.FlushAsync(cancel);
@@ -248,6 +249,10 @@ public sealed class UnitdServer : IDisposable
             // The client is gone, or does not speak the protocol. No answer is possible.
         }
     }
+
+    /// <summary>A quiet unit causes no write that could fail, so only a read shows that the client has gone.</summary>
+    private static Task WhileConnectedAsync(Stream client, Func<CancellationToken, Task> write, CancellationToken cancel) =>
+        Waiting.UntilFirstEndAsync([write, stop => client.CopyToAsync(Stream.Null, bufferSize: 1, stop)], cancel);
 
     private async Task WriteChangesAsync(StreamWriter writer, CancellationToken cancel)
     {
