@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Machines;
@@ -22,10 +23,13 @@ public sealed class RegistryCare(IKeysApi keys, RegistryKeys layout, TimeProvide
 
     /// <summary>The time before the record of a lost machine is removed. Otherwise clusters that often replace machines would collect these records.</summary>
     private static readonly TimeSpan _lossPatience = TimeSpan.FromDays(7);
+    private static readonly TimeSpan _sweepPeriod = TimeSpan.FromSeconds(30);
     private readonly Dictionary<string, long> _useless = new(StringComparer.Ordinal);
     private readonly Dictionary<string, (string Value, long Stamp)> _removedFiles = new(StringComparer.Ordinal);
     private ImmutableSortedDictionary<string, MachineState> _machines = RegistrySnapshot.Empty.Machines;
     private int _reading = -1;
+    private long _sweptAt = time.GetTimestamp();
+    private RegistrySnapshot? _swept;
 
     /// <param name="snapshot">The registry.</param>
     /// <param name="reading">A number that changes when the whole registry was read again. All waiting times then start again.</param>
@@ -83,6 +87,33 @@ public sealed class RegistryCare(IKeysApi keys, RegistryKeys layout, TimeProvide
         {
             _useless.Remove(useful);
         }
+
+        // etcd 3 has no empty directories, and an idle registry gets no new ones.
+        if (keys.ReportsExpiry && !ReferenceEquals(snapshot, _swept) && time.GetElapsedTime(_sweptAt) >= _sweepPeriod)
+        {
+            _sweptAt = time.GetTimestamp();
+            _swept = await RemoveEmptyDirectoriesAsync(snapshot, cancel) ? snapshot : null;
+        }
+    }
+
+    /// <summary>
+    /// Removes the directories that former units have left, and returns false if more remain. The agents cannot do that, because a
+    /// worker may remove no directory. The store refuses the removal of one that has a key again.
+    /// </summary>
+    private async Task<bool> RemoveEmptyDirectoriesAsync(RegistrySnapshot snapshot, CancellationToken cancel)
+    {
+        const int MostRemovals = 500;
+        const int Writers = 16;
+        var states = await keys.FindAsync(layout.States, new(), cancel);
+        var notes = await keys.FindAsync(layout.SupplyNotes, new(IsRecursive: true), cancel);
+        var withoutState = DirectoriesIn(states).Where(unit => !snapshot.StatesByUnit.ContainsKey(Path.GetFileName(unit.Key)));
+        var withoutNote = DirectoriesIn(notes).Where(unit => unit.Nodes.IsDefaultOrEmpty);
+        KeyNode[] empty = [.. withoutState.Concat(withoutNote).Take(MostRemovals)];
+        await Waiting.EachAsync(empty, Writers, directory => TryRemoveAsync(directory.Key, new(IsDirectory: true), cancel));
+        return empty.Length < MostRemovals;
+
+        static IEnumerable<KeyNode> DirectoriesIn(KeyNode? parent) =>
+            parent is { Nodes.IsDefault: false } ? parent.Nodes.Where(node => node.IsDirectory) : [];
     }
 
     /// <summary>Records which machines vanished since the last call, so that users can find them.</summary>
@@ -169,7 +200,8 @@ public sealed class RegistryCare(IKeysApi keys, RegistryKeys layout, TimeProvide
             await keys.DeleteAsync(key, options, cancel);
             return true;
         }
-        catch (EtcdException gone) when (gone.Error.Code is EtcdErrorCode.KeyNotFound or EtcdErrorCode.TestFailed)
+        catch (EtcdException changed) when (
+            changed.Error.Code is EtcdErrorCode.KeyNotFound or EtcdErrorCode.TestFailed or EtcdErrorCode.DirectoryNotEmpty)
         {
             return false;
         }

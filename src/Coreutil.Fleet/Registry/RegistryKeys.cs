@@ -92,7 +92,9 @@ public sealed class RegistryKeys(string prefix)
     public string SecretValue(SecretVersion version) => $"{Secret(version.Name)}/{version.Id}";
 
     /// <summary>Exists while the machine cannot load the unit, because a download or a secret is missing.</summary>
-    public string SupplyNote(string name, string machineId) => $"{Root}/x-supplies/{name}/{machineId}";
+    public string SupplyNote(string name, string machineId) => $"{SupplyNotes}/{name}/{machineId}";
+
+    public string SupplyNotes => $"{Root}/x-supplies";
 
     /// <summary>One slot in the ring of recent events.</summary>
     public string Events(ulong slot) => $"{Root}/x-events/{slot}";
@@ -167,7 +169,9 @@ public sealed class RegistryKeys(string prefix)
 
     public string Repairs(string name) => $"{Root}/job/{name}/x-repairs";
 
-    public string State(string name, string machineId) => $"{Root}/states/{name}/{machineId}";
+    public string States => $"{Root}/states";
+
+    public string State(string name, string machineId) => $"{States}/{name}/{machineId}";
 
     /// <summary>
     /// Written if an upstream fleetd is in the cluster. coreutil does not read it. For a global unit, it contains the state of the last machine that wrote it.
