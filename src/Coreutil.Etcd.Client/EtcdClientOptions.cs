@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Core.Tls;
+using Coreutil.Etcd.Rpc;
+using Google.Protobuf;
 
 namespace Coreutil.Etcd.Client;
 
@@ -89,4 +91,10 @@ public sealed record EtcdReply(int Status, byte[] Body, ulong EtcdIndex, Uri End
 
     /// <summary>The v3 gateway says that the v2 API has the same keys. Only coreutil's etcd does.</summary>
     public bool HasSharedKeys { get; init; }
+
+    /// <summary>The message of a successful call of gRPC, which takes the place of the body.</summary>
+    internal IMessage? RpcAnswer { get; init; }
+
+    /// <summary>The status of a refused call of gRPC. The body then has its text.</summary>
+    internal RpcError? RpcRefusal { get; init; }
 }

@@ -72,6 +72,9 @@ public sealed class EtcdApiException(string message, int status, Exception? inne
     /// <summary>etcd's v3 gateway has refused the login, or the client lacks a right.</summary>
     public bool IsDenied { get; init; }
 
+    /// <summary>A transaction exceeds etcd's --max-txn-ops.</summary>
+    internal bool HasTooManyOperations => Message.Contains("too many operations", StringComparison.Ordinal);
+
     internal static EtcdApiException From(EtcdReply reply)
     {
         try

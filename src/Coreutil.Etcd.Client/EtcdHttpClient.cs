@@ -52,7 +52,11 @@ public sealed class EtcdHttpClient : IDisposable
     internal string Password => _options.Password ?? "";
 
     /// <exception cref="EtcdUnavailableException">No endpoint gave a reply below 500.</exception>
-    public async Task<EtcdReply> SendAsync(EtcdRequest request, CancellationToken cancel)
+    public Task<EtcdReply> SendAsync(EtcdRequest request, CancellationToken cancel) =>
+        SendAsync(request, endpoint => ReportAndSendToAsync(endpoint, request, cancel), cancel);
+
+    /// <param name="sendTo">Sends the request to one endpoint.</param>
+    internal async Task<EtcdReply> SendAsync(EtcdRequest request, Func<Uri, Task<EtcdReply>> sendTo, CancellationToken cancel)
     {
         var errors = ImmutableArray.CreateBuilder<string>();
         Exception? last = null;
@@ -68,12 +72,7 @@ public sealed class EtcdHttpClient : IDisposable
             var endpoint = _options.Resolve(candidates[number]);
             try
             {
-                if (!request.IsProbe)
-                {
-                    _options.OnRequest?.Invoke(request, endpoint);
-                }
-
-                var reply = await SendToAsync(endpoint, request, cancel);
+                var reply = await sendTo(endpoint);
                 bool hasFailed = reply.Status >= 500 || MemberRefusal.IsUnableToServe(reply);
 
                 // A member may refuse to write a protected key over this connection. Try the other endpoints, because one may be a socket for root.
@@ -164,6 +163,22 @@ public sealed class EtcdHttpClient : IDisposable
         return begun with { Body = body };
     }
 
+    internal Task<EtcdReply> ReportAndSendToAsync(Uri endpoint, EtcdRequest request, CancellationToken cancel)
+    {
+        if (!request.IsProbe)
+        {
+            _options.OnRequest?.Invoke(request, endpoint);
+        }
+
+        return SendToAsync(endpoint, request, cancel);
+    }
+
+    internal Uri UrlOf(ChosenEndpoint chosen)
+    {
+        var candidates = _candidates;
+        return _options.Resolve(candidates[chosen.Number % candidates.Length]);
+    }
+
     /// <summary>Returns how long a request waits for an endpoint. A large one gets time to reach the disks of the members.</summary>
     internal TimeSpan LimitOf(TimeSpan patience, long bytes = 0)
     {
@@ -178,11 +193,8 @@ public sealed class EtcdHttpClient : IDisposable
     }
 
     /// <summary>Sends a request over HTTP/2 to one endpoint, and returns its reply as soon as the headers have arrived.</summary>
-    internal async Task<HttpResponseMessage> SendHttp2Async(
-        ChosenEndpoint chosen, EtcdRequest request, HttpContent body, CancellationToken cancel)
+    internal async Task<HttpResponseMessage> SendHttp2Async(Uri endpoint, EtcdRequest request, HttpContent body, CancellationToken cancel)
     {
-        var candidates = _candidates;
-        var endpoint = _options.Resolve(candidates[chosen.Number % candidates.Length]);
         _options.OnRequest?.Invoke(request, endpoint);
         using var message = MessageOf(endpoint, request);
         (message.Version, message.VersionPolicy, message.Content) = (HttpVersion.Version20, HttpVersionPolicy.RequestVersionExact, body);

@@ -18,6 +18,10 @@ internal static class MemberRefusal
         reply.Status == (int)HttpStatusCode.BadRequest
         && ServerReason.Of(reply) is $"{OfTheServer} rpc not supported for learner" or $"{OfTheServer} not capable";
 
+    /// <summary>True if a member does not know the token, or misses one. etcd has only texts for that, and no codes.</summary>
+    public static bool IsAboutToken(string reason) =>
+        HasAny(reason, "invalid auth token", "revision of auth store is old", "user name is empty");
+
     /// <summary>
     /// The gateway is a client of its own server, and shows it the server's certificate. If that fails, the reason comes from gRPC, and
     /// may be as short as "connection closed".
@@ -33,4 +37,6 @@ internal static class MemberRefusal
 
         return ServerReason.Of(reply) is { } reason && !reason.StartsWith(OfTheServer, StringComparison.Ordinal);
     }
+
+    private static bool HasAny(string reason, params string[] texts) => texts.Any(text => reason.Contains(text, StringComparison.Ordinal));
 }

@@ -354,6 +354,9 @@ public sealed class FleetServer : IAsyncDisposable
         Endpoints = [.. config.EtcdServers.OrderBy(_ => Random.Shared.Next())],
         Resolve = new LocalEtcd(config.EtcdRootSocket).Resolve,
         EndpointTimeout = config.EtcdRequestTimeout,
+
+        // etcd 3 closes a connection that sends more than one ping in five seconds.
+        Ping = (After: TimeSpan.FromSeconds(10), Timeout: TimeSpan.FromSeconds(10)),
         Username = config.EtcdUsername,
         Password = config.EtcdPassword,
         CaFile = config.EtcdCaFile,

@@ -1,5 +1,4 @@
 using Coreutil.Core.Tasks;
-using Coreutil.Etcd.Client.V3;
 using Coreutil.Etcd.Rpc;
 using Google.Protobuf;
 
@@ -49,7 +48,7 @@ public sealed class RpcClient(EtcdClientOptions options, TimeSpan patience, Time
         {
             using var stream = await OpenAsync(connection, method, request, cancel);
             bool wantsMore = true;
-            while (wantsMore && await stream.ReadAsync(parser, cancel) is T message)
+            while (wantsMore && await OnConnectionAsync(connection, stream.ReadAsync(parser, cancel)) is T message)
             {
                 wantsMore = await take(message);
             }
@@ -97,7 +96,7 @@ public sealed class RpcClient(EtcdClientOptions options, TimeSpan patience, Time
                 await call(connection);
                 return;
             }
-            catch (RpcException refused) when (mayLogInAgain && GatewayFailure.IsAboutToken(refused.Message))
+            catch (RpcException refused) when (mayLogInAgain && MemberRefusal.IsAboutToken(refused.Message))
             {
                 _connection = null;
             }
@@ -198,11 +197,7 @@ public sealed class RpcClient(EtcdClientOptions options, TimeSpan patience, Time
         try
         {
             using var stream = await OpenAsync(connection, method, request, either.Token);
-            var answer = await stream.ReadAsync(parser, either.Token);
-
-            // The status follows the message.
-            await stream.ReadAsync(parser, either.Token);
-            return answer ?? throw new RpcException(new(RpcCode.Unavailable, $"{UrlOf(connection)} has ended {method} without an answer"));
+            return await OnConnectionAsync(connection, stream.ReadSingleAsync(parser, either.Token));
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
@@ -210,29 +205,29 @@ public sealed class RpcClient(EtcdClientOptions options, TimeSpan patience, Time
         }
     }
 
-    private async Task<RpcStream> OpenAsync(Connection connection, string method, IMessage message, CancellationToken cancel)
-    {
-        string path = method.Contains('.', StringComparison.Ordinal) ? $"/{method}" : $"/etcdserverpb.{method}";
-        var body = GrpcShortcut.BodyOf(message);
-        if (message is WatchRequest)
-        {
-            // A member that is cut off from the others would keep the watch open and send nothing.
-            body.Headers.Add("hasleader", "true");
-        }
+    private Task<RpcStream> OpenAsync(Connection connection, string method, IMessage message, CancellationToken cancel) =>
+        OnConnectionAsync(connection, RpcStream.OpenAsync(_http, UrlOf(connection), method, message, connection.Token, cancel));
 
+    /// <summary>Reports a failure of the connection as gRPC's own clients do.</summary>
+    private async Task<T> OnConnectionAsync<T>(Connection connection, Task<T> step)
+    {
         try
         {
-            var request = new EtcdRequest(HttpMethod.Post, path) { Authorization = connection.Token };
-            var reply = await _http.SendHttp2Async(connection.Endpoint, request, body, cancel);
-            return new(reply, await reply.Content.ReadAsStreamAsync(cancel), UrlOf(connection));
+            return await step;
         }
         catch (Exception failure) when (failure is HttpRequestException or IOException)
         {
-            throw RpcStream.Broken(failure, UrlOf(connection));
+            // With TLS 1.3 a server judges the client after the handshake, so a refusal only closes the new connection.
+            var endpoint = UrlOf(connection);
+            bool isClosed = failure is HttpRequestException && failure.GetBaseException() is ObjectDisposedException or HttpIOException;
+            string reason = isClosed && endpoint.Scheme == Uri.UriSchemeHttps
+                ? $"{endpoint.Authority} has closed the connection: it may need a client certificate that it trusts, see its log"
+                : GoNetError.Describe(failure, endpoint);
+            throw new RpcException(new(RpcCode.Unavailable, reason));
         }
     }
 
-    private Uri UrlOf(Connection connection) => options.Endpoints[connection.Endpoint.Number];
+    private Uri UrlOf(Connection connection) => _http.UrlOf(connection.Endpoint);
 
     private sealed record Connection(ChosenEndpoint Endpoint, string Token);
 }

@@ -1,4 +1,3 @@
-using Coreutil.Etcd.Client.V3;
 using Coreutil.Etcd.Rpc;
 
 namespace Coreutil.Etcd.Client.Grpc;
@@ -32,7 +31,7 @@ public static class RpcWatch
 
         async Task<bool> TakeAsync(WatchResponse message)
         {
-            if (message.Canceled && GatewayFailure.IsAboutToken(message.CancelReason))
+            if (message.Canceled && MemberRefusal.IsAboutToken(message.CancelReason))
             {
                 throw new RpcException(new(RpcCode.Unauthenticated, message.CancelReason));
             }

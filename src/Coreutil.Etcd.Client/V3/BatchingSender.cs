@@ -7,7 +7,7 @@ namespace Coreutil.Etcd.Client.V3;
 /// the client to itself does not wait.
 /// <para>
 /// If a condition of a batch does not hold, or if etcd refuses the batch, nothing has happened. Each transaction is then sent alone, and
-/// gets its own answer. The same happens if one caller cancels, as a request is repeated after a broken connection.
+/// gets its own answer. A batch that is on its way is not cancelled, because its other callers need to know the result.
 /// </para>
 /// </summary>
 internal sealed class BatchingSender(Func<Transaction, CancellationToken, Task<TransactionResult>> send, TimeProvider time)
@@ -17,6 +17,7 @@ internal sealed class BatchingSender(Func<Transaction, CancellationToken, Task<T
     private readonly Lock _lock = new();
     private readonly List<Gathering> _open = [];
     private int _callers;
+    private int _mostOperations = TransactionBatch.DefaultLimit;
 
     public async Task<TransactionResult> SendAsync(Transaction transaction, CancellationToken cancel)
     {
@@ -34,7 +35,7 @@ internal sealed class BatchingSender(Func<Transaction, CancellationToken, Task<T
 
     private async Task<TransactionResult?> TrySendWithOthersAsync(Transaction transaction, CancellationToken cancel)
     {
-        if (Join(transaction, cancel) is not var (gathering, first) || await gathering.Answer.Value is not { } answer)
+        if (Join(transaction, cancel) is not var (gathering, first) || await gathering.Answer.Value.WaitAsync(cancel) is not { } answer)
         {
             return null;
         }
@@ -56,7 +57,7 @@ internal sealed class BatchingSender(Func<Transaction, CancellationToken, Task<T
                 }
             }
 
-            var fresh = new Gathering(new(transaction.IsWrite), SendBatchAsync);
+            var fresh = new Gathering(new(transaction.IsWrite, _mostOperations), SendBatchAsync);
             if (fresh.TryAdd(transaction, cancel) is null)
             {
                 return null;
@@ -76,18 +77,22 @@ internal sealed class BatchingSender(Func<Transaction, CancellationToken, Task<T
             _open.Remove(gathering);
         }
 
-        if (gathering.Callers.Count == 1)
+        if (gathering.Callers.Count == 1 || gathering.Callers.Any(caller => caller.IsCancellationRequested))
         {
             return null;
         }
 
-        using var anyCaller = CancellationTokenSource.CreateLinkedTokenSource([.. gathering.Callers]);
         try
         {
-            return await send(gathering.Batch.Merged, anyCaller.Token) is { HasHeld: true } answer ? answer : null;
+            return await send(gathering.Batch.Merged, CancellationToken.None) is { HasHeld: true } answer ? answer : null;
         }
-        catch (Exception refused) when (refused is EtcdApiException or OperationCanceledException)
+        catch (EtcdApiException refused)
         {
+            if (refused.HasTooManyOperations)
+            {
+                _mostOperations = Math.Min(_mostOperations, gathering.Batch.Size / 2);
+            }
+
             return null;
         }
     }

@@ -1,22 +1,18 @@
 using System.Collections.Immutable;
-using System.Text.Json;
 using Coreutil.Core.Tasks;
+using Coreutil.Etcd.Rpc;
+using Google.Protobuf;
 
 namespace Coreutil.Etcd.Client.V3;
 
 /// <summary>
-/// Sends requests to the JSON gateway of etcd 3.4 and later. It logs in with the user of the client, and again when etcd has forgotten the token. No other class
-/// chooses the transport.
+/// Calls the v3 API of etcd 3.4 and later. It logs in with the user of the client, and again when etcd has forgotten the token.
 /// </summary>
 public sealed class Gateway(EtcdHttpClient http)
 {
-    private const string MemberList = "/v3/cluster/member/list";
-    private const string Login = "/v3/auth/authenticate";
-
     /// <summary>A login costs etcd much time, so a single slow answer must not cause one.</summary>
     private const int MostUnanswered = 3;
 
-    private static readonly TimeSpan _longestOpening = TimeSpan.FromSeconds(10);
     private readonly Turns _logins = new();
 
     /// <summary>Empty before the first login. etcd then asks for one if authentication is on.</summary>
@@ -24,12 +20,14 @@ public sealed class Gateway(EtcdHttpClient http)
 
     // The requests in a row that no endpoint has answered.
     private int _unanswered;
-    private GrpcShortcut? _grpc;
+    private int _mostOperations = TransactionBatch.DefaultLimit;
+
+    private V3Transport Transport { get; init; } = new(http, triesGrpc: false, TimeProvider.System);
 
     internal RestoreDetector Restores { get; init; } = new();
 
-    /// <summary>Returns a gateway for a client with many requests, which uses <see cref="GrpcShortcut"/>.</summary>
-    public static Gateway WithGrpc(EtcdHttpClient http, TimeProvider time) => new(http) { _grpc = new(http, time) };
+    /// <summary>Returns a gateway for a client with many requests, which uses gRPC where it can.</summary>
+    public static Gateway WithGrpc(EtcdHttpClient http, TimeProvider time) => new(http) { Transport = new(http, triesGrpc: true, time) };
 
     /// <exception cref="EtcdUnavailableException">No server answers.</exception>
     public async Task<GatewayStore> FindStoreAsync(CancellationToken cancel)
@@ -37,7 +35,7 @@ public sealed class Gateway(EtcdHttpClient http)
         try
         {
             // A refusal is an answer too, so this needs no login.
-            var reply = await PostAsync(MemberList, "{}", _token, TimeSpan.Zero, cancel);
+            var reply = await SendAsync(new("cluster/member/list", new EmptyRequest()), EmptyResponse.Parser, _token, cancel);
             if (reply.HasSharedKeys)
             {
                 return GatewayStore.Shared;
@@ -57,23 +55,26 @@ public sealed class Gateway(EtcdHttpClient http)
     }
 
     /// <summary>Reads all ranges at the same revision.</summary>
-    /// <param name="ranges">The ranges. etcd accepts 128 in one request, so more of them take several requests.</param>
+    /// <param name="ranges">The ranges. More than etcd's --max-txn-ops take several requests.</param>
     /// <param name="cancel">Cancels the requests.</param>
     public async Task<ImmutableArray<StoredKey>> ReadAsync(IEnumerable<KeyRange> ranges, CancellationToken cancel)
     {
-        const int MostOperations = 128;
         var keys = ImmutableArray.CreateBuilder<StoredKey>();
         ulong revision = 0;
-        foreach (var some in ranges.Chunk(MostOperations))
+        for (KeyRange[] rest = [.. ranges]; rest.Length > 0;)
         {
-            var read = await TransactAsync(Transaction.Of([.. some.Select(range => new Operation.Read(range, Revision: revision))]), TimeSpan.Zero, cancel);
-            if (read.Results.Length != some.Length)
+            Operation[] reads = [.. rest.Take(_mostOperations).Select(range => new Operation.Read(range, Revision: revision))];
+            try
             {
-                throw new EtcdProtocolException("the server does not answer like the v3 gateway of etcd");
+                var read = await TransactAsync(Transaction.Of(reads), TimeSpan.Zero, cancel);
+                revision = revision == 0 ? read.Revision : revision;
+                keys.AddRange(read.Results.SelectMany(result => result.Keys));
+                rest = rest[reads.Length..];
             }
-
-            revision = revision == 0 ? read.Revision : revision;
-            keys.AddRange(read.Results.SelectMany(result => result.Keys));
+            catch (EtcdApiException refused) when (refused.HasTooManyOperations && reads.Length > 1)
+            {
+                _mostOperations = reads.Length / 2;
+            }
         }
 
         return keys.ToImmutable();
@@ -82,14 +83,15 @@ public sealed class Gateway(EtcdHttpClient http)
     internal async Task<TransactionResult> TransactAsync(Transaction transaction, TimeSpan patience, CancellationToken cancel)
     {
         var before = Restores.Now;
-        var result = _grpc is null ? null : await _grpc.TryTransactAsync(transaction, _token, patience, cancel);
-        if (result is null)
+        var call = new V3Call("kv/txn", KeyMessages.RequestOf(transaction), "KV/Txn") { Patience = patience };
+        var answer = await CallAsync(call, TxnResponse.Parser, cancel);
+        bool hasHeld = answer.Succeeded || transaction.Conditions.IsEmpty;
+        if (answer.Header is null || answer.Responses.Count != (hasHeld ? transaction.Operations : transaction.Otherwise).Length)
         {
-            using var answer = await SendAsync("/v3/kv/txn", transaction.Write, cancel, patience);
-            result = Understand(answer.RootElement, GatewayJson.ReadTransaction);
-            _grpc?.OnGatewayAnswered();
+            throw GatewayFailure.NotTheGateway();
         }
 
+        var result = KeyMessages.ResultOf(answer);
         Restores.OnAnswer(before, result.ClusterId, result.Revision, transaction.IsLinearizable);
         return result;
     }
@@ -97,42 +99,36 @@ public sealed class Gateway(EtcdHttpClient http)
     /// <summary>Returns the ID of a new lease.</summary>
     internal async Task<long> GrantAsync(long seconds, CancellationToken cancel)
     {
-        if (_grpc is not null && await _grpc.TryGrantAsync(seconds, _token, cancel) is { } id)
-        {
-            return id;
-        }
-
-        using var granted = await SendAsync("/v3/lease/grant", writer => GatewayJson.WriteNumber(writer, "TTL", seconds), cancel);
-        return Understand(granted.RootElement, answer => (long)GatewayJson.Number(answer, "ID"));
+        var call = new V3Call("lease/grant", new LeaseGrantRequest { TTL = seconds }, "Lease/LeaseGrant");
+        return (await CallAsync(call, LeaseGrantResponse.Parser, cancel)).ID;
     }
 
     /// <summary>Returns false if the lease has ended.</summary>
     internal async Task<bool> RenewAsync(long lease, CancellationToken cancel)
     {
-        if (_grpc is not null && await _grpc.TryRenewAsync(lease, _token, cancel) is { } seconds)
-        {
-            return seconds > 0;
-        }
-
-        using var renewed = await SendAsync("/v3/lease/keepalive", writer => GatewayJson.WriteNumber(writer, "ID", lease), cancel);
-        return Understand(renewed.RootElement, answer => GatewayJson.Number(answer.GetProperty("result"u8), "TTL") > 0);
+        // This method takes a stream of requests. etcd answers the only one, and then ends its side too.
+        var call = new V3Call("lease/keepalive", new LeaseKeepAliveRequest { ID = lease }, "Lease/LeaseKeepAlive");
+        return (await CallAsync(call, LeaseKeepAliveResponse.Parser, cancel)).TTL > 0;
     }
+
+    internal Task<LeaseTimeToLiveResponse> ReadLeaseAsync(LeaseTimeToLiveRequest request, CancellationToken cancel) =>
+        CallAsync(new("lease/timetolive", request, "Lease/LeaseTimeToLive"), LeaseTimeToLiveResponse.Parser, cancel);
+
+    internal Task CallAsync(V3Call call, CancellationToken cancel) => CallAsync(call, EmptyResponse.Parser, cancel);
 
     /// <exception cref="EtcdApiException">etcd refused the request.</exception>
     /// <exception cref="EtcdProtocolException">The answer is not from the gateway.</exception>
-    internal async Task<JsonDocument> SendAsync(string path, Action<Utf8JsonWriter> fields, CancellationToken cancel, TimeSpan patience = default)
+    internal async Task<T> CallAsync<T>(V3Call call, MessageParser<T> parser, CancellationToken cancel)
+        where T : IMessage<T>
     {
-        string json = GatewayJson.Write(fields);
-
-        // etcd 3.4 refuses a login that has an invalid token.
-        string token = path == Login ? "" : _token;
-        var reply = await PostAsync(path, json, token, patience, cancel);
-        if (http.HasUser && path != Login && GatewayFailure.TextOf(reply) is { } failure && GatewayFailure.IsAboutToken(failure))
+        string token = _token;
+        var reply = await SendAsync(call, parser, token, cancel);
+        if (NeedsLogin(GatewayFailure.TextOf(reply)))
         {
-            reply = await PostAsync(path, json, await LogInAsync(token, cancel), patience, cancel);
+            reply = await SendAsync(call, parser, await LogInAsync(token, cancel), cancel);
         }
 
-        return GatewayFailure.Read(reply);
+        return (T)AnswerOf(reply, parser);
     }
 
     /// <summary>Opens a watch. The server has confirmed it when this method returns.</summary>
@@ -142,35 +138,35 @@ public sealed class Gateway(EtcdHttpClient http)
     internal async Task<GatewayWatch> OpenWatchAsync(KeyRange range, ulong firstRevision, CancellationToken cancel)
     {
         string token = _token;
-        var watch = _grpc is null ? null : await _grpc.TryWatchAsync(range, firstRevision, token, _longestOpening, cancel);
-        watch ??= await TryOpenWatchAsync(range, firstRevision, token, cancel);
-        if (http.HasUser && watch.Refusal is { } refusal && GatewayFailure.IsAboutToken(refusal))
+        var request = KeyMessages.WatchOf(range, firstRevision);
+        var watch = await Transport.OpenWatchAsync(request, token, cancel);
+        if (NeedsLogin(watch.Refusal))
         {
-            await watch.DisposeAsync();
-            watch = await TryOpenWatchAsync(range, firstRevision, await LogInAsync(token, cancel), cancel);
+            watch.Dispose();
+            watch = await Transport.OpenWatchAsync(request, await LogInAsync(token, cancel), cancel);
         }
 
         return watch;
     }
 
-    internal static T Understand<T>(JsonElement answer, Func<JsonElement, T> read)
+    private static IMessage AnswerOf(EtcdReply reply, MessageParser parser)
     {
-        try
+        if (reply.RpcAnswer is { } answer)
         {
-            return read(answer);
+            return answer;
         }
-        catch (Exception malformed) when (malformed is JsonException or KeyNotFoundException or FormatException or InvalidOperationException)
-        {
-            throw new EtcdProtocolException("the server does not answer like the v3 gateway of etcd", malformed);
-        }
+
+        using var json = GatewayFailure.Read(reply);
+        return GatewayJson.Read(json.RootElement, parser);
     }
 
-    private async Task<EtcdReply> PostAsync(string path, string json, string token, TimeSpan patience, CancellationToken cancel)
+    private bool NeedsLogin(string? refusal) => http.HasUser && refusal is not null && MemberRefusal.IsAboutToken(refusal);
+
+    private async Task<EtcdReply> SendAsync(V3Call call, MessageParser parser, string token, CancellationToken cancel)
     {
         try
         {
-            var reply = await http.SendAsync(
-                new(HttpMethod.Post, path) { Json = json, Authorization = token, Patience = patience, IsRefusalFinal = true }, cancel);
+            var reply = await Transport.SendAsync(call, parser, token, cancel);
             Volatile.Write(ref _unanswered, 0);
             return reply;
         }
@@ -186,28 +182,6 @@ public sealed class Gateway(EtcdHttpClient http)
         }
     }
 
-    private async Task<GatewayWatch> TryOpenWatchAsync(KeyRange range, ulong firstRevision, string token, CancellationToken cancel)
-    {
-        // Without NeedsLeader, a member that is cut off from the others would keep the watch open and send nothing.
-        var request = new EtcdRequest(HttpMethod.Post, "/v3/watch", IsLongPoll: true)
-        {
-            Json = GatewayWatch.Request(range, firstRevision),
-            Authorization = token,
-            NeedsLeader = true,
-        };
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(_longestOpening);
-        try
-        {
-            var answer = await http.OpenStreamAsync(request, limit.Token);
-            return await GatewayWatch.OpenAsync(answer, GatewayJson.TryTakeWatchMessage, limit.Token);
-        }
-        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
-        {
-            throw new EtcdUnavailableException([$"etcd did not open a watch within {_longestOpening.TotalSeconds:0} s"]);
-        }
-    }
-
     /// <summary>Gets a new token, unless another request has replaced the refused one. Checking a password takes etcd much computing time.</summary>
     private async Task<string> LogInAsync(string refused, CancellationToken cancel)
     {
@@ -217,14 +191,9 @@ public sealed class Gateway(EtcdHttpClient http)
             return newer;
         }
 
-        using var answer = await SendAsync(
-            Login,
-            writer =>
-            {
-                writer.WriteString("name"u8, http.User);
-                writer.WriteString("password"u8, http.Password);
-            },
-            cancel);
-        return _token = Understand(answer.RootElement, root => GatewayJson.Text(root, "token"));
+        // etcd 3.4 refuses a login that has an invalid token.
+        var login = new V3Call("auth/authenticate", new AuthenticateRequest { Name = http.User, Password = http.Password });
+        var reply = await SendAsync(login, AuthenticateResponse.Parser, token: "", cancel);
+        return _token = ((AuthenticateResponse)AnswerOf(reply, AuthenticateResponse.Parser)).Token;
     }
 }

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using System.Net;
-using System.Text.Json;
 using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Rpc;
+using Google.Protobuf;
 
 namespace Coreutil.Etcd.Client.V3;
 
@@ -29,18 +30,19 @@ public sealed class GatewayAuth(Gateway gateway) : IAuthApi
             await GrantRolesAsync(Root, [Root], cancel);
         }
 
-        await SendAsync("enable", [], cancel);
+        await SendAsync("enable", new EmptyRequest(), cancel);
     }
 
-    public Task DisableAsync(CancellationToken cancel) => SendAsync("disable", [], cancel);
+    public Task DisableAsync(CancellationToken cancel) => SendAsync("disable", new EmptyRequest(), cancel);
 
-    public async Task<ImmutableArray<string>> UsersAsync(CancellationToken cancel) => await ReadAsync("user/list", [], users => GatewayJson.Texts(users, "users"), cancel);
+    public async Task<ImmutableArray<string>> UsersAsync(CancellationToken cancel) =>
+        [.. (await gateway.CallAsync(new("auth/user/list", new EmptyRequest()), AuthUserListResponse.Parser, cancel)).Users];
 
     public async Task<ImmutableArray<string>?> UserRolesAsync(string user, CancellationToken cancel)
     {
         try
         {
-            return await ReadAsync("user/get", [("name", user)], found => GatewayJson.Texts(found, "roles"), cancel);
+            return await ReadRolesAsync("user/get", new AuthNameRequest { Name = user }, cancel);
         }
         catch (EtcdApiException missing) when (missing.GatewayCode == FailedPrecondition)
         {
@@ -48,16 +50,25 @@ public sealed class GatewayAuth(Gateway gateway) : IAuthApi
         }
     }
 
-    public async Task SetUserAsync(string user, string password, CancellationToken cancel) =>
-        await SendAsync(await UserRolesAsync(user, cancel) is null ? "user/add" : "user/changepw", [("name", user), ("password", password)], cancel);
+    public async Task SetUserAsync(string user, string password, CancellationToken cancel)
+    {
+        if (await UserRolesAsync(user, cancel) is null)
+        {
+            await SendAsync("user/add", new AuthUserAddRequest { Name = user, Password = password }, cancel);
+            return;
+        }
 
-    public Task RemoveUserAsync(string user, CancellationToken cancel) => SendAsync("user/delete", [("name", user)], cancel);
+        await SendAsync("user/changepw", new AuthUserChangePasswordRequest { Name = user, Password = password }, cancel);
+    }
+
+    public Task RemoveUserAsync(string user, CancellationToken cancel) =>
+        SendAsync("user/delete", new AuthNameRequest { Name = user }, cancel);
 
     public async Task GrantRolesAsync(string user, ImmutableArray<string> roles, CancellationToken cancel)
     {
         foreach (string role in roles)
         {
-            await SendAsync("user/grant", [("user", user), ("role", role)], cancel);
+            await SendAsync("user/grant", new AuthUserGrantRoleRequest { User = user, Role = role }, cancel);
         }
     }
 
@@ -65,11 +76,11 @@ public sealed class GatewayAuth(Gateway gateway) : IAuthApi
     {
         foreach (string role in roles)
         {
-            await SendAsync("user/revoke", [("name", user), ("role", role)], cancel);
+            await SendAsync("user/revoke", new AuthUserRevokeRoleRequest { Name = user, Role = role }, cancel);
         }
     }
 
-    public Task<ImmutableArray<string>> RolesAsync(CancellationToken cancel) => ReadAsync("role/list", [], roles => GatewayJson.Texts(roles, "roles"), cancel);
+    public Task<ImmutableArray<string>> RolesAsync(CancellationToken cancel) => ReadRolesAsync("role/list", new EmptyRequest(), cancel);
 
     public async Task<RolePermissions> RoleAsync(string role, CancellationToken cancel)
     {
@@ -80,9 +91,11 @@ public sealed class GatewayAuth(Gateway gateway) : IAuthApi
             [.. permissions.Where(permission => permission.Value.HasFlag(Access.Write)).Select(permission => PatternOf(permission.Key))]);
     }
 
-    public Task CreateRoleAsync(string role, CancellationToken cancel) => SendAsync("role/add", [("name", role)], cancel);
+    public Task CreateRoleAsync(string role, CancellationToken cancel) =>
+        SendAsync("role/add", new AuthNameRequest { Name = role }, cancel);
 
-    public Task RemoveRoleAsync(string role, CancellationToken cancel) => SendAsync("role/delete", [("role", role)], cancel);
+    public Task RemoveRoleAsync(string role, CancellationToken cancel) =>
+        SendAsync("role/delete", new AuthRoleRequest { Role = role }, cancel);
 
     public Task GrantAsync(RolePermissions permissions, CancellationToken cancel) => ChangeAsync(permissions, (before, change) => before | change, cancel);
 
@@ -114,22 +127,16 @@ public sealed class GatewayAuth(Gateway gateway) : IAuthApi
             var range = RangeOf(pattern);
             var before = known.GetValueOrDefault(range);
             var after = combine(before, (change.Read.Contains(pattern) ? Access.Read : 0) | (change.Write.Contains(pattern) ? Access.Write : 0));
+            var (key, end) = (KeyMessages.Bytes(range.Start), KeyMessages.Bytes(range.End));
             if (after == 0 && before != 0)
             {
-                await SendAsync("role/revoke", writer => Write(writer, [("role", change.Role)], range), cancel);
+                var request = new AuthRoleRevokePermissionRequest { Role = change.Role, Key = key, RangeEnd = end };
+                await SendAsync("role/revoke", request, cancel);
             }
             else if (after != before)
             {
-                await SendAsync(
-                    "role/grant",
-                    writer =>
-                    {
-                        writer.WriteString("name"u8, change.Role);
-                        writer.WriteStartObject("perm"u8);
-                        Write(writer, [("permType", after switch { Access.Read => "READ", Access.Write => "WRITE", _ => "READWRITE" })], range);
-                        writer.WriteEndObject();
-                    },
-                    cancel);
+                var permission = new KeyPermission { PermType = TypeOf(after), Key = key, RangeEnd = end };
+                await SendAsync("role/grant", new AuthRoleGrantPermissionRequest { Name = change.Role, Perm = permission }, cancel);
             }
         }
     }
@@ -138,7 +145,8 @@ public sealed class GatewayAuth(Gateway gateway) : IAuthApi
     {
         try
         {
-            return await ReadAsync("role/get", [("role", role)], found => GatewayJson.Elements(found, "perm").ToDictionary(ReadRange, ReadAccess), cancel);
+            var call = new V3Call("auth/role/get", new AuthRoleRequest { Role = role });
+            return (await gateway.CallAsync(call, AuthRoleGetResponse.Parser, cancel)).Perm.ToDictionary(ReadRange, ReadAccess);
         }
         catch (EtcdApiException missing) when (missing.GatewayCode == FailedPrecondition)
         {
@@ -146,38 +154,28 @@ public sealed class GatewayAuth(Gateway gateway) : IAuthApi
         }
     }
 
-    private static KeyRange ReadRange(JsonElement permission) =>
-        new(GatewayJson.Bytes(permission, "key"), permission.TryGetProperty("range_end"u8, out _) ? GatewayJson.Bytes(permission, "range_end") : null);
+    private static KeyRange ReadRange(KeyPermission permission) =>
+        new(RawText.Decode(permission.Key.Span), permission.RangeEnd.IsEmpty ? null : RawText.Decode(permission.RangeEnd.Span));
 
-    /// <summary>Reads the type of a permission. The gateway leaves out the first value of an enumeration.</summary>
-    private static Access ReadAccess(JsonElement permission) =>
-        GatewayJson.Text(permission, "permType") switch { "" or "READ" => Access.Read, "WRITE" => Access.Write, _ => Access.Read | Access.Write };
-
-    private async Task<T> ReadAsync<T>(string path, (string Name, string Value)[] fields, Func<JsonElement, T> read, CancellationToken cancel)
+    private static Access ReadAccess(KeyPermission permission) => permission.PermType switch
     {
-        using var answer = await gateway.SendAsync($"/v3/auth/{path}", writer => Write(writer, fields), cancel);
-        return Gateway.Understand(answer.RootElement, read);
-    }
+        KeyPermission.Types.Type.Read => Access.Read,
+        KeyPermission.Types.Type.Write => Access.Write,
+        _ => Access.Read | Access.Write,
+    };
 
-    private Task SendAsync(string path, (string Name, string Value)[] fields, CancellationToken cancel) => SendAsync(path, writer => Write(writer, fields), cancel);
-
-    private async Task SendAsync(string path, Action<Utf8JsonWriter> fields, CancellationToken cancel)
+    private static KeyPermission.Types.Type TypeOf(Access access) => access switch
     {
-        using var answer = await gateway.SendAsync($"/v3/auth/{path}", fields, cancel);
-    }
+        Access.Read => KeyPermission.Types.Type.Read,
+        Access.Write => KeyPermission.Types.Type.Write,
+        _ => KeyPermission.Types.Type.Readwrite,
+    };
 
-    private static void Write(Utf8JsonWriter writer, (string Name, string Value)[] fields, KeyRange? range = null)
-    {
-        foreach (var (name, value) in fields)
-        {
-            writer.WriteString(name, value);
-        }
+    private async Task<ImmutableArray<string>> ReadRolesAsync(string path, IMessage request, CancellationToken cancel) =>
+        [.. (await gateway.CallAsync(new($"auth/{path}", request), AuthRoleListResponse.Parser, cancel)).Roles];
 
-        if (range is { } keys)
-        {
-            GatewayJson.WriteRange(writer, keys);
-        }
-    }
+    private Task SendAsync(string path, IMessage request, CancellationToken cancel) =>
+        gateway.CallAsync(new($"auth/{path}", request), cancel);
 
     [Flags]
     private enum Access

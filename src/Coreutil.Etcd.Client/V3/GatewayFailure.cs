@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Net;
 using System.Text;
 using System.Text.Json;
@@ -12,9 +11,6 @@ internal static class GatewayFailure
     /// <summary>The code of gRPC for a revision that was compacted.</summary>
     private const int OutOfRange = 11;
 
-    /// <summary>The texts by which etcd refuses a token or the lack of one. It has no codes for them.</summary>
-    private static readonly ImmutableArray<string> _tokenFailures = ["invalid auth token", "revision of auth store is old", "user name is empty"];
-
     private const string CommonNameRefused = "CommonName of client";
     private const string CommonNameAdvice =
         "etcd's v3 gateway refuses client certificates with a common name while authentication is on: use a certificate without a common name, "
@@ -23,13 +19,19 @@ internal static class GatewayFailure
     /// <summary>The text of a refusal. Null if the reply is a success.</summary>
     public static string? TextOf(EtcdReply reply) => reply.IsSuccess ? null : Encoding.UTF8.GetString(reply.Body.AsSpan(0, Math.Min(reply.Body.Length, 1000)));
 
-    public static bool IsAboutToken(string failure) => _tokenFailures.Any(text => failure.Contains(text, StringComparison.Ordinal));
+    public static EtcdProtocolException NotTheGateway(Exception? inner = null) =>
+        new("the server does not answer like the v3 gateway of etcd", inner);
 
     /// <summary>Returns the JSON of a success.</summary>
     /// <exception cref="EtcdApiException">etcd refused the request.</exception>
     /// <exception cref="EtcdProtocolException">The answer is not from the gateway.</exception>
     public static JsonDocument Read(EtcdReply reply)
     {
+        if (reply.RpcRefusal is { } refusal)
+        {
+            throw Refused(refusal.Message, (int)refusal.Code, reply);
+        }
+
         JsonDocument? answer = null;
         try
         {
@@ -72,14 +74,18 @@ internal static class GatewayFailure
     {
         using (answer)
         {
-            var root = answer.RootElement;
-            string message = GatewayJson.Text(root, root.TryGetProperty("message"u8, out _) ? "message" : "error");
-            bool isAboutLogin = IsAboutToken(message) || message.Contains("authentication failed", StringComparison.Ordinal);
-            return new(message, reply.Status)
-            {
-                IsDenied = isAboutLogin || (HttpStatusCode)reply.Status is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden,
-                GatewayCode = root.GetProperty("code"u8).TryGetInt32(out int code) ? code : 0,
-            };
+            int code = answer.RootElement.GetProperty("code"u8).TryGetInt32(out int number) ? number : 0;
+            return Refused(ServerReason.Of(reply) ?? "", code, reply);
         }
+    }
+
+    private static EtcdApiException Refused(string message, int code, EtcdReply reply)
+    {
+        bool isAboutLogin = MemberRefusal.IsAboutToken(message) || message.Contains("authentication failed", StringComparison.Ordinal);
+        return new(message, reply.Status)
+        {
+            IsDenied = isAboutLogin || (HttpStatusCode)reply.Status is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden,
+            GatewayCode = code,
+        };
     }
 }

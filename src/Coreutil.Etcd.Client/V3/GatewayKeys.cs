@@ -143,7 +143,7 @@ public sealed class GatewayKeys(Gateway gateway, TimeProvider time) : IKeysApi
         // One watch has one range. This one also contains names like "/ab-c" beside "/ab", which are left out below.
         var range = !isRecursive ? KeyRange.Only(name) : key.EndsWith('/') ? KeyRange.Below(name) : new(name, KeyRange.Below(name).End);
         var before = gateway.Restores.Now;
-        await using var watch = await gateway.OpenWatchAsync(range, firstIndex, cancel);
+        using var watch = await gateway.OpenWatchAsync(range, firstIndex, cancel);
         gateway.Restores.OnAnswer(before, watch.ClusterId, watch.Begun, isLinearizable: false);
         if (watch.Refusal is { } refusal)
         {

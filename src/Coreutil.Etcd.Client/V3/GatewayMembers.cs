@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using System.Text.Json;
 using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Rpc;
 
 namespace Coreutil.Etcd.Client.V3;
 
@@ -12,66 +12,43 @@ public sealed class GatewayMembers(EtcdHttpClient http) : IMembersApi
 
     public async Task<ImmutableArray<Member>> ListAsync(CancellationToken cancel)
     {
-        using var answer = await _gateway.SendAsync("/v3/cluster/member/list", _ => { }, cancel);
-        return Gateway.Understand(answer.RootElement, list => GatewayJson.Elements(list, "members").Select(Read).ToImmutableArray());
+        var list = await _gateway.CallAsync(new("cluster/member/list", new EmptyRequest()), MemberListResponse.Parser, cancel);
+        return [.. list.Members.Select(Read)];
     }
 
     public async Task<Member> LeaderAsync(CancellationToken cancel)
     {
-        ulong leader = await LeaderIdAsync(cancel);
+        ulong leader = (await _gateway.CallAsync(new("maintenance/status", new EmptyRequest()), StatusResponse.Parser, cancel)).Leader;
         return (await ListAsync(cancel)).FirstOrDefault(member => member.Id == leader) ?? throw new EtcdUnavailableException(["etcd cluster has no leader"]);
     }
 
     public async Task<Member> AddAsync(ImmutableArray<string> peerUrls, CancellationToken cancel)
     {
-        using var answer = await _gateway.SendAsync("/v3/cluster/member/add", writer => Member.WriteUrls(writer, "peerURLs", peerUrls), cancel);
-        return Gateway.Understand(answer.RootElement, added => Read(added.GetProperty("member"u8)));
+        var request = new MemberAddRequest { PeerURLs = { peerUrls } };
+        var added = await _gateway.CallAsync(new("cluster/member/add", request), MemberAddResponse.Parser, cancel);
+        return Read(added.Member ?? throw GatewayFailure.NotTheGateway());
     }
 
-    public async Task RemoveAsync(string id, CancellationToken cancel)
-    {
-        using var answer = await _gateway.SendAsync("/v3/cluster/member/remove", writer => WriteId(writer, "ID", id), cancel);
-    }
+    public Task RemoveAsync(string id, CancellationToken cancel) =>
+        _gateway.CallAsync(new("cluster/member/remove", new MemberRequest { ID = ParseId(id) }), cancel);
 
-    public async Task UpdateAsync(string id, ImmutableArray<string> peerUrls, CancellationToken cancel)
-    {
-        using var answer = await _gateway.SendAsync(
-            "/v3/cluster/member/update",
-            writer =>
-            {
-                WriteId(writer, "ID", id);
-                Member.WriteUrls(writer, "peerURLs", peerUrls);
-            },
-            cancel);
-    }
+    public Task UpdateAsync(string id, ImmutableArray<string> peerUrls, CancellationToken cancel) =>
+        _gateway.CallAsync(new("cluster/member/update", new MemberUpdateRequest { ID = ParseId(id), PeerURLs = { peerUrls } }), cancel);
 
     public async Task MoveLeaderAsync(string id, CancellationToken cancel)
     {
         // Only the leader accepts this request.
         var leader = await LeaderAsync(cancel);
         using var toLeader = http.WithEndpoints([.. leader.ClientUrls.Select(url => new Uri(url))]);
-        using var answer = await new Gateway(toLeader).SendAsync("/v3/maintenance/transfer-leadership", writer => WriteId(writer, "targetID", id), cancel);
+        var request = new MoveLeaderRequest { TargetID = ParseId(id) };
+        await new Gateway(toLeader).CallAsync(new("maintenance/transfer-leadership", request), cancel);
     }
 
-    private static Member Read(JsonElement member) => new(
-        GatewayJson.Number(member, "ID"),
-        GatewayJson.Text(member, "name"),
-        GatewayJson.Texts(member, "peerURLs"),
-        GatewayJson.Texts(member, "clientURLs"))
-    {
-        IsLearner = member.TryGetProperty("isLearner"u8, out var isLearner) && isLearner.GetBoolean(),
-    };
+    private static Member Read(ClusterMember member) =>
+        new(member.ID, member.Name, [.. member.PeerURLs], [.. member.ClientURLs]) { IsLearner = member.IsLearner };
 
-    /// <summary>Writes an ID as a decimal number. Users and the v2 API write it in hexadecimal digits.</summary>
-    private static void WriteId(Utf8JsonWriter writer, string name, string id) => writer.WriteString(
-        name,
+    private static ulong ParseId(string id) =>
         ulong.TryParse(id, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong number)
-            ? number.ToString(CultureInfo.InvariantCulture)
-            : throw new EtcdApiException($"{id} is not the ID of a member", 400));
-
-    private async Task<ulong> LeaderIdAsync(CancellationToken cancel)
-    {
-        using var answer = await _gateway.SendAsync("/v3/maintenance/status", _ => { }, cancel);
-        return Gateway.Understand(answer.RootElement, status => GatewayJson.Number(status, "leader"));
-    }
+            ? number
+            : throw new EtcdApiException($"{id} is not the ID of a member", 400);
 }

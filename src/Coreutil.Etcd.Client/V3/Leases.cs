@@ -54,11 +54,8 @@ internal sealed class Leases(Gateway gateway, TimeProvider time)
     public void Forget(string key, TimeSpan ttl) => _leases.TryRemove(NameOf(key, ttl), out _);
 
     /// <summary>Returns the remaining seconds of a lease. 0 if it has ended.</summary>
-    public async Task<long> RemainingAsync(long lease, CancellationToken cancel)
-    {
-        using var found = await gateway.SendAsync("/v3/lease/timetolive", writer => GatewayJson.WriteNumber(writer, "ID", lease), cancel);
-        return Gateway.Understand(found.RootElement, answer => (long)GatewayJson.Number(answer, "TTL"));
-    }
+    public async Task<long> RemainingAsync(long lease, CancellationToken cancel) =>
+        Math.Max(0, (await gateway.ReadLeaseAsync(new() { ID = lease }, cancel)).TTL);
 
     private static (string Key, long Seconds) NameOf(string key, TimeSpan ttl) => (ttl >= _shared ? "" : key, Math.Max(1, (long)ttl.TotalSeconds));
 }

@@ -1,7 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
-using System.Text.Json;
-using Coreutil.Etcd.Api;
 
 namespace Coreutil.Etcd.Client.V3;
 
@@ -17,26 +14,6 @@ internal sealed record Transaction(ImmutableArray<Condition> Conditions, Immutab
     public bool IsWrite => Operations.Any(operation => operation is not Operation.Read);
 
     public static Transaction Of(params ReadOnlySpan<Operation> operations) => new([], [.. operations], []);
-
-    public void Write(Utf8JsonWriter writer)
-    {
-        WriteList(writer, "compare", Conditions, condition => condition.Write(writer));
-        WriteList(writer, "success", Operations, operation => operation.Write(writer));
-        WriteList(writer, "failure", Otherwise, operation => operation.Write(writer));
-    }
-
-    private static void WriteList<T>(Utf8JsonWriter writer, string name, ImmutableArray<T> items, Action<T> write)
-    {
-        writer.WriteStartArray(name);
-        foreach (var item in items)
-        {
-            writer.WriteStartObject();
-            write(item);
-            writer.WriteEndObject();
-        }
-
-        writer.WriteEndArray();
-    }
 }
 
 /// <summary>A condition of a transaction. A condition of a range must hold for each key in it.</summary>
@@ -52,26 +29,6 @@ internal sealed record Condition(KeyRange Range, string? Value = null, ulong? In
     public static Condition HasIndex(string key, ulong index) => new(KeyRange.Only(key), Index: index);
 
     public static Condition HasValue(string key, string value) => new(KeyRange.Only(key), value);
-
-    public void Write(Utf8JsonWriter writer)
-    {
-        GatewayJson.WriteRange(writer, Range);
-        writer.WriteString("target"u8, this switch { { Value: not null } => "VALUE", { Index: not null } => "MOD", _ => "VERSION" });
-        writer.WriteString("result"u8, MustExist ? "GREATER" : "EQUAL");
-        if (Value is { } value)
-        {
-            writer.WriteBase64String("value"u8, RawText.Encode(value));
-        }
-        else if (Index is { } index)
-        {
-            writer.WriteString("mod_revision"u8, index.ToString(CultureInfo.InvariantCulture));
-        }
-        else
-        {
-            // A missing key has the version 0.
-            writer.WriteString("version"u8, "0"u8);
-        }
-    }
 }
 
 /// <summary>A step of a transaction. Its result has the keys that were read, or the replaced or removed ones.</summary>
@@ -84,8 +41,6 @@ internal abstract record Operation
     /// <summary>The keys that it reads or writes.</summary>
     public abstract KeyRange Keys { get; }
 
-    public abstract void Write(Utf8JsonWriter writer);
-
     /// <param name="Limit">The highest number of keys in the result. 0 means all.</param>
     /// <param name="Revision">Reads the keys as they were at this revision. 0 means now.</param>
     /// <param name="IsLocal">The member may answer alone, even if it is behind the others.</param>
@@ -96,18 +51,6 @@ internal abstract record Operation
         public bool IsBackward { get; init; }
 
         public override KeyRange Keys => Range;
-
-        public override void Write(Utf8JsonWriter writer)
-        {
-            writer.WriteStartObject("requestRange"u8);
-            GatewayJson.WriteRange(writer, Range);
-            writer.WriteString("limit"u8, Limit.ToString(CultureInfo.InvariantCulture));
-            writer.WriteString("revision"u8, Revision.ToString(CultureInfo.InvariantCulture));
-            writer.WriteBoolean("serializable"u8, IsLocal);
-            writer.WriteBoolean("keys_only"u8, !HasValues);
-            writer.WriteString("sort_order"u8, IsBackward ? "DESCEND"u8 : "NONE"u8);
-            writer.WriteEndObject();
-        }
     }
 
     /// <param name="Value">Null keeps the value of the key, which must exist.</param>
@@ -115,37 +58,11 @@ internal abstract record Operation
     public sealed record Put(string Key, string? Value, long Lease) : Operation
     {
         public override KeyRange Keys => KeyRange.Only(Key);
-
-        public override void Write(Utf8JsonWriter writer)
-        {
-            writer.WriteStartObject("requestPut"u8);
-            GatewayJson.WriteRange(writer, Keys);
-            if (Value is { } value)
-            {
-                writer.WriteBase64String("value"u8, RawText.Encode(value));
-            }
-            else
-            {
-                writer.WriteBoolean("ignore_value"u8, true);
-            }
-
-            writer.WriteString("lease"u8, Lease.ToString(CultureInfo.InvariantCulture));
-            writer.WriteBoolean("prev_kv"u8, true);
-            writer.WriteEndObject();
-        }
     }
 
     public sealed record Delete(KeyRange Range) : Operation
     {
         public override KeyRange Keys => Range;
-
-        public override void Write(Utf8JsonWriter writer)
-        {
-            writer.WriteStartObject("requestDeleteRange"u8);
-            GatewayJson.WriteRange(writer, Range);
-            writer.WriteBoolean("prev_kv"u8, Range.End is null);
-            writer.WriteEndObject();
-        }
     }
 }
 

@@ -9,10 +9,10 @@ namespace Coreutil.Etcd.Client.V3;
 /// Nested transactions could fail singly, but etcd 3.4 and 3.5 do not count their puts for the quota, and treat their reads as writes.
 /// </para>
 /// </summary>
-internal sealed class TransactionBatch(bool isWrite)
+internal sealed class TransactionBatch(bool isWrite, int mostOperations)
 {
     /// <summary>The default of etcd's --max-txn-ops, which limits the conditions too.</summary>
-    private const int MostOperations = 128;
+    public const int DefaultLimit = 128;
 
     /// <summary>With this limit a batch stays below the default of etcd's --max-request-bytes.</summary>
     private const int LongestValue = 2048;
@@ -20,6 +20,8 @@ internal sealed class TransactionBatch(bool isWrite)
     // Most conditions are about the directories above a key, so the transactions share them.
     private readonly HashSet<Condition> _conditions = [];
     private readonly List<Operation> _operations = [];
+
+    public int Size => Math.Max(_conditions.Count, _operations.Count);
 
     public Transaction Merged => new([.. _conditions], [.. _operations], []);
 
@@ -31,7 +33,7 @@ internal sealed class TransactionBatch(bool isWrite)
     public int? TryAdd(Transaction transaction)
     {
         int conditions = _conditions.Count + transaction.Conditions.Count(condition => !_conditions.Contains(condition));
-        if (transaction.IsWrite != isWrite || Math.Max(conditions, _operations.Count + transaction.Operations.Length) > MostOperations)
+        if (transaction.IsWrite != isWrite || Math.Max(conditions, _operations.Count + transaction.Operations.Length) > mostOperations)
         {
             return null;
         }

@@ -2,6 +2,7 @@ using System.Net;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Client.V3;
+using Coreutil.Etcd.Rpc;
 using Coreutil.Tests.Shared;
 using Microsoft.AspNetCore.Http;
 
@@ -158,7 +159,7 @@ public abstract class GatewayTests(EtcdVersion version) : IAsyncLifetime
         var keys = new GatewayKeys(gateway, TimeProvider.System);
         ulong first = (await keys.SetAsync("/k", "1", new(), Cancel)).Node.ModifiedIndex;
         ulong last = (await keys.SetAsync("/k", "2", new(), Cancel)).Node.ModifiedIndex;
-        using var compacted = await gateway.SendAsync("/v3/kv/compaction", writer => writer.WriteString("revision", $"{last}"), Cancel);
+        await gateway.CallAsync(new("kv/compaction", new CompactionRequest { Revision = (long)last }), Cancel);
 
         var cleared = await Assert.ThrowsAsync<EtcdException>(() => keys.WatchAsync("/k", isRecursive: false, first, Cancel).FirstAsync(Cancel).AsTask());
 
@@ -176,8 +177,7 @@ public abstract class GatewayTests(EtcdVersion version) : IAsyncLifetime
         var taken = await Assert.ThrowsAsync<EtcdException>(() => keys.SetAsync("/lock", "b", new(Ttl: TimeSpan.FromDays(1), PrevExist: false), Cancel));
 
         Assert.Equal(EtcdErrorCode.NodeExist, taken.Error.Code);
-        using var leases = await gateway.SendAsync("/v3/lease/leases", _ => { }, Cancel);
-        Assert.False(leases.RootElement.TryGetProperty("leases", out _));
+        Assert.Empty((await gateway.CallAsync(new("lease/leases", new EmptyRequest()), LeaseLeasesResponse.Parser, Cancel)).Leases);
     }
 
     // etcd would wait for this revision and send nothing until then.

@@ -1,6 +1,6 @@
-using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Client.V3;
+using Coreutil.Etcd.Rpc;
 using Coreutil.Tests.Shared;
 using Microsoft.AspNetCore.Http;
 
@@ -49,14 +49,8 @@ public sealed class LearnerTests
         var (first, second) = (new DebianEtcd(EtcdVersion.V35), new DebianEtcd(EtcdVersion.V35));
         await using var voter = await RealEtcd.StartAsync(first);
         using var http = voter.Connect();
-        using var added = await new Gateway(http).SendAsync(
-            "/v3/cluster/member/add",
-            writer =>
-            {
-                Member.WriteUrls(writer, "peerURLs", [second.PeerUrl]);
-                writer.WriteBoolean("isLearner", true);
-            },
-            Cancel);
+        var request = new MemberAddRequest { PeerURLs = { second.PeerUrl }, IsLearner = true };
+        await new Gateway(http).CallAsync(new("cluster/member/add", request), Cancel);
         string cluster = $"m={first.PeerUrl},learner={second.PeerUrl}";
         await using var learner = await RealEtcd.StartAsync(
             second with { Flags = ["--name=learner", "--initial-cluster-state=existing", $"--initial-cluster={cluster}"] });

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Globalization;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Rpc;
@@ -7,8 +6,8 @@ using static Coreutil.Etcd.Rpc.Compare.Types;
 
 namespace Coreutil.Etcd.Client.V3;
 
-/// <summary>The transactions and watches of this client as messages of gRPC. <see cref="GatewayJson"/> has the same as JSON.</summary>
-internal static class GrpcMessages
+/// <summary>The transactions and watches of this client as messages of the v3 API.</summary>
+internal static class KeyMessages
 {
     public static TxnRequest RequestOf(Transaction transaction) => new()
     {
@@ -28,39 +27,13 @@ internal static class GrpcMessages
             ClusterId = ClusterOf(answer.Header),
         };
 
-    /// <summary>Removes the first message from the input. Returns null if it has not arrived whole.</summary>
-    public static T? TryTake<T>(ref ReadOnlySequence<byte> input, MessageParser<T> parser)
-        where T : class, IMessage<T>
-    {
-        if (GrpcFrame.ReadHeader(input) is not var (_, length) || input.Length < GrpcFrame.HeaderSize + length)
-        {
-            return null;
-        }
+    public static KeyEvent EventOf(Event happened) => KeyOf(happened.Kv ?? throw GatewayFailure.NotTheGateway())
+        .ToEvent(happened.PrevKv is { } previous ? KeyOf(previous) : null, isRemoval: happened.Type == Event.Types.EventType.Delete);
 
-        var message = parser.ParseFrom(input.Slice(GrpcFrame.HeaderSize, length));
-        input = input.Slice(GrpcFrame.HeaderSize + length);
-        return message;
-    }
+    public static ByteString Bytes(string? text) => UnsafeByteOperations.UnsafeWrap(RawText.Encode(text ?? ""));
 
-    /// <inheritdoc cref="TryTake"/>
-    public static WatchMessage? TryTakeWatchMessage(ref ReadOnlySequence<byte> input)
-    {
-        if (TryTake(ref input, WatchResponse.Parser) is not { } message)
-        {
-            return null;
-        }
-
-        var header = message.Header ?? new();
-        return new((ulong)header.Revision, ClusterOf(header), [.. message.Events.Select(EventOf)])
-        {
-            CancelReason = message.Canceled ? message.CancelReason : null,
-            Compacted = (ulong)message.CompactRevision,
-        };
-    }
-
-    private static ByteString Bytes(string? text) => UnsafeByteOperations.UnsafeWrap(RawText.Encode(text ?? ""));
-
-    private static string ClusterOf(ResponseHeader header) => header.ClusterId.ToString(CultureInfo.InvariantCulture);
+    public static string ClusterOf(ResponseHeader header) =>
+        header.ClusterId == 0 ? "" : header.ClusterId.ToString(CultureInfo.InvariantCulture);
 
     private static Compare CompareOf(Condition condition)
     {
@@ -113,9 +86,6 @@ internal static class GrpcMessages
         { ResponseDeleteRange: { } delete } => new([.. delete.PrevKvs.Select(KeyOf)], delete.Deleted, HasMore: false),
         _ => new(result.ResponsePut?.PrevKv is { } replaced ? [KeyOf(replaced)] : [], Removed: 0, HasMore: false),
     };
-
-    private static KeyEvent EventOf(Event happened) => KeyOf(happened.Kv)
-        .ToEvent(happened.PrevKv is { } previous ? KeyOf(previous) : null, isRemoval: happened.Type == Event.Types.EventType.Delete);
 
     private static StoredKey KeyOf(KeyValue key) =>
         new(RawText.Decode(key.Key.Span), new(key.Value.ToByteArray()), (ulong)key.CreateRevision, (ulong)key.ModRevision, key.Lease);
