@@ -71,6 +71,9 @@ public sealed record EtcdRequest(
     /// <summary>The request only finds out what the server offers. It is not reported to <see cref="EtcdClientOptions.OnRequest"/>.</summary>
     public bool IsProbe { get; init; }
 
+    /// <summary>A second copy could do harm, so no other endpoint gets the request after one that may have carried it out.</summary>
+    public bool IsWrite { get; init; }
+
     /// <summary>Every endpoint gives the same rights, so none is asked after a refusal (403).</summary>
     public bool IsRefusalFinal { get; init; }
 

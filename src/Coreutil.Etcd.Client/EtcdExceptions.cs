@@ -24,6 +24,12 @@ public sealed class EtcdUnavailableException(ImmutableArray<string> errors, Exce
     /// <summary>A member was reached, and has named another reason than being unavailable.</summary>
     public bool IsAnswered { get; init; } = inner is EtcdUnavailableException { IsAnswered: true };
 
+    /// <summary>The request was a write that etcd may have carried out, or may still carry out.</summary>
+    public bool IsResultUnknown { get; init; }
+
+    /// <summary>A repetition of that write was refused by its condition, so the first copy can no longer succeed.</summary>
+    internal bool IsConditionFalse { get; set; }
+
     /// <summary>The words before the errors of the endpoints.</summary>
     public string Headline => IsAnswered ? "client: etcd answered with an error" : Summary;
 

@@ -10,7 +10,7 @@ namespace Coreutil.Etcd.Client;
 
 /// <summary>
 /// Sends each request to the endpoints until one answers. As in upstream etcd's client, a connection failure or a 5xx reply makes it try
-/// the next endpoint. Later requests begin there too.
+/// the next endpoint. Later requests begin there too. A write ends at the first endpoint that may have carried it out.
 /// </summary>
 public sealed class EtcdHttpClient : IDisposable
 {
@@ -66,14 +66,16 @@ public sealed class EtcdHttpClient : IDisposable
         int count = candidates.Length;
         int first = Choice.Current.Number;
         int? firstRefusing = null;
-        for (int attempt = 0; attempt < count; attempt++)
+        bool isResultUnknown = false;
+        for (int attempt = 0; attempt < count && !isResultUnknown; attempt++)
         {
             int number = (first + attempt) % count;
             var endpoint = _options.Resolve(candidates[number]);
             try
             {
                 var reply = await sendTo(endpoint);
-                bool hasFailed = reply.Status >= 500 || MemberRefusal.IsUnableToServe(reply);
+                bool isAbandoned = request.IsWrite && reply.Status == (int)HttpStatusCode.RequestTimeout;
+                bool hasFailed = reply.Status >= 500 || isAbandoned || MemberRefusal.IsUnableToServe(reply);
 
                 // A member may refuse to write a protected key over this connection. Try the other endpoints, because one may be a socket for root.
                 if (!hasFailed && (reply.Status != (int)HttpStatusCode.Forbidden || request.IsRefusalFinal || ++forbidden == count))
@@ -97,6 +99,7 @@ public sealed class EtcdHttpClient : IDisposable
 
                 errors.Add(DescribeRefusal(reply));
                 isAnswered |= HasOwnReason(reply);
+                isResultUnknown = request.IsWrite && hasFailed && !MemberRefusal.IsBeforeProposal(reply);
             }
             catch (Exception failure) when (failure is HttpRequestException or IOException
                 || (failure is OperationCanceledException && !cancel.IsCancellationRequested))
@@ -105,11 +108,17 @@ public sealed class EtcdHttpClient : IDisposable
                     ? $"client: endpoint {Show(endpoint)} exceeded header timeout"
                     : GoNetError.Describe(failure, endpoint));
                 last = failure;
+                isResultUnknown = request.IsWrite && !HadNoConnection(failure);
                 Choice.Leave(number);
             }
         }
 
-        throw new EtcdUnavailableException(errors.ToImmutable(), last) { IsAnswered = isAnswered };
+        if (isResultUnknown)
+        {
+            errors[^1] += "; the result of the write is unknown, so check it before you repeat it";
+        }
+
+        throw new EtcdUnavailableException(errors.ToImmutable(), last) { IsAnswered = isAnswered, IsResultUnknown = isResultUnknown };
     }
 
     public void Dispose() => _http.Dispose();
@@ -292,6 +301,10 @@ public sealed class EtcdHttpClient : IDisposable
         return MemberRefusal.IsBrokenTlsGateway(reply) ? $"{text}; {MemberRefusal.CertificateAdvice}" : text;
     }
 
+    private static bool HadNoConnection(Exception failure) => (failure as HttpRequestException)?.HttpRequestError
+        is HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError
+        or HttpRequestError.ProxyTunnelError;
+
     /// <summary>With 502 to 504 a member or proxy says that the cluster is unavailable.</summary>
     private static bool HasOwnReason(EtcdReply reply) => reply.Status is not (>= 502 and <= 504) && ServerReason.Of(reply) is not null;
 
@@ -332,6 +345,11 @@ public sealed class EtcdHttpClient : IDisposable
         else if (!request.Form.IsDefault)
         {
             message.Content = new StringContent(GoEscape.Form(request.Form), Encoding.ASCII) { Headers = { ContentType = new("application/x-www-form-urlencoded") } };
+        }
+        else if (request.IsWrite)
+        {
+            // HttpClient repeats a request without a body by itself if its connection ends.
+            message.Content = new ByteArrayContent([]);
         }
 
         return message;

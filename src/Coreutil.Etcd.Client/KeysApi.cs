@@ -26,6 +26,7 @@ public sealed class KeysApi(EtcdHttpClient http, string prefix = "/v2/keys") : I
             new(HttpMethod.Get, PathOf(key, [("quorum", Text(options.IsQuorum)), ("recursive", Text(options.IsRecursive)), ("sorted", Text(options.IsSorted))]))
             {
                 Patience = options.Patience,
+                IsProbe = options.IsProbe,
             },
             isLinearizable: options.IsQuorum,
             cancel);
@@ -138,7 +139,7 @@ public sealed class KeysApi(EtcdHttpClient http, string prefix = "/v2/keys") : I
     private async Task<KeyResponse> SendAsync(EtcdRequest request, bool isLinearizable, CancellationToken cancel)
     {
         var before = Restores.Now;
-        var reply = await http.SendAsync(request, cancel);
+        var reply = await http.SendAsync(request with { IsWrite = request.Method != HttpMethod.Get }, cancel);
 
         // A member may decide other refusals alone, with its own index.
         bool isDecidedByCluster = reply.IsSuccess || reply.Status == (int)HttpStatusCode.NotFound;

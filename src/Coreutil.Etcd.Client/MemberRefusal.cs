@@ -18,6 +18,20 @@ internal static class MemberRefusal
         reply.Status == (int)HttpStatusCode.BadRequest
         && ServerReason.Of(reply) is $"{OfTheServer} rpc not supported for learner" or $"{OfTheServer} not capable";
 
+    /// <summary>True for a failure that is reported before a write is proposed. After any other the write may happen.</summary>
+    public static bool IsBeforeProposal(EtcdReply reply) => HasAny(
+        ServerReason.Of(reply) ?? "",
+        $"{OfTheServer} no leader",
+        "not supported for learner",
+        "not capable",
+        "too many requests",
+        "too many large requests",
+        "the store is full",
+        "no space left",
+        "no memory left",
+        "not all members read the format",
+        "zero endpoints currently available");
+
     /// <summary>True if a member does not know the token, or misses one. etcd has only texts for that, and no codes.</summary>
     public static bool IsAboutToken(string reason) =>
         HasAny(reason, "invalid auth token", "revision of auth store is old", "user name is empty");

@@ -1,6 +1,6 @@
 namespace Coreutil.Etcd.Client.Failover;
 
-/// <summary>Keys that add something to the watches of other keys, and pass all other requests on.</summary>
+/// <summary>Keys that add something to some requests of other keys, and pass the rest on.</summary>
 public abstract class ForwardingKeys(IKeysApi inner) : IKeysApi
 {
     public bool ReportsExpiry => inner.ReportsExpiry;
@@ -14,11 +14,12 @@ public abstract class ForwardingKeys(IKeysApi inner) : IKeysApi
     public virtual Task<KeyResponse> SetAsync(string key, string? value, SetOptions options, CancellationToken cancel) =>
         inner.SetAsync(key, value, options, cancel);
 
-    public Task<KeyResponse> CreateInOrderAsync(string directory, string value, TimeSpan? ttl, CancellationToken cancel) =>
+    public virtual Task<KeyResponse> CreateInOrderAsync(string directory, string value, TimeSpan? ttl, CancellationToken cancel) =>
         inner.CreateInOrderAsync(directory, value, ttl, cancel);
 
-    public Task<KeyResponse> DeleteAsync(string key, DeleteOptions options, CancellationToken cancel) =>
+    public virtual Task<KeyResponse> DeleteAsync(string key, DeleteOptions options, CancellationToken cancel) =>
         inner.DeleteAsync(key, options, cancel);
 
-    public abstract IAsyncEnumerable<KeyEvents> WatchAsync(string key, bool isRecursive, ulong firstIndex, CancellationToken cancel);
+    public virtual IAsyncEnumerable<KeyEvents> WatchAsync(string key, bool isRecursive, ulong firstIndex, CancellationToken cancel) =>
+        inner.WatchAsync(key, isRecursive, firstIndex, cancel);
 }

@@ -9,4 +9,7 @@ internal sealed record V3Call(string Path, IMessage Message, string? GrpcMethod 
 {
     /// <inheritdoc cref="EtcdRequest.Patience"/>
     public TimeSpan Patience { get; init; }
+
+    /// <inheritdoc cref="EtcdRequest.IsWrite"/>
+    public bool IsWrite { get; init; }
 }

@@ -10,7 +10,7 @@ internal sealed class EtcdctlClient(EtcdHttpClient http, ApiVersion api, TimePro
 {
     public EtcdHttpClient Http => http;
 
-    public IKeysApi Keys => ApiDetection.KeysOf(http, api, time);
+    public IKeysApi Keys => new RetryingWrites(ApiDetection.KeysOf(http, api, time), http.Choice, time);
 
     /// <summary>Returns keys whose watches continue at another member if theirs fails.</summary>
     /// <param name="onSilence">Gets the cause if a watch has to wait because no member is up to date.</param>

@@ -27,6 +27,9 @@ internal sealed class SimulatedLink(FakeKeys store, RegistryKeys paths, string m
 
     public bool ReportsExpiry => store.ReportsExpiry;
 
+    /// <summary>The share of the writes that time out, because their answer or the write itself is late.</summary>
+    public int LatePercent { get; init; }
+
     public bool IsCut => !_open.Task.IsCompleted;
 
     /// <summary>The longest time for which an open watch has been missing an event, because its member is frozen.</summary>
@@ -41,8 +44,9 @@ internal sealed class SimulatedLink(FakeKeys store, RegistryKeys paths, string m
         }
     }
 
-    /// <summary>Returns the keys as a fleetd uses them, with the real guard of its watches.</summary>
-    public IKeysApi Guarded(TimeSpan agentTtl, TimeProvider clock) => new GuardedKeys(this, _endpoints, agentTtl, clock);
+    /// <summary>Returns the keys as a fleetd uses them, with the real guards of its watches and writes.</summary>
+    public IKeysApi Guarded(TimeSpan agentTtl, TimeProvider clock) =>
+        new GuardedKeys(RegistryHome.WithSafeWrites(this, _endpoints, clock), _endpoints, agentTtl, clock);
 
     public void Cut()
     {
@@ -69,13 +73,16 @@ internal sealed class SimulatedLink(FakeKeys store, RegistryKeys paths, string m
             Mistake.ForgetTheHold => key == paths.MachineHold(machineId),
             _ => false,
         };
-        return isForgotten ? Task.FromResult(new KeyResponse(new("set", new() { Key = key, Value = value }), 0)) : SendAsync(() => store.SetAsync(key, value, options, cancel), cancel);
+        return isForgotten
+            ? Task.FromResult(new KeyResponse(new("set", new() { Key = key, Value = value }), 0))
+            : WriteAsync(() => store.SetAsync(key, value, options, cancel), mayBeDelayed: options.PrevExist != false, cancel);
     }
 
     public Task<KeyResponse> CreateInOrderAsync(string directory, string value, TimeSpan? ttl, CancellationToken cancel) =>
         throw new NotSupportedException("the registry has no ordered keys");
 
-    public Task<KeyResponse> DeleteAsync(string key, DeleteOptions options, CancellationToken cancel) => SendAsync(() => store.DeleteAsync(key, options, cancel), cancel);
+    public Task<KeyResponse> DeleteAsync(string key, DeleteOptions options, CancellationToken cancel) =>
+        WriteAsync(() => store.DeleteAsync(key, options, cancel), mayBeDelayed: !options.IsRecursive, cancel);
 
     public IAsyncEnumerable<KeyEvents> WatchAsync(string key, bool isRecursive, ulong firstIndex, CancellationToken cancel) =>
         LongPolls.ChainAsync((index, stop) => WaitAsync(key.TrimEnd('/'), isRecursive, index, stop), firstIndex, cancel);
@@ -127,6 +134,26 @@ internal sealed class SimulatedLink(FakeKeys store, RegistryKeys paths, string m
         var others = response.Node.Nodes.Where(node => !node.Key.EndsWith("/target", StringComparison.Ordinal));
         var nodes = others.Append(new() { Key = $"{response.Node.Key}/target", Value = machineId });
         return response with { Event = response.Event with { Node = response.Node with { Nodes = [.. nodes] } } };
+    }
+
+    /// <param name="mayBeDelayed">False for the two writes that no condition protects (README.md of Coreutil.Etcd.Client).</param>
+    private async Task<KeyResponse> WriteAsync(Func<Task<KeyResponse>> write, bool mayBeDelayed, CancellationToken cancel)
+    {
+        if (LatePercent == 0 || IsCut || !random.Chance(LatePercent))
+        {
+            return await SendAsync(write, cancel);
+        }
+
+        _ = ArriveAsync(TimeSpan.FromMilliseconds(mayBeDelayed && random.Chance(50) ? random.Next(2_000, 40_000) : 10));
+        await Task.Delay(_requestTimeout, time, cancel);
+        _endpoints.Leave(_endpoints.Current.Number);
+        throw new EtcdUnavailableException(["timeout"]) { IsResultUnknown = true };
+
+        async Task ArriveAsync(TimeSpan delay)
+        {
+            await Task.Delay(delay, time, CancellationToken.None);
+            await write().EndAsync();
+        }
     }
 
     private async Task<KeyResponse> SendAsync(Func<Task<KeyResponse>> ask, CancellationToken cancel)

@@ -43,7 +43,7 @@ internal sealed class SimulatedMachine
         {
             HasSlowLoads = plan.HasSlowLoads,
         };
-        Link = new(store, new(_config.EtcdKeyPrefix), Id, time, random, plan.Mistake);
+        Link = new(store, new(_config.EtcdKeyPrefix), Id, time, random, plan.Mistake) { LatePercent = plan.HasLateWrites ? 2 : 0 };
         Downloads = new(time);
     }
 

@@ -1,0 +1,96 @@
+using System.Collections.Concurrent;
+using Coreutil.Etcd.Api;
+
+namespace Coreutil.Etcd.Client.Failover;
+
+/// <summary>
+/// Lets each write of a key compare its index, so that a copy which the network has delayed cannot replace a later value. A new key, and
+/// one that this client has written last, cost no further request.
+/// </summary>
+public sealed class ConditionalWrites(IKeysApi inner) : ForwardingKeys(inner)
+{
+    /// <summary>A key that changes more often has many writers, as that of a global unit. They must not wait for each other.</summary>
+    private const int MostAttempts = 5;
+
+    private const int MostRemembered = 4096;
+    private readonly ConcurrentDictionary<string, ulong> _indexes = new(StringComparer.Ordinal);
+
+    public override async Task<KeyResponse> SetAsync(string key, string? value, SetOptions options, CancellationToken cancel)
+    {
+        if (options is not { PrevExist: null, PrevIndex: 0, PrevValue: null, IsDirectory: false, IsRefresh: false })
+        {
+            return await Inner.SetAsync(key, value, options, cancel);
+        }
+
+        _indexes.TryRemove(key, out ulong index);
+        for (int attempt = 0; attempt < MostAttempts; attempt++)
+        {
+            try
+            {
+                var conditional = index == 0 ? options with { PrevExist = false } : options with { PrevIndex = index };
+                var written = await Inner.SetAsync(key, value, conditional, cancel);
+                Remember(key, written.Node.ModifiedIndex);
+                return written;
+            }
+            catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
+            {
+                index = 0;
+            }
+            catch (Exception failure) when (IsOutdated(failure))
+            {
+                index = await FindIndexAsync(key, cancel);
+            }
+        }
+
+        return await Inner.SetAsync(key, value, options, cancel);
+    }
+
+    public override async Task<KeyResponse> DeleteAsync(string key, DeleteOptions options, CancellationToken cancel)
+    {
+        _indexes.TryRemove(key, out ulong index);
+
+        // The v2 API has no condition for a directory.
+        bool needsIndex = options is { PrevIndex: 0, IsDirectory: false, IsRecursive: false };
+        for (int attempt = 0; needsIndex && attempt < MostAttempts; attempt++)
+        {
+            var found = index == 0 ? (await Inner.GetAsync(key, new(IsQuorum: true), cancel)).Node : null;
+            bool hasOtherValue = found is not null && options.PrevValue is { } wanted && found.Value != wanted;
+            try
+            {
+                return await Inner.DeleteAsync(key, options with { PrevIndex = found?.ModifiedIndex ?? index }, cancel);
+            }
+            catch (Exception failure) when (IsOutdated(failure) && !hasOtherValue)
+            {
+                index = 0;
+            }
+        }
+
+        return await Inner.DeleteAsync(key, options, cancel);
+    }
+
+    /// <summary>True if the key is no longer as the write expects it.</summary>
+    internal static bool IsOutdated(Exception failure) => failure is EtcdUnavailableException { IsConditionFalse: true }
+        or EtcdException { Error.Code: EtcdErrorCode.NodeExist or EtcdErrorCode.TestFailed or EtcdErrorCode.KeyNotFound };
+
+    private async Task<ulong> FindIndexAsync(string key, CancellationToken cancel)
+    {
+        try
+        {
+            return (await Inner.GetAsync(key, new(IsQuorum: true), cancel)).Node.ModifiedIndex;
+        }
+        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
+        {
+            return 0;
+        }
+    }
+
+    private void Remember(string key, ulong index)
+    {
+        if (_indexes.Count >= MostRemembered)
+        {
+            _indexes.Clear();
+        }
+
+        _indexes[key] = index;
+    }
+}
