@@ -9,6 +9,12 @@ namespace Coreutil.Etcd.Client;
 public sealed class EtcdException(EtcdError error, Exception? inner = null) : Exception(error.ToString(), inner)
 {
     public EtcdError Error => error;
+
+    /// <summary>The server's own words, without the store's index. For a refusal of etcd 3 the code of the v2 API says little.</summary>
+    public string Reason => InnerException is EtcdApiException ? error.Cause : error.Message;
+
+    /// <summary>etcd 3 has the alarm NOSPACE. It then refuses each put, but renews leases.</summary>
+    public bool IsStoreFull => Reason.EndsWith("database space exceeded", StringComparison.Ordinal);
 }
 
 /// <summary>

@@ -26,6 +26,11 @@ public interface IKeysApi
 
     Task<KeyResponse> DeleteAsync(string key, DeleteOptions options, CancellationToken cancel);
 
+    /// <summary>Renews keys together and without an event. Returns those that are gone, were replaced, or may not be renewed.</summary>
+    /// <param name="values">All keys with <see cref="SetOptions.IsRenewed"/> that shall live on. The others end within the TTL.</param>
+    Task<string[]> RenewAsync(KeyValuePair<string, string>[] values, TimeSpan ttl, CancellationToken cancel) =>
+        KeyRefresh.EachAsync(this, values, ttl, cancel);
+
     /// <summary>
     /// Returns the events at or after <paramref name="firstIndex"/>. 0 means from now on. The watch ends only with an exception, for example when the
     /// connection breaks.
@@ -58,7 +63,11 @@ public sealed record SetOptions(
     string? PrevValue = null,
     ulong PrevIndex = 0,
     bool IsDirectory = false,
-    bool IsRefresh = false);
+    bool IsRefresh = false)
+{
+    /// <summary>The client keeps the key alive with <see cref="IKeysApi.RenewAsync"/>. On etcd 3 such keys share one lease.</summary>
+    public bool IsRenewed { get; init; }
+}
 
 public sealed record DeleteOptions(bool IsDirectory = false, bool IsRecursive = false, string? PrevValue = null, ulong PrevIndex = 0);
 

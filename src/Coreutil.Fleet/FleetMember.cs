@@ -167,6 +167,7 @@ internal sealed class FleetMember
             Registry, Watch, ground.Manager, Units, ground.Containers, health, runs, repairs, retries, _id, config.AgentTtl, _time, _log)
         {
             Promise = _promise,
+            IsStoreFull = () => Presence.IsStoreFull,
             Instance = readMachine().Instance,
         };
         var stops = new UnitStops(Watch, ground.Manager, Units, health, _publisher, runs, _time, _log);

@@ -135,7 +135,10 @@ public sealed class FleetServer : IAsyncDisposable
             _files.Cluster,
             new(_files.Cluster, _files.Own, ReadCurrentAsync),
             new(registry, _member.Images!, _forwarder, _id, id => roster?.Current.Members.Any(member => member.Id == id) == true));
-        _api = new(parts, cancel => IsAvailableAsync(config.EtcdRequestTimeout, cancel), log);
+        _api = new(parts, cancel => IsAvailableAsync(config.EtcdRequestTimeout, cancel), log)
+        {
+            IsStoreFull = () => _member.Presence.IsStoreFull,
+        };
         var local = new LocalSources(config, _http) { ReadIngressAsync = _member.Proxies!.ReadMetricsAsync };
         _machineMetrics = new(Metrics, ReadCurrentAsync, etcd, local, time);
 

@@ -25,6 +25,9 @@ public sealed class DeferredKeys(Func<CancellationToken, Task<IKeysApi>> choose,
 
     public Task<KeyResponse> DeleteAsync(string key, DeleteOptions options, CancellationToken cancel) => AskAsync(keys => keys.DeleteAsync(key, options, cancel), cancel);
 
+    public Task<string[]> RenewAsync(KeyValuePair<string, string>[] values, TimeSpan ttl, CancellationToken cancel) =>
+        AskAsync(keys => keys.RenewAsync(values, ttl, cancel), cancel);
+
     public async IAsyncEnumerable<KeyEvents> WatchAsync(string key, bool isRecursive, ulong firstIndex, [EnumeratorCancellation] CancellationToken cancel)
     {
         await using var watch = await AskAsync(keys => BeginAsync(keys.WatchAsync(key, isRecursive, firstIndex, cancel), cancel), cancel);

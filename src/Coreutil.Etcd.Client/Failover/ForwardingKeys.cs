@@ -20,6 +20,9 @@ public abstract class ForwardingKeys(IKeysApi inner) : IKeysApi
     public virtual Task<KeyResponse> DeleteAsync(string key, DeleteOptions options, CancellationToken cancel) =>
         inner.DeleteAsync(key, options, cancel);
 
+    public Task<string[]> RenewAsync(KeyValuePair<string, string>[] values, TimeSpan ttl, CancellationToken cancel) =>
+        inner.RenewAsync(values, ttl, cancel);
+
     public virtual IAsyncEnumerable<KeyEvents> WatchAsync(string key, bool isRecursive, ulong firstIndex, CancellationToken cancel) =>
         inner.WatchAsync(key, isRecursive, firstIndex, cancel);
 }

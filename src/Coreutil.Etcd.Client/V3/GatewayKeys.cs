@@ -76,7 +76,8 @@ public sealed class GatewayKeys(Gateway gateway, TimeProvider time) : IKeysApi
             conditions.Add(Condition.Exists(name));
         }
 
-        var written = await PutAsync(name, options.IsRefresh ? null : value ?? "", options.Ttl, conditions.ToImmutable(), cancel);
+        var lease = LeaseName.Of(name, options);
+        var written = await PutAsync(name, options.IsRefresh ? null : value ?? "", lease, conditions.ToImmutable(), cancel);
         if (!written.HasHeld)
         {
             throw new EtcdException(RefusalOf(name, written, options.PrevExist == false, options.PrevValue, options.PrevIndex));
@@ -95,7 +96,7 @@ public sealed class GatewayKeys(Gateway gateway, TimeProvider time) : IKeysApi
             var last = await TransactAsync(Transaction.Of(new Operation.Read(new(parent + "/0", parent + "/:"), Limit: 1, HasValues: false) { IsBackward = true }), cancel);
             ulong highest = last.Results[0].Keys.FirstOrDefault() is { } key && ulong.TryParse(key.Key[(parent.Length + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out ulong number) ? number : 0;
             string name = $"{parent}/{(Math.Max(highest, last.Revision) + 1).ToString("D20", CultureInfo.InvariantCulture)}";
-            var written = await PutAsync(name, value, ttl, [Condition.IsMissing(new(name, parent + "/:"))], cancel);
+            var written = await PutAsync(name, value, LeaseName.Of(name, new(ttl)), [Condition.IsMissing(new(name, parent + "/:"))], cancel);
             if (written.HasHeld)
             {
                 return ResponseOf("create", name, value, ttl, written);
@@ -133,6 +134,20 @@ public sealed class GatewayKeys(Gateway gateway, TimeProvider time) : IKeysApi
         var node = new KeyNode { Key = name, IsDirectory = previous is null, ModifiedIndex = removed.Revision, CreatedIndex = previous?.Created ?? 0 };
         var gone = previous?.ToNode() ?? new() { Key = name, IsDirectory = true };
         return new(new(conditions.Count > 0 ? "compareAndDelete" : "delete", node, gone), removed.Revision);
+    }
+
+    public async Task<string[]> RenewAsync(KeyValuePair<string, string>[] values, TimeSpan ttl, CancellationToken cancel)
+    {
+        try
+        {
+            var keys = values.Select(pair => pair.Key).ToArray();
+            var alive = await _leases.RenewAsync(new(LeaseKind.Renewed, ttl), keys.Select(NameOf), cancel);
+            return [.. keys.Where(key => !alive.Contains(NameOf(key)))];
+        }
+        catch (EtcdApiException refused)
+        {
+            throw GatewayFailure.ToKeyError(refused);
+        }
     }
 
     public async IAsyncEnumerable<KeyEvents> WatchAsync(string key, bool isRecursive, ulong firstIndex, [EnumeratorCancellation] CancellationToken cancel)
@@ -255,7 +270,8 @@ public sealed class GatewayKeys(Gateway gateway, TimeProvider time) : IKeysApi
         seconds == 0 ? node : node with { TtlSeconds = seconds, Expiration = time.GetUtcNow() + TimeSpan.FromSeconds(seconds) };
 
     /// <summary>Writes a key if the conditions hold, and if it is not a directory and no key is above it.</summary>
-    private async Task<TransactionResult> PutAsync(string name, string? value, TimeSpan? ttl, ImmutableArray<Condition> conditions, CancellationToken cancel)
+    private async Task<TransactionResult> PutAsync(
+        string name, string? value, LeaseName? leaseName, ImmutableArray<Condition> conditions, CancellationToken cancel)
     {
         string[] directories = [.. DirectoriesAbove(name)];
         bool isLeaseNew = false;
@@ -268,15 +284,15 @@ public sealed class GatewayKeys(Gateway gateway, TimeProvider time) : IKeysApi
             try
             {
                 long lease = 0;
-                if (ttl is { Ticks: > 0 } lifetime)
+                if (leaseName is not null)
                 {
                     // A new lease would stay for its whole time if the write were refused.
-                    if (!_leases.IsKnown(name, lifetime) && await _sender.SendAsync(write, cancel) is { HasHeld: false } refused)
+                    if (!_leases.IsKnown(leaseName) && await _sender.SendAsync(write, cancel) is { HasHeld: false } refused)
                     {
                         return refused;
                     }
 
-                    lease = await _leases.TakeAsync(name, lifetime, cancel);
+                    lease = await _leases.TakeAsync(leaseName, cancel);
                 }
 
                 var written = await _sender.SendAsync(write with { Operations = [new Operation.Put(name, value, lease)] }, cancel);
@@ -287,10 +303,10 @@ public sealed class GatewayKeys(Gateway gateway, TimeProvider time) : IKeysApi
             {
                 hidden++;
             }
-            catch (EtcdApiException lost) when (lost.Status == HttpStatusCode.NotFound && ttl is not null && !isLeaseNew)
+            catch (EtcdApiException lost) when (lost.Status == HttpStatusCode.NotFound && leaseName is not null && !isLeaseNew)
             {
                 // The lease ended while this process was suspended, or etcd was restored from a backup.
-                _leases.Forget(name, ttl.Value);
+                _leases.Forget(leaseName);
                 isLeaseNew = true;
             }
             catch (EtcdApiException refused)

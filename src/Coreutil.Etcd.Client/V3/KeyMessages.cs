@@ -40,6 +40,7 @@ internal static class KeyMessages
         Compare compare = condition switch
         {
             { Value: { } value } => new() { Target = CompareTarget.Value, Value = Bytes(value) },
+            { Lease: { } lease } => new() { Target = CompareTarget.Lease, Lease = lease },
             { Index: { } index } => new() { Target = CompareTarget.Mod, ModRevision = (long)index },
             _ => new() { Target = CompareTarget.Version, Version = 0, Result = condition.MustExist ? CompareResult.Greater : default },
         };

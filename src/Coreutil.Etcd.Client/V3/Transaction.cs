@@ -20,13 +20,15 @@ internal sealed record Transaction(ImmutableArray<Condition> Conditions, Immutab
 /// <param name="Value">The value that the key must have, or null.</param>
 /// <param name="Index">The revision of the key's last change, or null.</param>
 /// <param name="MustExist">Counts without a value and an index. False: no key may exist in the range.</param>
-internal sealed record Condition(KeyRange Range, string? Value = null, ulong? Index = null, bool MustExist = false)
+internal sealed record Condition(KeyRange Range, string? Value = null, ulong? Index = null, bool MustExist = false, long? Lease = null)
 {
     public static Condition IsMissing(KeyRange range) => new(range);
 
     public static Condition Exists(string key) => new(KeyRange.Only(key), MustExist: true);
 
     public static Condition HasIndex(string key, ulong index) => new(KeyRange.Only(key), Index: index);
+
+    public static Condition HasLease(string key, long lease) => new(KeyRange.Only(key), Lease: lease);
 
     public static Condition HasValue(string key, string value) => new(KeyRange.Only(key), value);
 }

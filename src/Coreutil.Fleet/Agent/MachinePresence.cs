@@ -30,6 +30,9 @@ public sealed class MachinePresence(
     /// <inheritdoc cref="MachineState.HasLostAddress"/>
     public bool HasLostAddress { get; private set; }
 
+    /// <summary>True if etcd has refused the last heartbeat because it is full.</summary>
+    public bool IsStoreFull { get; private set; }
+
     /// <summary>If set, successful heartbeats are recorded for the next fleetd.</summary>
     public BeatRecord? Beats { get; init; }
 
@@ -51,7 +54,9 @@ public sealed class MachinePresence(
                 NoteAddress(machine);
                 long sentAt = time.GetTimestamp();
                 bool wasRegistered = _index > 0;
-                if (await BeatAsync(machine, cancel) is { } isNew)
+                bool? beat = await BeatAsync(machine, cancel);
+                IsStoreFull = false;
+                if (beat is { } isNew)
                 {
                     pause = _firstPause;
                     if (isNew || !IsRegistered)
@@ -86,6 +91,7 @@ public sealed class MachinePresence(
                 }
 
                 told = unreachable.GetType();
+                IsStoreFull = unreachable is EtcdException { IsStoreFull: true };
                 Volatile.Write(ref _isRegistered, false);
                 watch.OnBeatLost(watch.IsReplaced);
                 await WaitForStoreAsync(pause, cancel);

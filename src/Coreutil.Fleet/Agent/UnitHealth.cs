@@ -68,6 +68,13 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         return trouble;
     }
 
+    /// <summary>Renews the keys of the units that <see cref="ObserveAsync"/> has found healthy, when that is due.</summary>
+    public async Task RenewAsync(CancellationToken cancel)
+    {
+        using var turn = await _turns.TakeAsync(cancel);
+        await announcements.RenewAsync(cancel);
+    }
+
     /// <summary>
     /// Removes the keys of the units, and gives the load balancers time to notice it. The caller then stops the units, and disposes of the
     /// result. Units that keep running are announced again after that.

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Coreutil.Core.Tasks;
+using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units;
@@ -34,6 +35,9 @@ public sealed class UnitStatePublisher(
     private readonly ConcurrentDictionary<string, (bool IsGlobal, bool HadTrouble)> _runs = new(StringComparer.Ordinal);
     private string? _lastFailure;
 
+    // The last publication has met a full store, which the next heartbeat has yet to notice.
+    private bool _isOutOfSpace;
+
     // The units of the last complete publication, if only the unit manager can change their states.
     private volatile ImmutableSortedDictionary<string, LocalUnit>? _calmUnits;
 
@@ -42,6 +46,9 @@ public sealed class UnitStatePublisher(
 
     /// <inheritdoc cref="PublishedState.Instance"/>
     public string? Instance { get; init; }
+
+    /// <inheritdoc cref="MachinePresence.IsStoreFull"/>
+    public Func<bool> IsStoreFull { get; init; } = () => false;
 
     public async Task RunAsync(CancellationToken cancel)
     {
@@ -61,6 +68,16 @@ public sealed class UnitStatePublisher(
                 isDue = false;
                 await PublishAsync(cancel);
             }
+
+            if (_isOutOfSpace || IsStoreFull())
+            {
+                await TryAsync(() => ObserveHealthAsync(cancel));
+            }
+
+            if (watch.IsLive || IsStoreFull())
+            {
+                await TryAsync(() => health.RenewAsync(cancel));
+            }
         }
     }
 
@@ -70,6 +87,7 @@ public sealed class UnitStatePublisher(
         using var turn = await _turns.TakeAsync(cancel);
         try
         {
+            _isOutOfSpace = false;
             var layout = watch.Layout;
             var current = units.Current;
             _calmUnits = null;
@@ -92,6 +110,7 @@ public sealed class UnitStatePublisher(
         }
         catch (Exception failure) when (ExpectedFailure.Is(failure))
         {
+            _isOutOfSpace = failure is EtcdException { IsStoreFull: true };
             TellFailure(failure.Message);
         }
     }
@@ -147,6 +166,33 @@ public sealed class UnitStatePublisher(
     /// <summary>True if a look at the units would show nothing new. In upstream's layout the states expire too soon for that.</summary>
     private bool IsCalm => _calmUnits == units.Current && watch.Layout == RegistryLayout.Native;
 
+    /// <summary>A full store takes no state, but the load balancers must keep the healthy units, and lose the others.</summary>
+    private async Task ObserveHealthAsync(CancellationToken cancel)
+    {
+        using var turn = await _turns.TakeAsync(cancel);
+        var current = units.Current;
+        var states = await manager.ReadStatesAsync([.. current.Keys], cancel);
+        var running = containers.Follow([.. current.Values.Select(unit => unit.Container).OfType<ContainerReference>()]);
+        foreach (var (name, unit) in current)
+        {
+            var container = unit.Container is { } reference ? running.GetValueOrDefault(reference) : null;
+            var state = StateOf(name, unit, states.GetValueOrDefault(name, UnitState.NotFound), container);
+            await TryAsync(() => health.ObserveAsync(unit, state, cancel));
+        }
+    }
+
+    private async Task TryAsync(Func<Task> step)
+    {
+        try
+        {
+            await step();
+        }
+        catch (Exception failure) when (ExpectedFailure.Is(failure))
+        {
+            TellFailure(failure.Message);
+        }
+    }
+
     private async Task WaitForManagerAsync(CancellationToken cancel)
     {
         try
@@ -194,15 +240,18 @@ public sealed class UnitStatePublisher(
         }
     }
 
-    private async Task<PublishedState> ObserveAsync(
-        string name, LocalUnit unit, UnitState read, Container? container, CancellationToken cancel)
-    {
-        var state = new PublishedState(name, machineId, read with { LastStart = default }, unit.Hash)
+    private PublishedState StateOf(string name, LocalUnit unit, UnitState read, Container? container) =>
+        new(name, machineId, read with { LastStart = default }, unit.Hash)
         {
             Instance = watch.Layout == RegistryLayout.Native ? Instance : null,
             Container = container,
             Start = unit.IsStarted && read.Activity.IsDown() ? read.LastStart : null,
         };
+
+    private async Task<PublishedState> ObserveAsync(
+        string name, LocalUnit unit, UnitState read, Container? container, CancellationToken cancel)
+    {
+        var state = StateOf(name, unit, read, container);
         var trouble = await health.ObserveAsync(unit, state, cancel);
         trouble = await retries.ObserveAsync(name, unit, read, cancel) ?? trouble;
         if (unit.IsWaiting && !read.Activity.IsUp())

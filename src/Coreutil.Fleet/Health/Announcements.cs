@@ -10,13 +10,17 @@ namespace Coreutil.Fleet.Health;
 /// </summary>
 public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string machineId, TimeSpan ttl, TimeProvider time)
 {
+    /// <summary>A key expires if nobody has found its unit healthy during this many renewals.</summary>
+    private const int MostRenewals = 2;
+
     // The keys that may exist. A key is entered before its request is sent, because a request without an answer may be carried out.
     private readonly Dictionary<string, WrittenKey> _written = new(StringComparer.Ordinal);
 
     // The units that are known to have no key, with the time of its removal. Null: this process has found none to remove.
     private readonly Dictionary<string, long?> _removed = new(StringComparer.Ordinal);
+    private long? _renewedAt;
 
-    /// <summary>Writes the key, or renews it when that is due. Returns why this is not possible, or null.</summary>
+    /// <summary>Writes the key unless it is known to exist. Returns why this is not possible, or null.</summary>
     internal async Task<string?> KeepAsync(string unit, string key, ServiceAddress address, bool isUrl, CancellationToken cancel)
     {
         if ($"{key}/".StartsWith(paths.Tree, StringComparison.Ordinal))
@@ -27,10 +31,9 @@ public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string mach
         var announcement = new Announcement(address.Host, address.Port, "healthy", unit, machineId);
         string value = isUrl ? announcement.ToUrl() : announcement.ToJson();
         var last = _written.GetValueOrDefault(unit) is { } known && (known.Key, known.Value) == (key, value) ? known : new(key, value);
-
-        // The key is read twice as often as it is renewed, so that a key that somebody has removed is soon back.
-        if (IsWithin(last.SeenAt, ttl / 6))
+        if (IsWithin(last.WrittenAt, ttl))
         {
+            _written[unit] = last with { RenewalsLeft = MostRenewals };
             return null;
         }
 
@@ -43,25 +46,40 @@ public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string mach
                 return $"{key} belongs to {owner}";
             }
 
-            // A refresh does not wake the watchers of the key.
+            // A refresh takes over the key of the previous fleetd.
             bool isRefresh = node?.Value == value;
-            if (isRefresh && IsWithin(last.WrittenAt, ttl / 3))
-            {
-                _written[unit] = last with { SeenAt = stamp };
-                return null;
-            }
-
-            _written[unit] = last;
+            _written[unit] = new(key, value);
             _removed.Remove(unit);
             SetOptions options = node is null ? new(ttl, PrevExist: false) : new(ttl, PrevIndex: node.ModifiedIndex, IsRefresh: isRefresh);
-            await keys.SetAsync(key, isRefresh ? null : value, options, cancel);
-            _written[unit] = last with { WrittenAt = stamp, SeenAt = stamp };
+            await keys.SetAsync(key, isRefresh ? null : value, options with { IsRenewed = true }, cancel);
+            _written[unit] = new(key, value, stamp);
             return null;
         }
         catch (Exception refused) when (refused is EtcdException or EtcdProtocolException)
         {
             // The message of an EtcdException contains the store's index, and would change the published state each time.
-            return $"etcd refuses {key}: {(refused as EtcdException)?.Error.Message ?? refused.Message}";
+            return $"etcd refuses {key}: {(refused as EtcdException)?.Reason ?? refused.Message}";
+        }
+    }
+
+    /// <summary>Renews all keys together when that is due. The next <see cref="KeepAsync"/> writes a lost one again.</summary>
+    internal async Task RenewAsync(CancellationToken cancel)
+    {
+        var wanted = IsWithin(_renewedAt, ttl / 3) ? [] : _written.Where(entry => entry.Value.RenewalsLeft > 0).ToArray();
+        if (wanted.Length == 0)
+        {
+            return;
+        }
+
+        long stamp = time.GetTimestamp();
+        var values = wanted.Select(entry => KeyValuePair.Create(entry.Value.Key, entry.Value.Value));
+        string[] lost = await keys.RenewAsync([.. values], ttl, cancel);
+        _renewedAt = stamp;
+        foreach (var (unit, written) in wanted)
+        {
+            // A lease does not show the value of its key, so a write without an answer stays in doubt.
+            bool isCertain = written is { WrittenAt: not null, RenewalsLeft: > 1 } && !lost.Contains(written.Key);
+            _written[unit] = written with { WrittenAt = isCertain ? stamp : null, RenewalsLeft = written.RenewalsLeft - 1 };
         }
     }
 
@@ -76,6 +94,12 @@ public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string mach
         if (_removed.TryGetValue(unit, out long? removedAt) || key is null)
         {
             return removedAt;
+        }
+
+        if (_written.TryGetValue(unit, out var written))
+        {
+            // The key must end even if its removal fails.
+            _written[unit] = written with { WrittenAt = null, RenewalsLeft = 0 };
         }
 
         try
@@ -122,5 +146,5 @@ public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string mach
 
     private bool IsWithin(long? stamp, TimeSpan span) => stamp is { } since && time.GetElapsedTime(since) < span;
 
-    private sealed record WrittenKey(string Key, string Value, long? WrittenAt = null, long? SeenAt = null);
+    private sealed record WrittenKey(string Key, string Value, long? WrittenAt = null, int RenewalsLeft = MostRenewals);
 }

@@ -33,6 +33,8 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
     private readonly Turns _planners = new();
     private readonly Turns _readOnlyPlanners = new();
 
+    public required Func<bool> IsStoreFull { get; init; }
+
     public async Task AnswerAsync(HttpContext http)
     {
         http.Response.Headers.Server = $"fleetd/{FleetVersion.Current}";
@@ -80,7 +82,9 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
 
         if (!await isAvailable(http.RequestAborted))
         {
-            await ApiReply.RefuseAsync(http, StatusCodes.Status503ServiceUnavailable, "fleet server unable to communicate with etcd");
+            string cause = IsStoreFull() ? ": etcd is full (alarm NOSPACE), so compact and defragment it, and disarm the alarm" : "";
+            string text = $"fleet server unable to communicate with etcd{cause}";
+            await ApiReply.RefuseAsync(http, StatusCodes.Status503ServiceUnavailable, text);
             return;
         }
 

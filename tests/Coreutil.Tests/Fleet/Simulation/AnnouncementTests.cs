@@ -136,7 +136,7 @@ public sealed class AnnouncementTests : IDisposable
         for (int time = 0; time < 3; time++)
         {
             _fleet.Do(cancel => _fleet.Store.DeleteAsync(Key, new(), cancel));
-            _fleet.Pass(9);
+            _fleet.Pass(15);
             Assert.NotNull(_fleet.Store[Key]);
         }
     }
