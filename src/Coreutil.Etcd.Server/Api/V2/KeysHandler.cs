@@ -35,7 +35,7 @@ internal sealed class KeysHandler(
         var (request, refusal, share) = method is "GET" or "HEAD"
             ? Parse(method, key, [], query)
             : await ParseWithBodyAsync(context, key, query);
-        if (request is not null && (access.IsEnabled || !protectedKeys.IsEmpty || IsOfWorker(context)))
+        if (request is not null && HasAccessRules(context))
         {
             refusal = await RefuseAccessAsync(context, key, request);
         }
@@ -62,7 +62,9 @@ internal sealed class KeysHandler(
                 var givenUp = ClientEnd.BeginWrite(context);
                 try
                 {
-                    result = await member.Store.ProposeAsync(write.Command, givenUp);
+                    result = write.Further.Count == 0
+                        ? await member.Store.ProposeAsync(write.Command, givenUp)
+                        : await RefreshBatchAsync(context, write, givenUp);
                 }
                 catch (OperationCanceledException) when (givenUp.IsCancellationRequested)
                 {
@@ -138,6 +140,25 @@ internal sealed class KeysHandler(
         var (request, refusal) = KeysRequest.Parse(method, key, FormValues.Parse(body, query.Span), member.Loop.Time.GetUtcNow());
         return new(request, refusal);
     }
+
+    /// <summary>Proposes all refreshes at once, so that they share the syncs of the log. Returns the result of the first.</summary>
+    private async Task<StoreResult> RefreshBatchAsync(HttpContext context, KeysRequest.Write write, CancellationToken cancel)
+    {
+        var checkedCommands = new List<(StoreCommand Command, bool IsAllowed)>();
+        foreach (var command in write.Further)
+        {
+            var refusal = HasAccessRules(context) ? await RefuseAccessAsync(context, command.Key, new KeysRequest.Write(command)) : null;
+            checkedCommands.Add((command, refusal is null));
+        }
+
+        var first = member.Store.ProposeAsync(write.Command, cancel);
+        bool[] refreshed = await Task.WhenAll(checkedCommands.Select(
+            async each => each.IsAllowed && (await member.Store.ProposeAsync(each.Command, cancel)).Outcome.Refusal is null));
+        context.Response.Headers[RefreshBatch.Header] = string.Concat(refreshed.Select(isDone => isDone ? '1' : '0'));
+        return await first;
+    }
+
+    private bool HasAccessRules(HttpContext context) => access.IsEnabled || !protectedKeys.IsEmpty || IsOfWorker(context);
 
     private bool IsOfWorker(HttpContext context) => config.PeerRules is not null && context.Features.Get<WorkerCall>() is not null;
 

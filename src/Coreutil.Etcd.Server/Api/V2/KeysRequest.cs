@@ -1,5 +1,6 @@
 using System.Globalization;
 using Coreutil.Core.CommandLine;
+using Coreutil.Core.Go;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.V2;
@@ -23,7 +24,11 @@ internal abstract record KeysRequest
     /// <param name="IsBatch">A long poll may answer with several past events. This is an addition of coreutil.</param>
     public sealed record Watch(string Key, bool IsRecursive, bool IsStream, ulong SinceIndex, bool IsBatch = false) : KeysRequest;
 
-    public sealed record Write(StoreCommand Command) : KeysRequest;
+    public sealed record Write(StoreCommand Command) : KeysRequest
+    {
+        /// <summary>The further refreshes of a <see cref="RefreshBatch"/>.</summary>
+        public IReadOnlyList<StoreCommand> Further { get; init; } = [];
+    }
 
     /// <summary>The request, or the first error in upstream etcd's order of checks (etcd.md §1.2).</summary>
     public static (KeysRequest? Request, EtcdError? Refusal) Parse(string method, string key, FormValues form, DateTimeOffset now)
@@ -111,7 +116,7 @@ internal abstract record KeysRequest
         string prevValue = method == "POST" ? "" : form["prevValue"] ?? "";
         bool? prevExist = method == "PUT" && form["prevExist"] is { } word ? Flag(word) : null;
         var action = StoreCommand.ActionOf(method, prevExist, prevValue.Length > 0 || prevIndex > 0);
-        return (new Write(new StoreCommand(action, key, now)
+        var command = new StoreCommand(action, key, now)
         {
             Value = form.Bytes("value") ?? default,
             IsDirectory = Flag(form["dir"]),
@@ -120,7 +125,36 @@ internal abstract record KeysRequest
             Deadline = Deadline(ttl, now),
             PrevValue = prevValue,
             PrevIndex = method == "POST" ? 0 : prevIndex,
-        }), null);
+        };
+        bool mayBeBatch = command is { IsRefresh: true, Action: StoreAction.CompareAndSwap, PrevIndex: 0 };
+        return mayBeBatch ? ParseBatch(command, form) : (new Write(command), null);
+    }
+
+    private static (KeysRequest?, EtcdError?) ParseBatch(StoreCommand first, FormValues form)
+    {
+        var further = new List<StoreCommand>();
+        while (form[RefreshBatch.KeyField(further.Count)] is { } key)
+        {
+            if (further.Count == RefreshBatch.MostKeys)
+            {
+                return Refuse(EtcdErrorCode.InvalidField, $"a refresh has at most {RefreshBatch.MostKeys} further keys");
+            }
+
+            if (key.AsSpan().Count('/') > KeyPath.MaximumDepth)
+            {
+                return Refuse(EtcdErrorCode.InvalidField, $"a key has at most {KeyPath.MaximumDepth} components");
+            }
+
+            if (form[RefreshBatch.ValueField(further.Count)] is not { Length: > 0 } value)
+            {
+                return Refuse(EtcdErrorCode.PrevValueRequired, $"\"{RefreshBatch.ValueField(further.Count)}\" cannot be empty");
+            }
+
+            // The rights are checked for the clean name, as for the key of a path.
+            further.Add(first with { Key = GoPath.CleanRequest(key), PrevValue = value });
+        }
+
+        return (new Write(first) { Further = further }, null);
     }
 
     /// <summary>The nanoseconds since 1970 overflow as in Go, so a huge TTL can give a deadline in the past.</summary>
