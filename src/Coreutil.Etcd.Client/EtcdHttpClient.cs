@@ -5,6 +5,7 @@ using System.Globalization;
 using System.Net;
 using System.Text;
 using Coreutil.Core.Net;
+using Coreutil.Etcd.Api;
 
 namespace Coreutil.Etcd.Client;
 
@@ -162,6 +163,7 @@ public sealed class EtcdHttpClient : IDisposable
         {
             ClusterId = cluster,
             HasSharedKeys = reply.Headers.Contains("X-Etcd-Keyspace"),
+            Refreshed = reply.Headers.TryGetValues(RefreshBatch.Header, out var marks) ? marks.First() : "",
         };
         request.OnBegun?.Invoke(begun);
 

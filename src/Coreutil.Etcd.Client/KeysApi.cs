@@ -91,6 +91,24 @@ public sealed class KeysApi(EtcdHttpClient http, string prefix = "/v2/keys") : I
         return SendAsync(new(HttpMethod.Delete, PathOf(key, query)), isLinearizable: true, cancel);
     }
 
+    public async Task<string[]> RenewAsync(KeyValuePair<string, string>[] values, TimeSpan ttl, CancellationToken cancel)
+    {
+        var rest = new List<KeyValuePair<string, string>>();
+        foreach (var batch in values.Chunk(RefreshBatch.MostKeys))
+        {
+            var further = batch.Skip(1).SelectMany<KeyValuePair<string, string>, KeyValuePair<string, string>>(
+                (pair, number) => [new(RefreshBatch.KeyField(number), pair.Key), new(RefreshBatch.ValueField(number), pair.Value)]);
+            string path = PathOf(batch[0].Key, [("prevValue", batch[0].Value), ("refresh", "true")]);
+
+            // A second copy only renews the same values again, so this request may go to each endpoint.
+            var reply = await http.SendAsync(new(HttpMethod.Put, path, [.. FormOf(value: null, ttl), .. further]), cancel);
+            string marks = (reply.IsSuccess ? "1" : "0") + reply.Refreshed;
+            rest.AddRange(batch.Where((_, number) => marks.ElementAtOrDefault(number) != '1'));
+        }
+
+        return await KeyRefresh.EachAsync(this, rest, ttl, cancel);
+    }
+
     public IAsyncEnumerable<KeyEvents> WatchAsync(string key, bool isRecursive, ulong firstIndex, CancellationToken cancel) =>
         IsBatching ? WatchBatchesAsync(key, isRecursive, firstIndex, cancel) : LongPolls.ChainAsync((index, stop) => WaitAsync(key, isRecursive, index, stop), firstIndex, cancel);
 

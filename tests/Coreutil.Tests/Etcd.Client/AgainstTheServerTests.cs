@@ -27,6 +27,31 @@ public sealed class AgainstTheServerTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task One_request_renews_many_keys_but_none_without_the_right_to_it()
+    {
+        var none = CancellationToken.None;
+        var (root, auth) = (new KeysApi(_http), new AuthApi(_http));
+        KeyValuePair<string, string>[] own = [new("/app/a", "v"), new("/app/b", "v"), new("/app/c", "v")];
+        await Task.WhenAll(own.Select(pair => pair.Key).Append("/other").Select(key => root.SetAsync(key, "v", new(), none)));
+        await auth.SetUserAsync("root", "p", none);
+        await auth.SetUserAsync("ann", "a", none);
+        await auth.CreateRoleAsync("app", none);
+        await auth.GrantAsync(new("app", ["/app/*"], ["/app/*"]), none);
+        await auth.GrantRolesAsync("ann", ["app"], none);
+        await auth.EnableAsync(none);
+        int requests = 0;
+        var options = new EtcdClientOptions { Endpoints = [_server.Url], EndpointTimeout = default, Username = "ann", Password = "a" };
+        using var http = new EtcdHttpClient(options with { OnRequest = (_, _) => requests++ });
+
+        Assert.Empty(await new KeysApi(http).RenewAsync(own, TimeSpan.FromHours(1), none));
+        Assert.Equal(1, requests);
+
+        await new KeysApi(http).RenewAsync([own[0], new("/other", "v"), new("/app/../other", "v")], TimeSpan.FromHours(1), none);
+        Assert.NotNull((await root.GetAsync("/app/c", new(), none)).Node.Expiration);
+        Assert.Null((await root.GetAsync("/other", new(), none)).Node.Expiration);
+    }
+
+    [Fact]
     public async Task Keys_are_written_under_conditions_and_deleted()
     {
         var keys = new KeysApi(_http);
