@@ -48,7 +48,9 @@ public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string mach
 
             // A refresh takes over the key of the previous fleetd.
             bool isRefresh = node?.Value == value;
-            _written[unit] = new(key, value);
+
+            // A key that the store refuses must not disturb the renewal of the others.
+            _written[unit] = new(key, value, RenewalsLeft: isRefresh ? MostRenewals : 0);
             _removed.Remove(unit);
             SetOptions options = node is null ? new(ttl, PrevExist: false) : new(ttl, PrevIndex: node.ModifiedIndex, IsRefresh: isRefresh);
             await keys.SetAsync(key, isRefresh ? null : value, options with { IsRenewed = true }, cancel);
