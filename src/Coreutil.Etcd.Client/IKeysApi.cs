@@ -50,7 +50,8 @@ public sealed record KeyEvents(ImmutableArray<KeyEvent> Events, ulong EtcdIndex)
 /// <param name="IsQuorum">The answer contains everything that was acknowledged before the request.</param>
 /// <param name="Patience">How long to wait for an endpoint, if that is longer than the client's limit.</param>
 /// <param name="NeedsTtl">The answer must contain the TTLs. etcd 3 needs further requests for them, and leaves them out otherwise.</param>
-public sealed record GetOptions(bool IsRecursive = false, bool IsSorted = false, bool IsQuorum = false, TimeSpan Patience = default, bool NeedsTtl = false)
+public sealed record GetOptions(
+    bool IsRecursive = false, bool IsSorted = false, bool IsQuorum = false, TimeSpan Patience = default, bool NeedsTtl = false)
 {
     /// <inheritdoc cref="EtcdRequest.IsProbe"/>
     public bool IsProbe { get; init; }

@@ -83,7 +83,8 @@ public sealed class Gateway(EtcdHttpClient http)
     internal async Task<TransactionResult> TransactAsync(Transaction transaction, TimeSpan patience, CancellationToken cancel)
     {
         var before = Restores.Now;
-        var call = new V3Call("kv/txn", KeyMessages.RequestOf(transaction), "KV/Txn") { Patience = patience, IsWrite = transaction.IsWrite };
+        var request = KeyMessages.RequestOf(transaction);
+        var call = new V3Call("kv/txn", request, "KV/Txn") { Patience = patience, IsWrite = transaction.IsWrite };
         var answer = await CallAsync(call, TxnResponse.Parser, cancel);
         bool hasHeld = answer.Succeeded || transaction.Conditions.IsEmpty;
         if (answer.Header is null || answer.Responses.Count != (hasHeld ? transaction.Operations : transaction.Otherwise).Length)

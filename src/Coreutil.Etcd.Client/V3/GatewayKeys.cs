@@ -96,7 +96,8 @@ public sealed class GatewayKeys(Gateway gateway, TimeProvider time) : IKeysApi
             var last = await TransactAsync(Transaction.Of(new Operation.Read(new(parent + "/0", parent + "/:"), Limit: 1, HasValues: false) { IsBackward = true }), cancel);
             ulong highest = last.Results[0].Keys.FirstOrDefault() is { } key && ulong.TryParse(key.Key[(parent.Length + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out ulong number) ? number : 0;
             string name = $"{parent}/{(Math.Max(highest, last.Revision) + 1).ToString("D20", CultureInfo.InvariantCulture)}";
-            var written = await PutAsync(name, value, LeaseName.Of(name, new(ttl)), [Condition.IsMissing(new(name, parent + "/:"))], cancel);
+            var lease = LeaseName.Of(name, new(ttl));
+            var written = await PutAsync(name, value, lease, [Condition.IsMissing(new(name, parent + "/:"))], cancel);
             if (written.HasHeld)
             {
                 return ResponseOf("create", name, value, ttl, written);

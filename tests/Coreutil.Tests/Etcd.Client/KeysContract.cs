@@ -47,6 +47,24 @@ public abstract class KeysContract : IAsyncLifetime
     public async Task The_API_of_the_server_is_found() => Assert.Equal(Expected, await ApiDetection.FindAsync(_http, Cancel));
 
     [Fact]
+    public async Task A_renewal_is_no_event_and_returns_the_keys_that_are_no_longer_its_own()
+    {
+        var ttl = TimeSpan.FromMinutes(10);
+        KeyValuePair<string, string>[] values = [new("/s/gone", "v"), new("/s/a b", "x&y=\u00e9"), new("/s/taken", "v")];
+        await Task.WhenAll(values.Select(pair => _keys.SetAsync(pair.Key, pair.Value, new(ttl) { IsRenewed = true }, Cancel)));
+        await _keys.DeleteAsync("/s/gone", new(), Cancel);
+        var taken = await _keys.SetAsync("/s/taken", "other", new(), Cancel);
+
+        Assert.Equal(["/s/gone", "/s/taken"], (await _keys.RenewAsync(values, ttl, Cancel)).Order(StringComparer.Ordinal));
+
+        await _keys.SetAsync("/s/next", "v", new(), Cancel);
+        var next = await _keys.WatchAsync("/s", isRecursive: true, taken.Node.ModifiedIndex + 1, Cancel).FirstAsync(Cancel);
+        var kept = (await _keys.GetAsync("/s/a b", new(IsQuorum: true, NeedsTtl: true), Cancel)).Node;
+        Assert.Equal(("/s/next", values[1].Value), (next.Events[0].Node.Key, kept.Value));
+        Assert.InRange(kept.TtlSeconds, 1, 600);
+    }
+
+    [Fact]
     public async Task A_key_has_its_value_and_both_indexes()
     {
         var created = await _keys.SetAsync("/a/\u00e9 b", "v \u00e9\n\"", new(), Cancel);

@@ -33,7 +33,7 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
     private readonly Turns _planners = new();
     private readonly Turns _readOnlyPlanners = new();
 
-    public required Func<bool> IsStoreFull { get; init; }
+    public Func<bool> IsStoreFull { get; init; } = () => false;
 
     public async Task AnswerAsync(HttpContext http)
     {

@@ -77,13 +77,19 @@ public abstract class BatchAndGrpcTests(EtcdVersion version) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_etcd_with_smaller_transactions_gets_each_write_alone()
+    public async Task An_etcd_with_smaller_transactions_gets_smaller_ones_and_its_refusal_is_the_answer()
     {
         var keys = await ConnectAsync(new(version) { Flags = ["--max-txn-ops=8"] });
 
         await ForEachAsync(50, number => keys.SetAsync($"/k/{number}", "v", new(), Cancel));
 
-        Assert.Equal(50, (await keys.GetAsync("/k", new(IsQuorum: true), Cancel)).Node.Nodes.Length);
+        var ranges = Enumerable.Range(0, 50).Select(number => KeyRange.Only($"/k/{number}"));
+        Assert.Equal(50, (await new Gateway(_http!).ReadAsync(ranges, Cancel)).Length);
+
+        Requests.Clear();
+        var refused = await Assert.ThrowsAsync<EtcdException>(() => keys.SetAsync("/1/2/3/4/5/6/7/8/9", "v", new(), Cancel));
+        Assert.Equal("etcdserver: too many operations in txn request", refused.Reason);
+        Assert.Equal(["/etcdserverpb.KV/Txn"], Requests);
     }
 
     [Fact]

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
+using Coreutil.Etcd.Client.V3;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Tests.Fleet.Registry;
@@ -49,6 +50,9 @@ internal sealed class FakeKeys(TimeProvider? time = null) : IKeysApi
 
     /// <summary>If set, every write fails with this exception. Reads still work.</summary>
     public Exception? WriteFailure { get; set; }
+
+    /// <summary>Like etcd 3 with the alarm NOSPACE, the store takes only renewals and removals.</summary>
+    public bool IsFull { get; set; }
 
     /// <summary>Set: what would remove something ends with it, and everything else goes on.</summary>
     public Exception? RemovalFailure { get; set; }
@@ -171,6 +175,11 @@ internal sealed class FakeKeys(TimeProvider? time = null) : IKeysApi
             if ((_failure ?? WriteFailure ?? (FailingKey?.Key == key ? FailingKey?.Failure : null)) is { } failure)
             {
                 return Task.FromException<KeyResponse>(failure);
+            }
+
+            if (IsFull && !options.IsRefresh)
+            {
+                return Task.FromException<KeyResponse>(GatewayFailure.ToKeyError(new("etcdserver: mvcc: database space exceeded", 429)));
             }
 
             var known = _nodes.GetValueOrDefault(key);

@@ -1,5 +1,8 @@
+using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Tests.Etcd.Client;
+using Coreutil.Tests.Etcd.Server.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Tests.Fleet.Registry;
@@ -34,6 +37,27 @@ public sealed class RegistryCareTests
         Assert.NotNull(_keys[$"{Root}/states/a.service/m1"]);
         await TidyAfterAsync(1);
         Assert.Null(_keys[$"{Root}/states/a.service/m1"]);
+    }
+
+    [Fact]
+    public async Task Empty_directories_go_and_one_that_has_just_got_a_state_stays()
+    {
+        var none = CancellationToken.None;
+        await using var member = await ClientPort.OpenAsync(new());
+        await using var server = await LoopbackServer.StartAsync(member.HandleAsync);
+        using var http = new EtcdHttpClient(new() { Endpoints = [server.Url], EndpointTimeout = TimeSpan.Zero });
+        var keys = new KeysApi(http);
+        var care = new RegistryCare(keys, _layout, _time, NullLogger.Instance);
+        await keys.SetAsync(_layout.State("new.service", "m1"), "{}", new(), none);
+        await keys.SetAsync($"{_layout.States}/old.service", null, new(IsDirectory: true), none);
+        await keys.SetAsync($"{_layout.SupplyNotes}/old.service", null, new(IsDirectory: true), none);
+
+        _time.Advance(TimeSpan.FromSeconds(30));
+        await care.TidyAsync(RegistrySnapshot.Empty, _reading, [], _ttl, none);
+
+        Assert.Null(await keys.FindAsync($"{_layout.States}/old.service", none));
+        Assert.Null(await keys.FindAsync($"{_layout.SupplyNotes}/old.service", none));
+        Assert.NotNull(await keys.FindAsync(_layout.State("new.service", "m1"), none));
     }
 
     [Fact]

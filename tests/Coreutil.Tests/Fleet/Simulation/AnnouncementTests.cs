@@ -142,6 +142,19 @@ public sealed class AnnouncementTests : IDisposable
     }
 
     [Fact]
+    public void A_full_store_keeps_the_key_of_a_healthy_unit_and_loses_that_of_one_that_ends()
+    {
+        _fleet.Start(Text("v", Announce), "a");
+        _fleet.Store.IsFull = true;
+        _fleet.Pass(120);
+        Assert.NotNull(_fleet.Store[Key]);
+
+        _fleet.Do(cancel => _fleet.Machines[0].Host.StopAsync("a.service", cancel));
+        _fleet.Pass(8);
+        Assert.Null(_fleet.Store[Key]);
+    }
+
+    [Fact]
     public void A_foreign_key_is_neither_replaced_nor_removed()
     {
         _fleet.Do(cancel => _fleet.Store.SetAsync(Key, "mine", new(), cancel));
