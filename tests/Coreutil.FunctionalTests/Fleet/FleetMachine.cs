@@ -39,6 +39,9 @@ internal sealed class FleetMachine : IAsyncDisposable
 
     public Daemon Process => _daemon ?? throw new InvalidOperationException("not started");
 
+    /// <summary>The IDs of unitd's processes.</summary>
+    public string[] SupervisorPids => UnitdPids(_directory);
+
     public async Task StartAsync(params string[] arguments)
     {
         string[] naming = HostName is null ? [] : ["unshare", "--uts", "sh", "-ec", "hostname \"$0\"; exec \"$@\"", HostName];
