@@ -65,6 +65,9 @@ Long tests:
       kill etcd under load many times, and check that no acknowledged write is lost; let 10000 watchers return at once
   soak --target memory
       send the largest requests to full members in a cgroup of 512 MiB and on an imitated machine of 1 GB (needs root, TMPDIR on a disk)
+  soak --target growth [--rounds N]
+      deploy, upload, run, fire and follow logs 3000 times, and check that descriptors, threads, keys, disk and memory stay flat
+      (N is at least 100, because the lists of events and deployments must be full after the first half)
   kubernetes
       run kube-apiserver and kubectl on three members, and kill them in turn (needs root and micromamba)
   upgrade VERSION|COMMIT
@@ -227,14 +230,15 @@ fuzz() {
 
 soak() {
   local target rounds
-  options target=crashes rounds=100 -- "$@"
+  options target=crashes rounds= -- "$@"
   case $target in
-    crashes) COREUTIL_SOAK=1 COREUTIL_CRASH_ROUNDS=$rounds run_long '*EtcdCrashTests' '*.Etcd.WatchTests' ;;
+    crashes) COREUTIL_SOAK=1 COREUTIL_CRASH_ROUNDS=${rounds:-100} run_long '*EtcdCrashTests' '*.Etcd.WatchTests' ;;
+    growth) COREUTIL_GROWTH_ROUNDS=${rounds:-3000} run_long '*.GrowthSoakTests' ;;
     memory)
       [ "$(id -u)" = 0 ] || fail "soak --target memory needs root, because it creates cgroups"
       [ "$(stat -f -c %T "${TMPDIR:-/tmp}")" != tmpfs ] || fail "files in ${TMPDIR:-/tmp} count as memory: set TMPDIR=/var/tmp"
       COREUTIL_SOAK=1 run_long '*.MemorySoakTests' ;;
-    *) fail "soak has no target '$target'; targets: crashes memory" ;;
+    *) fail "soak has no target '$target'; targets: crashes growth memory" ;;
   esac
 }
 
