@@ -3,11 +3,12 @@ using System.Globalization;
 using Coreutil.FleetSimulation;
 using Coreutil.Tests.Shared;
 
-// usage: Coreutil.FleetSimulation COREUTIL MACHINES UNITS [IDLE-SECONDS [page] | realistic | engine]
+// usage: Coreutil.FleetSimulation COREUTIL MACHINES UNITS [IDLE-SECONDS [page | announced] | realistic | engine]
 // The binary may also be the path of another etcd.
 if (args is not [var binary, var machines, var units, ..])
 {
-    Console.Error.WriteLine("usage: Coreutil.FleetSimulation COREUTIL-BINARY MACHINES UNITS [IDLE-SECONDS [page] | realistic | engine]");
+    Console.Error.WriteLine(
+        "usage: Coreutil.FleetSimulation COREUTIL-BINARY MACHINES UNITS [IDLE-SECONDS [page | announced] | realistic | engine]");
     return 2;
 }
 
@@ -45,6 +46,8 @@ try
     {
         ["realistic"] => simulation.RunRealisticAsync(limit.Token),
         ["engine"] => new EngineCost(store, Number(machines), Number(units), Report).RunAsync(limit.Token),
+        [var seconds, "announced"] =>
+            simulation.RunAnnouncedAsync(new(store, etcd.Id, Report), TimeSpan.FromSeconds(Number(seconds)), limit.Token),
         var idle => simulation.RunAsync(TimeSpan.FromSeconds(Number(idle.FirstOrDefault("30"))), idle is [_, "page"], limit.Token),
     });
     return 0;

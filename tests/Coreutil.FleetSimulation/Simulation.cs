@@ -40,6 +40,13 @@ internal sealed class Simulation(Store store, int machines, int units, Action<st
         report("seconds to deploy an instance on each machine", watch.Elapsed.TotalSeconds);
     }
 
+    public async Task RunAnnouncedAsync(IdleCost cost, TimeSpan idle, CancellationToken cancel)
+    {
+        await StartMachinesAsync(cancel);
+        await StartUnitsAsync(Workloads.Announced(units), cancel);
+        await cost.MeasureAsync(_counter, idle, cancel);
+    }
+
     public async Task RunAsync(TimeSpan idle, bool hasPage, CancellationToken cancel)
     {
         await StartMachinesAsync(cancel);
@@ -71,7 +78,6 @@ internal sealed class Simulation(Store store, int machines, int units, Action<st
             var config = new FleetConfig
             {
                 EtcdServers = [store.Url],
-                EtcdRequestTimeout = TimeSpan.FromSeconds(30),
                 MachineId = id,
                 PublicIp = "127.0.0.1",
                 Memory = 8UL << 30,

@@ -12,6 +12,9 @@ internal static class Workloads
     public static IEnumerable<(string Name, string Text)> Plain(int units) =>
         Enumerable.Range(0, units).Select(number => ($"unit@{number}.service", "[Service]\nExecStart=/bin/sleep 1000\n"));
 
+    public static IEnumerable<(string Name, string Text)> Announced(int units) =>
+        Plain(units).Select(unit => (unit.Name, $"{unit.Text}\n[X-Fleet]\nAnnounce=/services/web/%i\nAnnouncePort=8080\n"));
+
     /// <summary>Returns one large service and many small ones, each with its own file.</summary>
     public static IEnumerable<(string Name, string Text)> Realistic(int machines, int units)
     {

@@ -29,14 +29,30 @@ internal static class Fleet
             new("deploy to one instance on each", "on each machine", "s"));
     }
 
-    public static void MeasureIdle(Bench bench) => Record(
-        bench,
-        Stores(bench),
-        bench.Scale.Machines[^1],
-        [$"{bench.Scale.IdleSeconds}", "page"],
-        new("requests while idle", "requests a second while idle", "/s"),
-        new("requests with an open page", "requests a second with a page", "/s"),
-        new("first message to the page", "kB of the first message to the page", "kB"));
+    public static void MeasureIdle(Bench bench)
+    {
+        Record(
+            bench,
+            Stores(bench),
+            bench.Scale.Machines[^1],
+            [$"{bench.Scale.IdleSeconds}", "page"],
+            new("requests while idle", "requests a second while idle", "/s"),
+            new("requests with an open page", "requests a second with a page", "/s"),
+            new("first message to the page", "kB of the first message to the page", "kB"));
+
+        foreach (int units in bench.Scale.AnnouncedUnits)
+        {
+            Record(
+                bench,
+                Stores(bench),
+                $"3 machines, {units} idle announced units",
+                ["3", $"{units}", $"{4 * bench.Scale.IdleSeconds}", "announced"],
+                new("requests a minute", "requests a minute", ""),
+                new("log syncs a minute", "log syncs a minute", ""),
+                new("disk writes a day", "MB written a day", "MB"),
+                new("events for a watcher a minute", "events a minute", ""));
+        }
+    }
 
     public static void MeasureEngine(Bench bench)
     {
@@ -63,10 +79,12 @@ internal static class Fleet
         return [builtIn, new($"on etcd {version}", Role.Peer, DebiansEtcd)];
     }
 
+    private static void Record(Bench bench, Contender[] stores, int machines, string[] task, params Figure[] figures) =>
+        Record(bench, stores, $"{machines:N0} machines", [$"{machines}", $"{UnitsPerMachine * machines}", .. task], figures);
+
     /// <summary>Runs the simulation on each store until it has printed the figures.</summary>
-    private static void Record(Bench bench, Contender[] stores, int machines, string[] task, params Figure[] figures)
+    private static void Record(Bench bench, Contender[] stores, string fleet, string[] arguments, params Figure[] figures)
     {
-        string[] arguments = [$"{machines}", $"{UnitsPerMachine * machines}", .. task];
         foreach (var store in bench.Turns(stores, mostRounds: 1))
         {
             using var simulation = new Child(bench, ["dotnet", Simulation, .. store.Command, .. arguments]);
@@ -74,7 +92,7 @@ internal static class Fleet
             {
                 var line = new Regex($"{label}: (.+)\n");
                 bench.Until($"the line '{label}'", simulation, () => line.IsMatch(simulation.Output), Child.LongestRun);
-                bench.Record(store, $"{machines:N0} machines: {row}", double.Parse(line.Match(simulation.Output).Groups[1].Value), unit);
+                bench.Record(store, $"{fleet}: {row}", double.Parse(line.Match(simulation.Output).Groups[1].Value), unit);
             }
         }
     }

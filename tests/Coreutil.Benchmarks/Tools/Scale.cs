@@ -14,6 +14,7 @@ internal sealed record Scale
         MemberSeconds = 1,
         ClusterSeconds = 1,
         IdleSeconds = 1,
+        AnnouncedUnits = [3],
         Repeats = 2,
         Watchers = [10, 50],
         Keys = [500, 2_000],
@@ -47,6 +48,8 @@ internal sealed record Scale
 
     /// <summary>Machines send their heartbeats in waves every 15 seconds, so this is a multiple of 15.</summary>
     public int IdleSeconds { get; init; } = 30;
+
+    public int[] AnnouncedUnits { get; init; } = [30, 300];
 
     /// <summary>A round repeats a short action this often, and takes the median.</summary>
     public int Repeats { get; init; } = 7;
