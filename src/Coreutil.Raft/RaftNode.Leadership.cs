@@ -140,10 +140,17 @@ public sealed partial class RaftNode
 
         foreach (var proposal in propose.Proposals)
         {
-            if (Append(proposal) == ProposalStatus.LeadershipInTransfer && _forwardBytes + proposal.Payload.Length <= _config.MaximumUncommittedBytes)
-            {
-                Forward(proposal);
-            }
+            AppendOrHold(proposal);
+        }
+    }
+
+    /// <summary>The sender hears of no refusal, so its proposal waits for the end of a transfer, or for the previous change.</summary>
+    private void AppendOrHold(Proposal proposal)
+    {
+        bool mustWait = Append(proposal) is ProposalStatus.LeadershipInTransfer or ProposalStatus.ChangePending;
+        if (mustWait && _forwardBytes + proposal.Payload.Length <= _config.MaximumUncommittedBytes)
+        {
+            Forward(proposal);
         }
     }
 
@@ -162,6 +169,7 @@ public sealed partial class RaftNode
         }
 
         Proposal[] proposals = [.. _forwards];
+        int waited = _ticksOfForwards;
         DropForwards();
         if (Role != RaftRole.Leader)
         {
@@ -171,8 +179,10 @@ public sealed partial class RaftNode
 
         foreach (var proposal in proposals)
         {
-            Append(proposal);
+            AppendOrHold(proposal);
         }
+
+        _ticksOfForwards = _forwards.Count > 0 ? waited : 0;
     }
 
     /// <summary>Drops old proposals, because their requests have timed out.</summary>

@@ -42,6 +42,27 @@ public sealed class MembershipTests
         Assert.Equal(ProposalStatus.Appended, leader.ProposeMembership(new(MembershipChangeKind.AddVoter, Id(5))));
     }
 
+    [Fact]
+    public void Forwarded_changes_wait_for_the_previous_one()
+    {
+        var leader = Leader(members: 3);
+        leader.Turn();
+        MembershipChange[] changes = [new(MembershipChangeKind.AddLearner, Id(4)), new(MembershipChangeKind.AddLearner, Id(5))];
+        var proposals = changes.Select(change => new Proposal(EntryKind.MembershipChange, change.Encode()));
+
+        leader.Step(new Message.Propose(Id(2), Id(1), leader.Term, [.. proposals]));
+
+        for (ulong index = 1; index <= 3; index++)
+        {
+            leader.Turn();
+            Assert.Equal(index, leader.LastEntry.Index);
+            leader.Acknowledge(2, index);
+            leader.Turn();
+        }
+
+        Assert.Equal([Id(4), Id(5)], leader.Members.Learners);
+    }
+
     // README.md, rule 2: if a member has the next change on its disk, the disk also shows that the previous change is committed.
     [Fact]
     public void The_commit_index_is_saved_with_the_entries()
