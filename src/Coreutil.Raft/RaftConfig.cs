@@ -26,6 +26,6 @@ public sealed record RaftConfig(NodeId Id)
     /// </summary>
     public ulong EntriesKeptBehindSnapshot { get; init; } = 5000;
 
-    /// <summary>The maximum size of these entries.</summary>
+    /// <summary>The maximum size of these entries, and of those that <see cref="RaftNode.Trim"/> leaves.</summary>
     public long BytesKeptBehindSnapshot { get; init; } = 16 << 20;
 }

@@ -44,10 +44,15 @@ public sealed partial class RaftNode
         }
     }
 
+    /// <summary>The log does not continue the newest snapshot, so that one cannot bring a member up to date.</summary>
+    private bool IsSnapshotOutdated => _snapshot.Index < _log.Start.Index;
+
+    private bool WaitsForSnapshot(Progress peer) => peer.IsActive && peer.Mode != ReplicationMode.Snapshot && peer.Next <= _log.Start.Index;
+
     private void SendSnapshot(Progress peer)
     {
         // Do not send a snapshot to a member that does not answer, because it would be lost.
-        if (peer.IsActive)
+        if (peer.IsActive && !IsSnapshotOutdated)
         {
             SendEarly(new Message.InstallSnapshot(Id, peer.Id, Term, _snapshot));
             peer.OnSnapshotSent(_snapshot.Index);

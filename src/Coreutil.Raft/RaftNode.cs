@@ -82,6 +82,12 @@ public sealed partial class RaftNode
     /// <summary>The newest snapshot. A member that is far behind gets it.</summary>
     public SnapshotMetadata Snapshot => _snapshot;
 
+    /// <summary>A member waits for entries that are neither in memory nor in the newest snapshot, so the shell must save one.</summary>
+    public bool NeedsSnapshot => IsSnapshotOutdated && _peers.Count > 0 && _peers.Exists(WaitsForSnapshot);
+
+    /// <summary>The last entry that is no longer in memory, for tests.</summary>
+    internal ulong CompactedIndex => _log.Start.Index;
+
     /// <summary>The time of the shell, in its own unit. Each heartbeat carries the leader's time to the other shells. The core does not use it.</summary>
     public ulong ShellTime { get; set; }
 
@@ -162,6 +168,18 @@ public sealed partial class RaftNode
             ulong forPeers = _log.KeepingBytes(snapshot.Index, Math.Min(NeededByPeers, snapshot.Index), bytesForPeers);
             _log.CompactThrough(Math.Min(forAll, forPeers));
         }
+    }
+
+    /// <summary>
+    /// Removes applied entries from memory before a snapshot covers them. The newest ones stay for members that are a little behind, and
+    /// so do all that a reachable member lacks. A shell that calls this method must follow <see cref="NeedsSnapshot"/>.
+    /// </summary>
+    public void Trim()
+    {
+        bool isAlone = Members.Voters.Length + Members.Learners.Length == 1;
+        ulong done = Math.Min(AppliedIndex, _persistedIndex);
+        ulong forAll = _log.KeepingBytes(done, wanted: 0, isAlone ? 0 : _config.BytesKeptBehindSnapshot);
+        _log.CompactThrough(Math.Min(forAll, NeededByPeers));
     }
 
     private void StepInTerm(Message message)

@@ -32,16 +32,24 @@ internal sealed partial class ConsensusLoop
         }
 
         Publish();
+        ShortenLog();
+        return !ready.IsEmpty;
+    }
+
+    private void ShortenLog()
+    {
         long storeBytes = machine.Bytes;
-        if (snapshots.KeepUp(new SnapshotMetadata(_applied, node.Members), storeBytes, machine.TakeSnapshot) is { } covered)
+        if (snapshots.KeepUp(new(_applied, node.Members), storeBytes, node.NeedsSnapshot, machine.TakeSnapshot) is { } covered)
         {
             node.Compact(covered, snapshots.BytesForPeers(storeBytes));
             // Keep the log from the previous snapshot on. If the newest snapshot is damaged, a restart uses the previous one.
             storage.DeleteThrough(_coveredBefore, snapshots.SegmentsKept);
             _coveredBefore = covered.Index;
         }
-
-        return !ready.IsEmpty;
+        else if (snapshots.TakeTrim(storeBytes))
+        {
+            node.Trim();
+        }
     }
 
     /// <summary>

@@ -34,9 +34,16 @@ internal sealed record SnapshotPolicy(ulong Count, int SnapshotsKept, int Segmen
 internal sealed partial class SnapshotKeeper(
     string directory, SnapshotPolicy policy, ulong coveredIndex, HeapGauge heap, MemberMetrics metrics, TimeProvider time, ILogger logger)
 {
+    private const int BytesBetweenTrims = 1 << 20;
+    private static readonly TimeSpan _pauseAfterFailure = TimeSpan.FromSeconds(10);
+
     private ulong _coveredIndex = coveredIndex;
     private ulong _dueIndex = coveredIndex + policy.Count;
     private long _bytes;
+    private long _untrimmedBytes;
+
+    // The writing thread sets it, so it may be read only while that one rests.
+    private long? _failedAt;
     private Task<SnapshotMetadata?> _writing = Task.FromResult<SnapshotMetadata?>(null);
 
     /// <summary>How many bytes of entries a leader keeps for slow members. While one loads a snapshot, clients may write the store's size again.</summary>
@@ -45,10 +52,30 @@ internal sealed partial class SnapshotKeeper(
     public int SegmentsKept => policy.SegmentsKept > 0 ? policy.SegmentsKept : int.MaxValue;
 
     /// <summary>Counts an applied entry of this size.</summary>
-    public void OnApplied(int bytes) => _bytes += bytes;
+    public void OnApplied(int bytes)
+    {
+        _bytes += bytes;
+        _untrimmedBytes += bytes;
+    }
+
+    /// <summary>
+    /// True from time to time, when applied entries should leave the memory before the next snapshot. They stay where memory is short or
+    /// snapshots fail, because a start reads them all, and the heap's gauge must keep room for that.
+    /// </summary>
+    public bool TakeTrim(long storeBytes)
+    {
+        if (_untrimmedBytes < BytesBetweenTrims || !_writing.IsCompleted || _failedAt is not null || IsCrowded(storeBytes))
+        {
+            return false;
+        }
+
+        _untrimmedBytes = 0;
+        return true;
+    }
 
     /// <summary>Starts a snapshot if one is due. Returns the position of a snapshot that was finished since the last call, or null.</summary>
-    public SnapshotMetadata? KeepUp(SnapshotMetadata applied, long storeBytes, Func<LogPosition, ISnapshot> take)
+    /// <param name="isAwaited">Another member needs a newer snapshot than the last one that this method has returned.</param>
+    public SnapshotMetadata? KeepUp(SnapshotMetadata applied, long storeBytes, bool isAwaited, Func<LogPosition, ISnapshot> take)
     {
         if (!_writing.IsCompleted)
         {
@@ -59,7 +86,9 @@ internal sealed partial class SnapshotKeeper(
         bool isNews = written is not null && written.Index > _coveredIndex;
         _coveredIndex = Math.Max(written?.Index ?? 0, _coveredIndex);
         bool isLogInTheWay = _bytes >= heap.Limit / 16 && IsCrowded(storeBytes);
-        if (isLogInTheWay || policy.IsDue(applied.Index >= _dueIndex, _bytes, storeBytes))
+        bool hasJustFailed = _failedAt is { } failed && time.GetElapsedTime(failed) < _pauseAfterFailure;
+        bool isDueForMember = isAwaited && !isNews && !hasJustFailed;
+        if (isLogInTheWay || isDueForMember || policy.IsDue(applied.Index >= _dueIndex, _bytes, storeBytes))
         {
             // This also holds after a failure: the next attempt comes after the same number of entries, and the log keeps all of them until then.
             _dueIndex = applied.Index + policy.Count;
@@ -109,6 +138,7 @@ internal sealed partial class SnapshotKeeper(
         }
         catch (TaskSchedulerException)
         {
+            _failedAt = time.GetTimestamp();
             LogNotWritten(logger, directory, "no thread can be started", "raise the limit of open files or of tasks");
             return Task.FromResult<SnapshotMetadata?>(null);
         }
@@ -128,10 +158,12 @@ internal sealed partial class SnapshotKeeper(
                 File.Delete(old);
             }
 
+            _failedAt = null;
             return true;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
+            _failedAt = time.GetTimestamp();
             string remedy = Shortage.IsOfDescriptors(failure) ? "raise the limit of open files" : "make room";
             LogNotWritten(logger, directory, failure.Message, remedy);
             return false;

@@ -286,6 +286,25 @@ public sealed class ReplicationTests
     }
 
     [Fact]
+    public void A_member_that_needs_trimmed_entries_waits_for_a_snapshot_that_covers_them()
+    {
+        var leader = Leader(members: 3, Log(1, 1, 1, 1), config: new RaftConfig(Id(1)) { BytesKeptBehindSnapshot = 0 });
+        leader.Turn();
+        leader.Acknowledge(2, 5);
+        leader.Turn();
+        leader.Trim();
+        Assert.Equal((5ul, false), (leader.CompactedIndex, leader.NeedsSnapshot));
+
+        leader.Step(new Message.AnswerAppend(Id(3), Id(1), leader.Term, 4, IsRejected: true, default));
+        Assert.Empty(leader.Turn().OfType<Message.InstallSnapshot>());
+        Assert.True(leader.NeedsSnapshot);
+        leader.Compact(leader.Applied);
+
+        Assert.Equal(5ul, Assert.Single(leader.Turn().OfType<Message.InstallSnapshot>()).Snapshot.Index);
+        Assert.False(leader.NeedsSnapshot);
+    }
+
+    [Fact]
     public void A_lost_snapshot_is_sent_again_when_the_member_answers()
     {
         var leader = Leader(members: 3, Log(1, 1), config: new RaftConfig(Id(1)) { EntriesKeptBehindSnapshot = 0 });

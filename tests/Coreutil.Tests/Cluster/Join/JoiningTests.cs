@@ -39,6 +39,23 @@ public sealed class JoiningTests : IAsyncDisposable
         Assert.Equal([$"Start {Unit}", $"Stop {Unit}", $"Start {Unit}"], units.Calls.Where(call => call.EndsWith($" {Unit}", StringComparison.Ordinal) && !call.StartsWith("Load", StringComparison.Ordinal)));
     }
 
+    [Fact]
+    public async Task A_member_that_has_freed_its_log_saves_a_snapshot_for_the_one_that_joins()
+    {
+        var first = await StartAsync(Request("a"));
+        using var store = TestNodes.StoreOf(first);
+        foreach (string key in (string[])["/a", "/b", "/c"])
+        {
+            await store.Keys.SetAsync(key, new string('v', 500_000), new(), Cancel);
+        }
+
+        var second = await _nodes.JoinAsync(first, "b");
+
+        using var copy = TestNodes.StoreOf(second);
+        Assert.Equal(500_000, (await copy.Keys.GetAsync("/a", new(), Cancel)).Node.Value?.Length);
+        Assert.Contains("installed a snapshot", _nodes[second].Log.ToString(), StringComparison.Ordinal);
+    }
+
     // The second machine is admitted before the store of the first one starts.
     [Fact]
     public async Task Two_machines_can_join_at_the_same_time()

@@ -14,14 +14,16 @@ public sealed class SnapshotKeeperTests : IDisposable
     private readonly string _parent = Directory.CreateTempSubdirectory("etcd-keeper-").FullName;
     private readonly string _directory;
     private readonly SnapshotKeeper _keeper;
+    private readonly SteppedTime _time = new();
     private long _storeBytes;
+    private bool _isAwaited;
 
     public SnapshotKeeperTests()
     {
         _directory = Path.Combine(_parent, "snap");
         var policy = new SnapshotPolicy(Count: 10, SnapshotsKept: 2, SegmentsKept: 5);
         var heap = new HeapGauge(ProcessHeap.Instance, TimeProvider.System);
-        _keeper = new(_directory, policy, 0, heap, new MemberMetrics(), TimeProvider.System, NullLogger.Instance);
+        _keeper = new(_directory, policy, 0, heap, new MemberMetrics(), _time, NullLogger.Instance);
     }
 
     public void Dispose() => Directory.Delete(_parent, recursive: true);
@@ -32,6 +34,23 @@ public sealed class SnapshotKeeperTests : IDisposable
         Directory.CreateDirectory(_directory);
 
         Assert.Equal([null, null, null, 10, null, null, 20], await CoveredAsync(1, 9, 10, 11, 12, 20, 21));
+    }
+
+    [Fact]
+    public async Task An_awaited_snapshot_that_fails_is_repeated_after_a_pause_and_the_log_stays_meanwhile()
+    {
+        _isAwaited = true;
+        _keeper.OnApplied(1 << 20);
+        await CoveredAsync(1);
+        Directory.CreateDirectory(_directory);
+        Assert.Equal([null, null], await CoveredAsync(2, 3));
+        Assert.False(_keeper.TakeTrim(storeBytes: 0));
+
+        _time.Advance(TimeSpan.FromSeconds(10));
+
+        Assert.Equal([null, 4], await CoveredAsync(4, 5));
+        Assert.Single(Directory.GetFiles(_directory));
+        Assert.Equal([false, true, false], ((long[])[long.MaxValue, 0, 0]).Select(_keeper.TakeTrim).ToArray());
     }
 
     [Fact]
@@ -100,7 +119,8 @@ public sealed class SnapshotKeeperTests : IDisposable
         foreach (ulong index in applied)
         {
             var metadata = new SnapshotMetadata(new(1, index), MemberSet.Of([new NodeId(1)]));
-            covered.Add((int?)_keeper.KeepUp(metadata, _storeBytes, position => StoreSnapshot.Empty with { Position = position })?.Index);
+            var saved = _keeper.KeepUp(metadata, _storeBytes, _isAwaited, position => StoreSnapshot.Empty with { Position = position });
+            covered.Add((int?)saved?.Index);
             await _keeper.StopAsync();
         }
 

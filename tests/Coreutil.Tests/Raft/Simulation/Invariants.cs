@@ -24,7 +24,7 @@ internal sealed class Invariants(World world)
             throw new SimulationFailure("election safety", $"{_leaders[node.Term]} and {node.Id} lead in term {node.Term}");
         }
 
-        for (int index = _committed.Count - 1; index > 0 && (ulong)index > node.Snapshot.Index; index--)
+        for (int index = _committed.Count - 1; index > 0 && (ulong)index > node.CompactedIndex; index--)
         {
             var (term, committedInTerm) = _committed[index];
             if (committedInTerm < node.Term && node.TermAt((ulong)index) != term)

@@ -377,7 +377,13 @@ internal sealed class SimulatedMember
     private void TakeSnapshot()
     {
         int every = _world.Plan.SnapshotEvery;
-        if (every > 0 && _beingSaved is null && Node!.AppliedIndex == _registers.AppliedIndex && _registers.AppliedIndex >= Disk.Snapshot.Metadata.Index + (ulong)every)
+        if (_world.Trims && _beingSaved is null)
+        {
+            Node!.Trim();
+        }
+
+        bool isDue = Node!.NeedsSnapshot || (every > 0 && _registers.AppliedIndex >= Disk.Snapshot.Metadata.Index + (ulong)every);
+        if (isDue && _beingSaved is null && Node.AppliedIndex == _registers.AppliedIndex)
         {
             var applied = Node.Applied;
             if (_world.Mistake == Mistake.SnapshotForgetsTheMembers)

@@ -95,6 +95,9 @@ internal sealed class World
 
     public ulong NextReadId() => ++_readId;
 
+    /// <summary>The members free applied entries before a snapshot covers them.</summary>
+    public bool Trims => Mistake == Mistake.None && Plan.EntriesKeptBehindSnapshot == 2;
+
     public RaftConfig ConfigOf(NodeId id) => new(id)
     {
         ElectionTicks = 10,
@@ -102,6 +105,7 @@ internal sealed class World
         MaximumMessageBytes = Plan.MaximumMessageBytes,
         MaximumInflightMessages = Plan.MaximumInflightMessages,
         EntriesKeptBehindSnapshot = (ulong)Plan.EntriesKeptBehindSnapshot,
+        BytesKeptBehindSnapshot = Trims ? 200 : long.MaxValue,
         MaximumUncommittedBytes = 2000,
     };
 
