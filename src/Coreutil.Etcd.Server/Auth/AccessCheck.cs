@@ -49,6 +49,10 @@ internal sealed class AccessCheck(AuthStore store, Passwords passwords, bool has
         return store.IsEnabled ? await HasRoleAsync(caller, role => role.Name == AuthRole.Root) : isOpen;
     }
 
+    /// <summary>An import gives only the quota that other clusters have anyway, so each user may announce one.</summary>
+    public async ValueTask<bool> MayImportAsync(Caller caller) =>
+        caller.IsLocalRoot || !store.IsEnabled || await AuthenticateAsync(caller) is not null;
+
     /// <summary>A key has one name for the roles, so that neither API opens it to a user whom the other one refuses.</summary>
     private string NameOf(string key) => store.HasV3 ? TreeKeys.NameForRoles(key) : key;
 

@@ -12,6 +12,9 @@ internal sealed partial class OpenAnswers(HeapGauge heap, TimeProvider time, ILo
     private const int BufferBytes = 64 << 10;
 
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(3);
+
+    /// <summary>For an answer that holds only its buffer. A busy client with many watches needs seconds to get to each.</summary>
+    private static readonly TimeSpan _patienceForBuffer = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan _checkInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly Lock _lock = new();
@@ -49,7 +52,7 @@ internal sealed partial class OpenAnswers(HeapGauge heap, TimeProvider time, ILo
     }
 
     /// <param name="pause">The duration of the collection that has just measured the heap. No client is to blame for it.</param>
-    public void MakeRoom(TimeSpan pause) => End(answer => IsInTheWay(answer, _patience + pause));
+    public void MakeRoom(TimeSpan pause) => End(answer => IsInTheWay(answer, pause));
 
     /// <summary>Blocks until the requests have let go of their keys, but at most for a few seconds.</summary>
     public void EndAll() => SpinWait.SpinUntil(TryEndAll, _patience);
@@ -60,21 +63,21 @@ internal sealed partial class OpenAnswers(HeapGauge heap, TimeProvider time, ILo
         return Volatile.Read(ref _undisposed) == 0;
     }
 
-    private bool IsInTheWay(Answer answer, TimeSpan patience)
+    private bool IsInTheWay(Answer answer, TimeSpan pause)
     {
-        bool isStalled = answer.Client.Stall >= patience;
+        var stall = answer.Client.Stall - pause;
         bool holdsOldKeys = heap.ChangedBytes - answer.ChangedBytes > heap.Limit / 64;
         if (!holdsOldKeys)
         {
-            return isStalled && heap.Is(Pressure.Full);
+            return stall >= _patienceForBuffer && heap.Is(Pressure.Full);
         }
 
-        if (isStalled)
+        if (stall >= _patience)
         {
             return heap.Is(Pressure.Short);
         }
 
-        return heap.Is(time.GetElapsedTime(answer.Timestamp) >= patience ? Pressure.Full : Pressure.Critical);
+        return heap.Is(time.GetElapsedTime(answer.Timestamp) - pause >= _patience ? Pressure.Full : Pressure.Critical);
     }
 
     /// <summary>One answer may always be sent, so that the keys of a full member can be read.</summary>

@@ -5,15 +5,16 @@ using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Etcd.Server.Api.Admin;
 
-/// <summary>/v2/import: root announces the keys of another store, which get the higher default quota.</summary>
+/// <summary>/v2/import: a client announces the keys of another store, which get the higher default quota.</summary>
 internal sealed class ImportHandler(ReplicatedStore store, AccessCheck access)
 {
     public Task HandleAsync(HttpContext context) => Reply.ByMethodAsync(context, ("PUT", () => BeginAsync(context)));
 
     private async Task BeginAsync(HttpContext context)
     {
-        if (!await Administration.MayAsync(context, access))
+        if (!await access.MayImportAsync(Caller.Of(context)))
         {
+            await Reply.UnauthorizedAsync(context);
             return;
         }
 

@@ -81,7 +81,8 @@ internal sealed class EtcdctlSession(AppletContext context)
         TryAsync(() => WithinTotalTimeoutAsync(parsed, async limit => await OnClientAsync(parsed, (client, inner) => run(client.Keys, inner), limit, limit), cancel), cancel);
 
     /// <summary>Runs a command on the keys without a time limit, such as an import. Only the connection is limited.</summary>
-    public Task<int> OnUnlimitedAsync(ParseResult parsed, Func<EtcdctlClient, CancellationToken, Task<int>> run, CancellationToken cancel) =>
+    public Task<int> OnUnlimitedAsync(
+        ParseResult parsed, Func<EtcdctlClient, CancellationToken, Task<int>> run, CancellationToken cancel) =>
         TryAsync(() => WithinTotalTimeoutAsync(parsed, limit => OnClientAsync(parsed, run, limit, cancel), cancel), cancel);
 
     /// <summary>Runs a command that watches keys. Only the connection has a time limit.</summary>

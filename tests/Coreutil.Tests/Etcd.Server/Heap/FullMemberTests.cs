@@ -69,7 +69,7 @@ public sealed class FullMemberTests : Etcdctl3Bench
     [Fact]
     public async Task A_new_cluster_that_loads_a_dump_gets_the_higher_quota()
     {
-        await StartAsync();
+        await Member.StartAsync(Config with { ProtectedKeys = ["/fleet/"] });
 
         var run = await RunAsync(Own, "etcdctl load", """{"key":"/a","value":"1"}""" + "\n");
 

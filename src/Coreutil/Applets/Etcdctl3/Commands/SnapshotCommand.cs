@@ -68,7 +68,8 @@ internal static class SnapshotCommand
         {
             foreach (var part in new DirectoryInfo(directory).GetFiles("*.????????.part", new EnumerationOptions()))
             {
-                bool isOwn = part.Name[..^".01234567.part".Length] == name;
+                bool hasNumber = part.Name[^"01234567.part".Length..^".part".Length].All(char.IsAsciiHexDigitLower);
+                bool isOwn = hasNumber && part.Name[..^".01234567.part".Length] == name;
                 if (isOwn && part.LastWriteTimeUtc < abandonedBefore)
                 {
                     part.Delete();
