@@ -17,6 +17,9 @@ public sealed record EtcdClientOptions
     /// <summary>How long to wait for one endpoint before the next one is tried. Zero means no limit. Long polls have no limit either.</summary>
     public TimeSpan EndpointTimeout { get; init; } = TimeSpan.FromSeconds(3);
 
+    /// <summary>If this is longer than <see cref="EndpointTimeout"/>, that one grows up to it while etcd is slow.</summary>
+    public TimeSpan LongestEndpointTimeout { get; init; }
+
     /// <summary>When a silent connection of HTTP/2 gets a ping, and how long the answer may take. Null for no pings.</summary>
     public (TimeSpan After, TimeSpan Timeout)? Ping { get; init; }
 
@@ -73,6 +76,12 @@ public sealed record EtcdRequest(
 
     /// <summary>A second copy could do harm, so no other endpoint gets the request after one that may have carried it out.</summary>
     public bool IsWrite { get; init; }
+
+    /// <summary>
+    /// A change of members, users or roles. etcd refuses its second copy, so it may go to the next endpoint. But a refusal there says
+    /// nothing about the first copy.
+    /// </summary>
+    public bool IsRepeatableWrite { get; init; }
 
     /// <summary>Every endpoint gives the same rights, so none is asked after a refusal (403).</summary>
     public bool IsRefusalFinal { get; init; }

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Text;
@@ -22,6 +23,7 @@ public sealed class EtcdHttpClient : IDisposable
     private readonly EtcdClientOptions _options;
     private readonly HttpClient _http;
     private readonly string _login;
+    private readonly AdaptiveTimeout _timeout;
 
     /// <summary>An artificial host name for each Unix socket, because HttpClient pools connections by host name.</summary>
     private readonly ConcurrentDictionary<string, string> _hostsOfSockets = new(StringComparer.Ordinal);
@@ -34,6 +36,7 @@ public sealed class EtcdHttpClient : IDisposable
     public EtcdHttpClient(EtcdClientOptions options)
     {
         _options = options;
+        _timeout = new(options.EndpointTimeout, options.LongestEndpointTimeout, TimeProvider.System);
         _candidates = [.. options.Endpoints];
         Choice = new(options.Endpoints.Length);
         _http = new HttpClient(EtcdTls.CreateHandler(options), disposeHandler: true) { Timeout = Timeout.InfiniteTimeSpan };
@@ -68,15 +71,22 @@ public sealed class EtcdHttpClient : IDisposable
         int first = Choice.Current.Number;
         int? firstRefusing = null;
         bool isResultUnknown = false;
-        for (int attempt = 0; attempt < count && !isResultUnknown; attempt++)
+        bool isChange = request.IsWrite || request.IsRepeatableWrite;
+        for (int attempt = 0; attempt < count && !(isResultUnknown && request.IsWrite); attempt++)
         {
             int number = (first + attempt) % count;
             var endpoint = _options.Resolve(candidates[number]);
+            long sentAt = Stopwatch.GetTimestamp();
             try
             {
                 var reply = await sendTo(endpoint);
                 bool isAbandoned = request.IsWrite && reply.Status == (int)HttpStatusCode.RequestTimeout;
                 bool hasFailed = reply.Status >= 500 || isAbandoned || MemberRefusal.IsUnableToServe(reply);
+                if (isResultUnknown && !hasFailed && MemberRefusal.MayBeOfSecondCopy(reply))
+                {
+                    errors.Add(DescribeRefusal(reply));
+                    break;
+                }
 
                 // A member may refuse to write a protected key over this connection. Try the other endpoints, because one may be a socket for root.
                 if (!hasFailed && (reply.Status != (int)HttpStatusCode.Forbidden || request.IsRefusalFinal || ++forbidden == count))
@@ -100,7 +110,7 @@ public sealed class EtcdHttpClient : IDisposable
 
                 errors.Add(DescribeRefusal(reply));
                 isAnswered |= HasOwnReason(reply);
-                isResultUnknown = request.IsWrite && hasFailed && !MemberRefusal.IsBeforeProposal(reply);
+                isResultUnknown |= isChange && hasFailed && !MemberRefusal.IsBeforeProposal(reply);
             }
             catch (Exception failure) when (failure is HttpRequestException or IOException
                 || (failure is OperationCanceledException && !cancel.IsCancellationRequested))
@@ -109,8 +119,12 @@ public sealed class EtcdHttpClient : IDisposable
                     ? $"client: endpoint {Show(endpoint)} exceeded header timeout"
                     : GoNetError.Describe(failure, endpoint));
                 last = failure;
-                isResultUnknown = request.IsWrite && !HadNoConnection(failure);
+                isResultUnknown |= isChange && !HadNoConnection(failure);
                 Choice.Leave(number);
+            }
+            finally
+            {
+                _timeout.Observe(request.IsLongPoll ? TimeSpan.Zero : Stopwatch.GetElapsedTime(sentAt));
             }
         }
 
@@ -199,7 +213,8 @@ public sealed class EtcdHttpClient : IDisposable
             return Timeout.InfiniteTimeSpan;
         }
 
-        var limit = patience > _options.EndpointTimeout ? patience : _options.EndpointTimeout;
+        var usual = _timeout.Current;
+        var limit = patience > usual ? patience : usual;
         return limit + TimeSpan.FromSeconds(bytes / BytesPerSecond);
     }
 

@@ -70,7 +70,11 @@ public sealed record SetOptions(
     public bool IsRenewed { get; init; }
 }
 
-public sealed record DeleteOptions(bool IsDirectory = false, bool IsRecursive = false, string? PrevValue = null, ulong PrevIndex = 0);
+public sealed record DeleteOptions(bool IsDirectory = false, bool IsRecursive = false, string? PrevValue = null, ulong PrevIndex = 0)
+{
+    /// <summary>Refuses the removal if a key was written there after this index. Upstream's v2 API ignores it.</summary>
+    public ulong? UnchangedSince { get; init; }
+}
 
 /// <summary>An event, and the store's index from the header of the answer.</summary>
 public sealed record KeyResponse(KeyEvent Event, ulong EtcdIndex)

@@ -12,7 +12,7 @@ internal static class JsonRequests
     public static async Task<JsonDocument> SendJsonAsync(
         this EtcdHttpClient http, EtcdRequest request, CancellationToken cancel, Func<HttpStatusCode, bool>? isToldByStatus = null)
     {
-        var reply = await http.SendAsync(request, cancel);
+        var reply = await http.SendAsync(request with { IsRepeatableWrite = request.Method != HttpMethod.Get }, cancel);
         try
         {
             return reply switch

@@ -88,6 +88,11 @@ public sealed class KeysApi(EtcdHttpClient http, string prefix = "/v2/keys") : I
             query.Add(("recursive", "true"));
         }
 
+        if (options.UnchangedSince is { } index)
+        {
+            query.Add(("x-unchangedSince", index.ToString(CultureInfo.InvariantCulture)));
+        }
+
         return SendAsync(new(HttpMethod.Delete, PathOf(key, query)), isLinearizable: true, cancel);
     }
 

@@ -32,6 +32,9 @@ internal static class MemberRefusal
         "not all members read the format",
         "zero endpoints currently available");
 
+    /// <summary>True for each refusal but a demand for a login, which the first copy of the request has met too.</summary>
+    public static bool MayBeOfSecondCopy(EtcdReply reply) => !reply.IsSuccess && !IsAboutToken(ServerReason.Of(reply) ?? "");
+
     /// <summary>True if a member does not know the token, or misses one. etcd has only texts for that, and no codes.</summary>
     public static bool IsAboutToken(string reason) =>
         HasAny(reason, "invalid auth token", "revision of auth store is old", "user name is empty");

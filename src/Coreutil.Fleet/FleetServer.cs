@@ -358,6 +358,9 @@ public sealed class FleetServer : IAsyncDisposable
         Resolve = new LocalEtcd(config.EtcdRootSocket).Resolve,
         EndpointTimeout = config.EtcdRequestTimeout,
 
+        // A heartbeat has half of the TTL, which must be enough for two silent endpoints and a third one.
+        LongestEndpointTimeout = config.AgentTtl / 5,
+
         // etcd 3 closes a connection that sends more than one ping in five seconds.
         Ping = (After: TimeSpan.FromSeconds(10), Timeout: TimeSpan.FromSeconds(10)),
         Username = config.EtcdUsername,

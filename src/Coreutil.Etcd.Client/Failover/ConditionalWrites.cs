@@ -48,9 +48,13 @@ public sealed class ConditionalWrites(IKeysApi inner) : ForwardingKeys(inner)
     public override async Task<KeyResponse> DeleteAsync(string key, DeleteOptions options, CancellationToken cancel)
     {
         _indexes.TryRemove(key, out ulong index);
+        if (options.IsRecursive)
+        {
+            return await DeleteTreeAsync(key, options, cancel);
+        }
 
-        // The v2 API has no condition for a directory.
-        bool needsIndex = options is { PrevIndex: 0, IsDirectory: false, IsRecursive: false };
+        // The removal of an empty directory can do no harm.
+        bool needsIndex = options is { PrevIndex: 0, IsDirectory: false };
         for (int attempt = 0; needsIndex && attempt < MostAttempts; attempt++)
         {
             var found = index == 0 ? (await Inner.GetAsync(key, new(IsQuorum: true), cancel)).Node : null;
@@ -71,6 +75,24 @@ public sealed class ConditionalWrites(IKeysApi inner) : ForwardingKeys(inner)
     /// <summary>True if the key is no longer as the write expects it.</summary>
     internal static bool IsOutdated(Exception failure) => failure is EtcdUnavailableException { IsConditionFalse: true }
         or EtcdException { Error.Code: EtcdErrorCode.NodeExist or EtcdErrorCode.TestFailed or EtcdErrorCode.KeyNotFound };
+
+    private async Task<KeyResponse> DeleteTreeAsync(string key, DeleteOptions options, CancellationToken cancel)
+    {
+        for (int attempt = 0; attempt < MostAttempts; attempt++)
+        {
+            var found = await Inner.GetAsync(key, new(IsQuorum: true), cancel);
+            try
+            {
+                return await Inner.DeleteAsync(key, options with { UnchangedSince = found.EtcdIndex }, cancel);
+            }
+            catch (EtcdException changed) when (changed.Error.Code == EtcdErrorCode.TestFailed)
+            {
+                // Another machine has written there since the read.
+            }
+        }
+
+        return await Inner.DeleteAsync(key, options, cancel);
+    }
 
     private async Task<ulong> FindIndexAsync(string key, CancellationToken cancel)
     {

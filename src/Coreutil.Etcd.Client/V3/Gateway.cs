@@ -115,7 +115,9 @@ public sealed class Gateway(EtcdHttpClient http)
     internal Task<LeaseTimeToLiveResponse> ReadLeaseAsync(LeaseTimeToLiveRequest request, CancellationToken cancel) =>
         CallAsync(new("lease/timetolive", request, "Lease/LeaseTimeToLive"), LeaseTimeToLiveResponse.Parser, cancel);
 
-    internal Task CallAsync(V3Call call, CancellationToken cancel) => CallAsync(call, EmptyResponse.Parser, cancel);
+    /// <summary>Sends a change whose second copy does no harm, such as that of a member or a user.</summary>
+    internal Task ChangeAsync(V3Call call, CancellationToken cancel) =>
+        CallAsync(call with { IsRepeatableWrite = true }, EmptyResponse.Parser, cancel);
 
     /// <exception cref="EtcdApiException">etcd refused the request.</exception>
     /// <exception cref="EtcdProtocolException">The answer is not from the gateway.</exception>

@@ -175,7 +175,7 @@ public sealed class GatewayAuth(Gateway gateway) : IAuthApi
         [.. (await gateway.CallAsync(new($"auth/{path}", request), AuthRoleListResponse.Parser, cancel)).Roles];
 
     private Task SendAsync(string path, IMessage request, CancellationToken cancel) =>
-        gateway.CallAsync(new($"auth/{path}", request), cancel);
+        gateway.ChangeAsync(new($"auth/{path}", request), cancel);
 
     [Flags]
     private enum Access

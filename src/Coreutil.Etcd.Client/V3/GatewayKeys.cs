@@ -123,7 +123,13 @@ public sealed class GatewayKeys(Gateway gateway, TimeProvider time) : IKeysApi
         var conditions = ImmutableArray.CreateBuilder<Condition>();
         AddPrevious(conditions, name, options.PrevValue, options.PrevIndex);
         ImmutableArray<Operation> removals = [new Operation.Delete(KeyRange.Only(name)), .. options.IsRecursive ? [new Operation.Delete(KeyRange.Below(name))] : (Operation[])[]];
-        var removed = await TransactAsync(new(conditions.ToImmutable(), removals, [new Operation.Read(KeyRange.Only(name))]), cancel);
+        var unchanged = options.UnchangedSince is { } since ? removals.Select(each => Condition.IsUnchanged(each.Keys, since)) : [];
+        var removed = await TransactAsync(new([.. conditions, .. unchanged], removals, [new Operation.Read(KeyRange.Only(name))]), cancel);
+        if (!removed.HasHeld && options.UnchangedSince is not null)
+        {
+            throw new EtcdException(new(EtcdErrorCode.TestFailed, $"{name} has changed", removed.Revision));
+        }
+
         if (!removed.HasHeld || removed.Results.Sum(result => result.Removed) == 0)
         {
             var refusal = RefusalOf(name, removed, mustBeMissing: false, options.PrevValue, options.PrevIndex);

@@ -24,16 +24,16 @@ public sealed class GatewayMembers(EtcdHttpClient http) : IMembersApi
 
     public async Task<Member> AddAsync(ImmutableArray<string> peerUrls, CancellationToken cancel)
     {
-        var request = new MemberAddRequest { PeerURLs = { peerUrls } };
-        var added = await _gateway.CallAsync(new("cluster/member/add", request), MemberAddResponse.Parser, cancel);
+        var call = new V3Call("cluster/member/add", new MemberAddRequest { PeerURLs = { peerUrls } }) { IsRepeatableWrite = true };
+        var added = await _gateway.CallAsync(call, MemberAddResponse.Parser, cancel);
         return Read(added.Member ?? throw GatewayFailure.NotTheGateway());
     }
 
     public Task RemoveAsync(string id, CancellationToken cancel) =>
-        _gateway.CallAsync(new("cluster/member/remove", new MemberRequest { ID = ParseId(id) }), cancel);
+        _gateway.ChangeAsync(new("cluster/member/remove", new MemberRequest { ID = ParseId(id) }), cancel);
 
     public Task UpdateAsync(string id, ImmutableArray<string> peerUrls, CancellationToken cancel) =>
-        _gateway.CallAsync(new("cluster/member/update", new MemberUpdateRequest { ID = ParseId(id), PeerURLs = { peerUrls } }), cancel);
+        _gateway.ChangeAsync(new("cluster/member/update", new MemberUpdateRequest { ID = ParseId(id), PeerURLs = { peerUrls } }), cancel);
 
     public async Task MoveLeaderAsync(string id, CancellationToken cancel)
     {
@@ -41,7 +41,7 @@ public sealed class GatewayMembers(EtcdHttpClient http) : IMembersApi
         var leader = await LeaderAsync(cancel);
         using var toLeader = http.WithEndpoints([.. leader.ClientUrls.Select(url => new Uri(url))]);
         var request = new MoveLeaderRequest { TargetID = ParseId(id) };
-        await new Gateway(toLeader).CallAsync(new("maintenance/transfer-leadership", request), cancel);
+        await new Gateway(toLeader).ChangeAsync(new("maintenance/transfer-leadership", request), cancel);
     }
 
     private static Member Read(ClusterMember member) =>

@@ -41,6 +41,8 @@ internal static class KeyMessages
         {
             { Value: { } value } => new() { Target = CompareTarget.Value, Value = Bytes(value) },
             { Lease: { } lease } => new() { Target = CompareTarget.Lease, Lease = lease },
+            { Index: { } index, MayBeOlder: true } =>
+                new() { Target = CompareTarget.Mod, ModRevision = (long)index + 1, Result = CompareResult.Less },
             { Index: { } index } => new() { Target = CompareTarget.Mod, ModRevision = (long)index },
             _ => new() { Target = CompareTarget.Version, Version = 0, Result = condition.MustExist ? CompareResult.Greater : default },
         };

@@ -22,6 +22,11 @@ internal sealed record Transaction(ImmutableArray<Condition> Conditions, Immutab
 /// <param name="MustExist">Counts without a value and an index. False: no key may exist in the range.</param>
 internal sealed record Condition(KeyRange Range, string? Value = null, ulong? Index = null, bool MustExist = false, long? Lease = null)
 {
+    /// <summary>An earlier revision than <see cref="Index"/> is enough too, and so is a range without keys.</summary>
+    public bool MayBeOlder { get; init; }
+
+    public static Condition IsUnchanged(KeyRange range, ulong since) => new(range, Index: since) { MayBeOlder = true };
+
     public static Condition IsMissing(KeyRange range) => new(range);
 
     public static Condition Exists(string key) => new(KeyRange.Only(key), MustExist: true);

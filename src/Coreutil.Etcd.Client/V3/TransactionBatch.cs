@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-
 namespace Coreutil.Etcd.Client.V3;
 
 /// <summary>
@@ -20,6 +18,8 @@ internal sealed class TransactionBatch(bool isWrite, int mostOperations)
     // Most conditions are about the directories above a key, so the transactions share them.
     private readonly HashSet<Condition> _conditions = [];
     private readonly List<Operation> _operations = [];
+    private readonly List<KeyRange> _written = [];
+    private readonly HashSet<KeyRange> _used = [];
 
     public int Size => Math.Max(_conditions.Count, _operations.Count);
 
@@ -38,20 +38,17 @@ internal sealed class TransactionBatch(bool isWrite, int mostOperations)
             return null;
         }
 
-        if (Writes(_operations, transaction.Operations, transaction.Conditions) || Writes(transaction.Operations, _operations, _conditions))
+        KeyRange[] written = [.. transaction.Operations.Where(each => each is not Operation.Read).Select(each => each.Keys)];
+        KeyRange[] used = [.. transaction.Operations.Select(each => each.Keys), .. transaction.Conditions.Select(each => each.Range)];
+        if (used.Any(range => _written.Exists(range.Overlaps)) || written.Any(range => _used.Any(range.Overlaps)))
         {
             return null;
         }
 
+        _written.AddRange(written);
+        _used.UnionWith(used);
         _conditions.UnionWith(transaction.Conditions);
         _operations.AddRange(transaction.Operations);
         return _operations.Count - transaction.Operations.Length;
-    }
-
-    /// <summary>True if one of the operations writes a key that the others or the conditions use.</summary>
-    private static bool Writes(IEnumerable<Operation> operations, IEnumerable<Operation> others, IEnumerable<Condition> conditions)
-    {
-        ImmutableArray<KeyRange> used = [.. others.Select(other => other.Keys), .. conditions.Select(condition => condition.Range)];
-        return operations.Any(operation => operation is not Operation.Read && used.Any(operation.Keys.Overlaps));
     }
 }

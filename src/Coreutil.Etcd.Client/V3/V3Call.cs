@@ -12,4 +12,7 @@ internal sealed record V3Call(string Path, IMessage Message, string? GrpcMethod 
 
     /// <inheritdoc cref="EtcdRequest.IsWrite"/>
     public bool IsWrite { get; init; }
+
+    /// <inheritdoc cref="EtcdRequest.IsRepeatableWrite"/>
+    public bool IsRepeatableWrite { get; init; }
 }

@@ -27,6 +27,7 @@ internal sealed class V3Transport(EtcdHttpClient http, bool triesGrpc, TimeProvi
             Authorization = token,
             Patience = call.Patience,
             IsWrite = call.IsWrite,
+            IsRepeatableWrite = call.IsRepeatableWrite,
             IsRefusalFinal = true,
         };
         return http.SendAsync(request, SendToAsync, cancel);

@@ -22,8 +22,9 @@ internal sealed record StoreResult(StoreOutcome Outcome, ulong RaftIndex, ulong 
         return new StoreResult(outcome, result.Position.Index, result.Position.Term) { MembershipRefusal = result.MembershipRefusal };
     }
 
-    public static StoreResult Refused(string cause) =>
-        new(_noEvents with { Refusal = new EtcdError(EtcdErrorCode.RaftInternal, $"etcdserver: {cause}", 0) }, 0, 0);
+    public static StoreResult Refused(string cause) => Refused(new EtcdError(EtcdErrorCode.RaftInternal, $"etcdserver: {cause}", 0));
+
+    public static StoreResult Refused(EtcdError refusal) => new(_noEvents with { Refusal = refusal }, 0, 0);
 
     /// <summary>The three texts for timeouts are upstream etcd's.</summary>
     public static string TextOf(RequestFailure failure) => failure switch

@@ -65,6 +65,20 @@ public abstract class KeysContract : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_delayed_removal_spares_a_directory_that_was_written_since_except_in_upstreams_v2()
+    {
+        await _keys.SetAsync("/job/object", "1", new(), Cancel);
+        var removal = new DeleteOptions(IsRecursive: true) { UnchangedSince = (await _keys.GetAsync("/job", new(), Cancel)).EtcdIndex };
+        await _keys.DeleteAsync("/job", removal, Cancel);
+        await _keys.SetAsync("/job/object", "2", new(), Cancel);
+
+        var refusal = await Record.ExceptionAsync(() => _keys.DeleteAsync("/job", removal, Cancel));
+
+        bool knowsCondition = Expected == ApiVersion.V3 || this is BuiltInEtcdKeysTests;
+        Assert.Equal(knowsCondition ? EtcdErrorCode.TestFailed : null, (refusal as EtcdException)?.Error.Code);
+    }
+
+    [Fact]
     public async Task A_key_has_its_value_and_both_indexes()
     {
         var created = await _keys.SetAsync("/a/\u00e9 b", "v \u00e9\n\"", new(), Cancel);

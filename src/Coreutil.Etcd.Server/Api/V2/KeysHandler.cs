@@ -62,9 +62,12 @@ internal sealed class KeysHandler(
                 var givenUp = ClientEnd.BeginWrite(context);
                 try
                 {
-                    result = write.Further.Count == 0
-                        ? await member.Store.ProposeAsync(write.Command, givenUp)
-                        : await RefreshBatchAsync(context, write, givenUp);
+                    result = write switch
+                    {
+                        { Further.Count: > 0 } => await RefreshBatchAsync(context, write, givenUp),
+                        { UnchangedSince: > 0 } => await DeleteUnchangedAsync(write, givenUp),
+                        _ => await member.Store.ProposeAsync(write.Command, givenUp),
+                    };
                 }
                 catch (OperationCanceledException) when (givenUp.IsCancellationRequested)
                 {
@@ -156,6 +159,24 @@ internal sealed class KeysHandler(
             async each => each.IsAllowed && (await member.Store.ProposeAsync(each.Command, cancel)).Outcome.Refusal is null));
         context.Response.Headers[RefreshBatch.Header] = string.Concat(refreshed.Select(isDone => isDone ? '1' : '0'));
         return await first;
+    }
+
+    /// <summary>
+    /// The test comes before the log, so that older members can apply the entry. It sees each write that was acknowledged before the
+    /// request arrived, which is enough to refuse a delayed one.
+    /// </summary>
+    private async Task<StoreResult> DeleteUnchangedAsync(KeysRequest.Write write, CancellationToken cancel)
+    {
+        if (await member.Store.ReadIndexAsync(cancel) is { } failure)
+        {
+            return StoreResult.Refused(failure);
+        }
+
+        var command = write.Command;
+        ulong changed = member.Store.View.Root(command.Space).Find(KeyPath.Parse(command.Key).Components)?.ChangedIndex ?? 0;
+        return changed > write.UnchangedSince
+            ? StoreResult.Refused(new EtcdError(EtcdErrorCode.TestFailed, $"{command.Key} has changed", changed))
+            : await member.Store.ProposeAsync(command, cancel);
     }
 
     private bool HasAccessRules(HttpContext context) => access.IsEnabled || !protectedKeys.IsEmpty || IsOfWorker(context);

@@ -28,6 +28,9 @@ internal abstract record KeysRequest
     {
         /// <summary>The further refreshes of a <see cref="RefreshBatch"/>.</summary>
         public IReadOnlyList<StoreCommand> Further { get; init; } = [];
+
+        /// <summary>A removal is refused if anything has changed there after this index. 0: no such condition.</summary>
+        public ulong UnchangedSince { get; init; }
     }
 
     /// <summary>The request, or the first error in upstream etcd's order of checks (etcd.md §1.2).</summary>
@@ -126,6 +129,13 @@ internal abstract record KeysRequest
             PrevValue = prevValue,
             PrevIndex = method == "POST" ? 0 : prevIndex,
         };
+        if (method == "DELETE")
+        {
+            return TryNumber(form["x-unchangedSince"], out ulong since)
+                ? (new Write(command) { UnchangedSince = since }, null)
+                : Refuse(EtcdErrorCode.IndexNotNumber, "invalid value for \"x-unchangedSince\"");
+        }
+
         bool mayBeBatch = command is { IsRefresh: true, Action: StoreAction.CompareAndSwap, PrevIndex: 0 };
         return mayBeBatch ? ParseBatch(command, form) : (new Write(command), null);
     }

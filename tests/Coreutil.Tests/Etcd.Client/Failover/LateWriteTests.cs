@@ -2,6 +2,7 @@ using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Client.Detection;
 using Coreutil.Etcd.Client.Failover;
+using Coreutil.Etcd.Client.V3;
 using Coreutil.Fleet.Registry;
 using Microsoft.AspNetCore.Http;
 
@@ -63,6 +64,16 @@ public abstract class LateWriteTests(ApiVersion api) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_new_role_passes_a_failing_member_and_is_not_called_a_duplicate_of_itself()
+    {
+        IAuthApi auth = api == ApiVersion.V2 ? new AuthApi(_http!) : new GatewayAuth(new(_http!));
+        _next = Fault.RefuseAnyRequest;
+        await auth.CreateRoleAsync("first", Cancel);
+
+        await AssertUnknownAsync(() => auth.CreateRoleAsync("second", Cancel));
+    }
+
+    [Fact]
     public async Task Fleet_recognizes_its_own_writes_and_not_those_of_a_rival()
     {
         var keys = RegistryHome.WithSafeWrites(Plain, _http!.Choice, TimeProvider.System);
@@ -120,7 +131,8 @@ public abstract class LateWriteTests(ApiVersion api) : IAsyncLifetime
         {
             Content = new StringContent(body, encoding: null, context.Request.ContentType ?? "text/plain"),
         };
-        bool isV3Write = body.Contains("request_put", StringComparison.Ordinal) || body.Contains("request_del", StringComparison.Ordinal);
+        bool isV3Write = body.Contains("request_put", StringComparison.Ordinal) || body.Contains("request_del", StringComparison.Ordinal)
+            || context.Request.Path == "/v3/auth/role/add";
         bool isWrite = api == ApiVersion.V2 ? request.Method != HttpMethod.Get : isV3Write;
         var fault = isWrite || _next == Fault.RefuseAnyRequest ? Interlocked.Exchange(ref _next, Fault.None) : Fault.None;
         if (fault is Fault.DelayWrite or Fault.RefuseAnyRequest)

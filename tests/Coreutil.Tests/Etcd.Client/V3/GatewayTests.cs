@@ -159,7 +159,7 @@ public abstract class GatewayTests(EtcdVersion version) : IAsyncLifetime
         var keys = new GatewayKeys(gateway, TimeProvider.System);
         ulong first = (await keys.SetAsync("/k", "1", new(), Cancel)).Node.ModifiedIndex;
         ulong last = (await keys.SetAsync("/k", "2", new(), Cancel)).Node.ModifiedIndex;
-        await gateway.CallAsync(new("kv/compaction", new CompactionRequest { Revision = (long)last }), Cancel);
+        await gateway.ChangeAsync(new("kv/compaction", new CompactionRequest { Revision = (long)last }), Cancel);
 
         var cleared = await Assert.ThrowsAsync<EtcdException>(() => keys.WatchAsync("/k", isRecursive: false, first, Cancel).FirstAsync(Cancel).AsTask());
 

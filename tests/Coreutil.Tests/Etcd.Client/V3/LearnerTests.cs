@@ -50,7 +50,7 @@ public sealed class LearnerTests
         await using var voter = await RealEtcd.StartAsync(first);
         using var http = voter.Connect();
         var request = new MemberAddRequest { PeerURLs = { second.PeerUrl }, IsLearner = true };
-        await new Gateway(http).CallAsync(new("cluster/member/add", request), Cancel);
+        await new Gateway(http).ChangeAsync(new("cluster/member/add", request), Cancel);
         string cluster = $"m={first.PeerUrl},learner={second.PeerUrl}";
         await using var learner = await RealEtcd.StartAsync(
             second with { Flags = ["--name=learner", "--initial-cluster-state=existing", $"--initial-cluster={cluster}"] });

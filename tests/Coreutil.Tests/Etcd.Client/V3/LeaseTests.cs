@@ -6,7 +6,7 @@ using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Etcd.Client.V3;
 
-/// <summary>The leases that keys share in a real etcd 3 (docs/etcd3.md).</summary>
+/// <summary>The leases that keys share in a real etcd 3 (docs/reference/external-etcd-rules.md).</summary>
 public sealed class LeaseTests
 {
     private static readonly TimeSpan _ttl = TimeSpan.FromMinutes(10);
@@ -31,7 +31,7 @@ public sealed class LeaseTests
         await keys.DeleteAsync("/s/gone", new(), Cancel);
         await keys.SetAsync("/s/taken", "other", new(), Cancel);
         var alarm = new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Nospace, MemberID = 1 };
-        await gateway.CallAsync(new("maintenance/alarm", alarm), Cancel);
+        await gateway.ChangeAsync(new("maintenance/alarm", alarm), Cancel);
         Assert.True((await Assert.ThrowsAsync<EtcdException>(() => keys.SetAsync("/k", "v", new(), Cancel))).IsStoreFull);
 
         Assert.Equal(["/s/gone", "/s/taken"], await keys.RenewAsync(values[..3], _ttl, Cancel));

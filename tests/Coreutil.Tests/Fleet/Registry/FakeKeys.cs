@@ -230,6 +230,11 @@ internal sealed class FakeKeys(TimeProvider? time = null) : IKeysApi
                 return Refuse(EtcdErrorCode.TestFailed, key);
             }
 
+            if (gone.Any(name => _nodes[name].ModifiedIndex > options.UnchangedSince))
+            {
+                return Refuse(EtcdErrorCode.TestFailed, key);
+            }
+
             bool isDirectory = !_nodes.ContainsKey(key);
             foreach (string name in gone)
             {

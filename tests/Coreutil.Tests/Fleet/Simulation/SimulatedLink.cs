@@ -82,7 +82,7 @@ internal sealed class SimulatedLink(FakeKeys store, RegistryKeys paths, string m
         throw new NotSupportedException("the registry has no ordered keys");
 
     public Task<KeyResponse> DeleteAsync(string key, DeleteOptions options, CancellationToken cancel) =>
-        WriteAsync(() => store.DeleteAsync(key, options, cancel), mayBeDelayed: !options.IsRecursive, cancel);
+        WriteAsync(() => store.DeleteAsync(key, options, cancel), mayBeDelayed: true, cancel);
 
     public IAsyncEnumerable<KeyEvents> WatchAsync(string key, bool isRecursive, ulong firstIndex, CancellationToken cancel) =>
         LongPolls.ChainAsync((index, stop) => WaitAsync(key.TrimEnd('/'), isRecursive, index, stop), firstIndex, cancel);
@@ -136,7 +136,7 @@ internal sealed class SimulatedLink(FakeKeys store, RegistryKeys paths, string m
         return response with { Event = response.Event with { Node = response.Node with { Nodes = [.. nodes] } } };
     }
 
-    /// <param name="mayBeDelayed">False for the two writes that no condition protects (README.md of Coreutil.Etcd.Client).</param>
+    /// <param name="mayBeDelayed">False for a creation, which no condition protects after a removal (README.md of Coreutil.Etcd.Client).</param>
     private async Task<KeyResponse> WriteAsync(Func<Task<KeyResponse>> write, bool mayBeDelayed, CancellationToken cancel)
     {
         if (LatePercent == 0 || IsCut || !random.Chance(LatePercent))
