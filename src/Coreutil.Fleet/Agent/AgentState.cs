@@ -50,8 +50,8 @@ public sealed record LocalUnit(string Hash, bool IsLaunched, ContainerReference?
     /// <summary>The unit was stopped with another one, which has not been started again.</summary>
     public bool IsWaiting => Interruption is { WaitsFor.IsEmpty: false };
 
-    /// <summary>Its published state depends only on the unit manager: it has no container, check, key or schedule, and is no job.</summary>
-    public bool IsPlain => Container is null && Triggered is null && Service is { Check: null, Key: null } && Application.Used is null;
+    /// <summary>Its published state depends only on the unit manager: it has no container, check or schedule, and is no job.</summary>
+    public bool IsPlain => Container is null && Triggered is null && Service.Check is null && Application.Used is null;
 
     /// <summary>The agent must start the unit if it is wanted.</summary>
     public bool NeedsStart => !IsStarted && !IsWaiting;

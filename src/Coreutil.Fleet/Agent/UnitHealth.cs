@@ -28,6 +28,9 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
 
     public Func<bool> HasLostAddress { get; init; } = () => false;
 
+    /// <summary>False while a key may have to come or go although its unit stays as it is.</summary>
+    public bool IsCalm => _stopping.IsEmpty && !HasLostAddress();
+
     /// <summary>Brings the unit's check and key up to date. Returns why the unit is active but not healthy, or null.</summary>
     public async Task<UnitTrouble?> ObserveAsync(LocalUnit unit, PublishedState state, CancellationToken cancel)
     {
@@ -68,11 +71,11 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         return trouble;
     }
 
-    /// <summary>Renews the keys of the units that <see cref="ObserveAsync"/> has found healthy, when that is due.</summary>
-    public async Task RenewAsync(CancellationToken cancel)
+    /// <summary>Renews the keys of the units that <see cref="ObserveAsync"/> has found healthy, and returns false if that is not due.</summary>
+    public async Task<bool> RenewAsync(CancellationToken cancel)
     {
         using var turn = await _turns.TakeAsync(cancel);
-        await announcements.RenewAsync(cancel);
+        return await announcements.RenewAsync(cancel);
     }
 
     /// <summary>

@@ -76,7 +76,8 @@ public sealed class UnitStatePublisher(
 
             if (watch.IsLive || IsStoreFull())
             {
-                await TryAsync(() => health.RenewAsync(cancel));
+                // The next look at the units confirms their keys for the next renewal, and writes the lost ones again.
+                await TryAsync(async () => isDue |= await health.RenewAsync(cancel));
             }
         }
     }
@@ -106,7 +107,8 @@ public sealed class UnitStatePublisher(
             _withdrawn.Clear();
             _lastFailure = null;
             bool needsPolling = layout != RegistryLayout.Native || retries.IsWaiting || current.Values.Any(unit => !unit.IsPlain);
-            _calmUnits = needsPolling ? null : current;
+            bool hasTrouble = _published.Any(last => last.Value.Content.State.Trouble is not null);
+            _calmUnits = needsPolling || hasTrouble ? null : current;
         }
         catch (Exception failure) when (ExpectedFailure.Is(failure))
         {
@@ -164,7 +166,7 @@ public sealed class UnitStatePublisher(
     }
 
     /// <summary>True if a look at the units would show nothing new. In upstream's layout the states expire too soon for that.</summary>
-    private bool IsCalm => _calmUnits == units.Current && watch.Layout == RegistryLayout.Native;
+    private bool IsCalm => _calmUnits == units.Current && watch.Layout == RegistryLayout.Native && health.IsCalm;
 
     /// <summary>A full store takes no state, but the load balancers must keep the healthy units, and lose the others.</summary>
     private async Task ObserveHealthAsync(CancellationToken cancel)

@@ -26,9 +26,8 @@ public sealed class EngineLoop(
     private const int LargestPass = 1000;
     private static readonly TimeSpan _patrol = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan _tidyPeriod = TimeSpan.FromSeconds(10);
-    private readonly EngineWrites _writes = new(registry, metrics, log);
     private readonly WaitingUnits _waiting = new(log);
-    private readonly AssignmentPace _pace = new(settings.Interval, time);
+    private readonly AssignmentPace _pace = new(settings.LeaseTtl, time);
     private readonly SettlingPeriod _settling = new(registry, EtcdRegistry.LimitSettling(settings.AgentTtl), time);
     private readonly OlderEngines _olderEngines = new(registry, time);
     private readonly OperationRunner _operations = new(registry, time, log);
@@ -56,6 +55,13 @@ public sealed class EngineLoop(
 
     // The layout that this leader has published in its lease.
     private RegistryLayout? _layout;
+
+    // Cancels the writes of the current pass when the lease ends.
+    private CancellationTokenSource? _leaseEnd;
+
+    private EngineWrites Writes => field ??= new(registry, KeepLeaseAsync, metrics, log);
+
+    private TimeSpan LeaseLeft => settings.LeaseTtl - time.GetElapsedTime(_renewed);
 
     public async Task RunAsync(CancellationToken cancel)
     {
@@ -136,7 +142,7 @@ public sealed class EngineLoop(
         }
 
         // After the end of the lease another engine may decide. Cancel all writes that are not sent by then.
-        var left = settings.LeaseTtl - time.GetElapsedTime(_renewed);
+        var left = LeaseLeft;
         if (left <= TimeSpan.Zero)
         {
             log.EngineInterrupted("etcd answered after the end of the lease");
@@ -145,6 +151,7 @@ public sealed class EngineLoop(
 
         using var limit = new CancellationTokenSource(left, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, limit.Token);
+        _leaseEnd = limit;
         try
         {
             await PassAsync(either.Token);
@@ -156,6 +163,19 @@ public sealed class EngineLoop(
         }
 
         return true;
+    }
+
+    /// <summary>A renewal compares the index of the previous one, so no other engine can have led since the pass began.</summary>
+    private async Task KeepLeaseAsync(CancellationToken cancel)
+    {
+        bool isHeld = lease.IsHeld && await HoldAsync(cancel);
+        var left = LeaseLeft;
+        if (!isHeld || left <= TimeSpan.Zero)
+        {
+            throw new OperationCanceledException();
+        }
+
+        _leaseEnd!.CancelAfter(left);
     }
 
     /// <summary>
@@ -245,10 +265,10 @@ public sealed class EngineLoop(
             log.LeadershipChanged(isLeader ? "Engine leadership acquired" : "Engine leadership lost");
         }
 
-        if (isNew || lease.Index < _writes.LastIndex)
+        if (isNew || lease.Index < Writes.LastIndex)
         {
             // The indexes of all earlier engine writes are lower than this one. If the store lost its data, its indexes start again.
-            _writes.LastIndex = lease.Index;
+            Writes.LastIndex = lease.Index;
         }
 
         if (isNew || lease.Index < _awaitedRenewal)
@@ -260,7 +280,7 @@ public sealed class EngineLoop(
     private async Task PassAsync(CancellationToken cancel)
     {
         // Wait until the snapshot contains all earlier engine writes. With a stale snapshot, units would be scheduled twice or removed from the right machine.
-        if (!await registry.WaitForIndexAsync(_writes.LastIndex, settings.Interval, cancel))
+        if (!await registry.WaitForIndexAsync(Writes.LastIndex, settings.Interval, cancel))
         {
             return;
         }
@@ -307,7 +327,7 @@ public sealed class EngineLoop(
         // Operations begin from a placement that needs no further decision.
         if (snapshot.Layout.HasOperations() && (_operations.IsBusy || (!isSame && (_decidedFor is not null || !_refused.IsEmpty))))
         {
-            _writes.Note(await _operations.RunAsync(state, planner.Registry, (_leaderships, _lapses, reading), cancel));
+            Writes.Note(await _operations.RunAsync(state, planner.Registry, (_leaderships, _lapses, reading), cancel));
         }
 
         if (time.GetElapsedTime(_tidied) >= _tidyPeriod)
@@ -339,7 +359,7 @@ public sealed class EngineLoop(
             _waiting.Tell(all);
         }
 
-        var refused = await _writes.CarryOutAsync(decisions, cancel);
+        var refused = await Writes.CarryOutAsync(decisions, cancel);
 
         // For a refused decision, the store is newer than the snapshot. Write no assignments until the snapshot has caught up. A decision that is refused twice
         // in a row has an invalid key, and must not block the others.
@@ -348,7 +368,7 @@ public sealed class EngineLoop(
         if (!isBehind && _pace.TryBegin())
         {
             var orders = planner.Assign(state, [.. decisions.Where(decision => !refused.Contains(decision.UnitName))]);
-            await _writes.AssignAsync(orders, cancel);
+            await Writes.AssignAsync(orders, cancel);
             await TellAsync(snapshot.Layout, cancel);
             _pace.OnWritten(orders.Written.Length);
         }

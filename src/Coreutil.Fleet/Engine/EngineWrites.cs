@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Microsoft.Extensions.Logging;
@@ -7,10 +6,10 @@ using Microsoft.Extensions.Logging;
 namespace Coreutil.Fleet.Engine;
 
 /// <summary>Writes the decisions and assignments of a leader, and knows how far the mirror must have come before its next pass.</summary>
-internal sealed class EngineWrites(IRegistry registry, EngineMetrics metrics, ILogger log)
+/// <param name="keepLease">Renews the lease when that is due, because a full pass can take longer than it. Throws if it is lost.</param>
+internal sealed class EngineWrites(IRegistry registry, Func<CancellationToken, Task> keepLease, EngineMetrics metrics, ILogger log)
 {
-    // A full pass has 2,000 writes. They must end within the lease, also on a slow store.
-    private const int Writers = 64;
+    private const int Writers = 256;
     private ulong _lastIndex;
 
     /// <summary>No write of this engine or an earlier one has a higher index.</summary>
@@ -24,8 +23,8 @@ internal sealed class EngineWrites(IRegistry registry, EngineMetrics metrics, IL
     public async Task<ImmutableHashSet<string>> CarryOutAsync(Decision[] decisions, CancellationToken cancel)
     {
         var refused = ImmutableHashSet<string>.Empty;
-        await Waiting.EachAsync(decisions.OfType<Decision.Unschedule>(), Writers, RemoveAsync);
-        await Waiting.EachAsync(decisions.OfType<Decision.Schedule>(), Writers, PlaceAsync);
+        await WriteAllAsync(decisions.OfType<Decision.Unschedule>(), RemoveAsync, cancel);
+        await WriteAllAsync(decisions.OfType<Decision.Schedule>(), PlaceAsync, cancel);
         return refused;
 
         async Task RemoveAsync(Decision.Unschedule removal)
@@ -60,9 +59,8 @@ internal sealed class EngineWrites(IRegistry registry, EngineMetrics metrics, IL
 
     public async Task AssignAsync(AssignmentPlan orders, CancellationToken cancel)
     {
-        await Waiting.EachAsync(
-            orders.Written, Writers, async pair => Note(await registry.WriteAssignmentAsync(pair.Key, pair.Value, cancel)));
-        await Waiting.EachAsync(orders.Removed, Writers, id => registry.RemoveAssignmentAsync(id, cancel));
+        await WriteAllAsync(orders.Written, async pair => Note(await registry.WriteAssignmentAsync(pair.Key, pair.Value, cancel)), cancel);
+        await WriteAllAsync(orders.Removed, id => registry.RemoveAssignmentAsync(id, cancel), cancel);
     }
 
     /// <summary>Makes the next pass wait until the snapshot contains the write with this index.</summary>
@@ -71,6 +69,15 @@ internal sealed class EngineWrites(IRegistry registry, EngineMetrics metrics, IL
         for (ulong known = LastIndex; known < index; known = LastIndex)
         {
             Interlocked.CompareExchange(ref _lastIndex, index, known);
+        }
+    }
+
+    private async Task WriteAllAsync<T>(IEnumerable<T> items, Func<T, Task> write, CancellationToken cancel)
+    {
+        foreach (var together in items.Chunk(Writers))
+        {
+            await keepLease(cancel);
+            await Task.WhenAll(together.Select(write));
         }
     }
 }

@@ -19,6 +19,7 @@ public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string mach
     // The units that are known to have no key, with the time of its removal. Null: this process has found none to remove.
     private readonly Dictionary<string, long?> _removed = new(StringComparer.Ordinal);
     private long? _renewedAt;
+    private long? _firstReadAt;
 
     /// <summary>Writes the key unless it is known to exist. Returns why this is not possible, or null.</summary>
     internal async Task<string?> KeepAsync(string unit, string key, ServiceAddress address, bool isUrl, CancellationToken cancel)
@@ -39,22 +40,19 @@ public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string mach
 
         try
         {
-            long stamp = time.GetTimestamp();
+            // The key of a unit that has just come up is almost always free, so it is not read first.
+            if (_removed.ContainsKey(unit) && await TryCreateAsync(unit, key, value, cancel))
+            {
+                return null;
+            }
+
             var node = await keys.FindAsync(key, cancel);
             if (node is not null && await FindOwnerAsync(unit, node, cancel) is { } owner)
             {
                 return $"{key} belongs to {owner}";
             }
 
-            // A refresh takes over the key of the previous fleetd.
-            bool isRefresh = node?.Value == value;
-
-            // A key that the store refuses must not disturb the renewal of the others.
-            _written[unit] = new(key, value, RenewalsLeft: isRefresh ? MostRenewals : 0);
-            _removed.Remove(unit);
-            SetOptions options = node is null ? new(ttl, PrevExist: false) : new(ttl, PrevIndex: node.ModifiedIndex, IsRefresh: isRefresh);
-            await keys.SetAsync(key, isRefresh ? null : value, options with { IsRenewed = true }, cancel);
-            _written[unit] = new(key, value, stamp);
+            await WriteAsync(unit, key, value, node, cancel);
             return null;
         }
         catch (Exception refused) when (refused is EtcdException or EtcdProtocolException)
@@ -65,12 +63,13 @@ public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string mach
     }
 
     /// <summary>Renews all keys together when that is due. The next <see cref="KeepAsync"/> writes a lost one again.</summary>
-    internal async Task RenewAsync(CancellationToken cancel)
+    /// <returns>False if no renewal is due.</returns>
+    internal async Task<bool> RenewAsync(CancellationToken cancel)
     {
         var wanted = IsWithin(_renewedAt, ttl / 3) ? [] : _written.Where(entry => entry.Value.RenewalsLeft > 0).ToArray();
         if (wanted.Length == 0)
         {
-            return;
+            return false;
         }
 
         long stamp = time.GetTimestamp();
@@ -83,6 +82,8 @@ public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string mach
             bool isCertain = written is { WrittenAt: not null, RenewalsLeft: > 1 } && !lost.Contains(written.Key);
             _written[unit] = written with { WrittenAt = isCertain ? stamp : null, RenewalsLeft = written.RenewalsLeft - 1 };
         }
+
+        return true;
     }
 
     /// <summary>Removes the key if it announces the unit on this machine. A repeated call sends no request.</summary>
@@ -103,10 +104,16 @@ public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string mach
             // The key must end even if its removal fails.
             _written[unit] = written with { WrittenAt = null, RenewalsLeft = 0 };
         }
+        else if (_firstReadAt is not null && !IsWithin(_firstReadAt, ttl))
+        {
+            // The keys of the previous fleetd have expired.
+            return _removed[unit] = null;
+        }
 
         try
         {
             var node = await keys.FindAsync(key, cancel);
+            _firstReadAt ??= time.GetTimestamp();
             bool isOwn = node is not null && Announcement.OwnerOf(node.Value) is { } found
                 && (found.Unit, found.Machine) == (unit, machineId);
             if (isOwn && await keys.SwapAsync(key, node, value: null, cancel) > 0)
@@ -125,6 +132,35 @@ public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string mach
 
     /// <summary>Forgets a unit whose key was removed.</summary>
     internal void Forget(string unit) => _removed.Remove(unit);
+
+    private async Task<bool> TryCreateAsync(string unit, string key, string value, CancellationToken cancel)
+    {
+        try
+        {
+            await WriteAsync(unit, key, value, found: null, cancel);
+            return true;
+        }
+        catch (EtcdException)
+        {
+            // The read shows whose key it is, which says more than the refusal.
+            return false;
+        }
+    }
+
+    private async Task WriteAsync(string unit, string key, string value, KeyNode? found, CancellationToken cancel)
+    {
+        long stamp = time.GetTimestamp();
+
+        // A refresh takes over the key of the previous fleetd.
+        bool isRefresh = found?.Value == value;
+
+        // A key that the store refuses must not disturb the renewal of the others.
+        _written[unit] = new(key, value, RenewalsLeft: isRefresh ? MostRenewals : 0);
+        _removed.Remove(unit);
+        SetOptions options = found is null ? new(ttl, PrevExist: false) : new(ttl, PrevIndex: found.ModifiedIndex, IsRefresh: isRefresh);
+        await keys.SetAsync(key, isRefresh ? null : value, options with { IsRenewed = true }, cancel);
+        _written[unit] = new(key, value, stamp);
+    }
 
     /// <summary>
     /// Returns who owns the key, or null if this machine may write it. After an outage two machines can run the unit for a while. The key

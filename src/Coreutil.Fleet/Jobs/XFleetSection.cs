@@ -10,8 +10,9 @@ internal sealed class XFleetSection(string unit, UnitFile file)
 {
     private const int LongestList = 100;
 
-    private readonly ILookup<string, string> _lines = file.Options.Where(option => option.Section == XFleetRequirements.Section)
-        .ToLookup(option => option.Name, option => option.Value, StringComparer.Ordinal);
+    private readonly Dictionary<string, string[]> _lines = file.Options.Where(option => option.Section == XFleetRequirements.Section)
+        .GroupBy(option => option.Name, option => option.Value, StringComparer.Ordinal)
+        .ToDictionary(lines => lines.Key, lines => lines.ToArray(), StringComparer.Ordinal);
 
     public string Unit => unit;
 
@@ -25,7 +26,7 @@ internal sealed class XFleetSection(string unit, UnitFile file)
         [.. ValuesOf(setting).Take(LimitOf(setting)).Select(setting.Parse).OfType<T>()];
 
     /// <summary>Describes the first invalid value, or returns null.</summary>
-    public string? FindError() => XFleetTable.Rows.Select(FindError).FirstOrDefault(error => error is not null);
+    public string? FindError() => XFleetTable.Rows.Where(Has).Select(FindError).FirstOrDefault(error => error is not null);
 
     /// <summary>The result does not depend on the unit's name, because a template and its instances share one stored file.</summary>
     public (int Revision, string? Setting) FindNeededRevision()
@@ -34,8 +35,9 @@ internal sealed class XFleetSection(string unit, UnitFile file)
             file.HasSection(ContainerSection.Stored) ? (ContainerSection.Revision, "Image") : (XFleetSetting.AnyRevision, null);
         foreach (var setting in XFleetTable.Rows)
         {
-            foreach (int revision in LinesOf(setting).Select(setting.Revision))
+            foreach (string line in LinesOf(setting))
             {
+                int revision = setting.Revision(line);
                 if (revision > needed.Revision)
                 {
                     needed = (revision, setting.Name);
@@ -68,7 +70,13 @@ internal sealed class XFleetSection(string unit, UnitFile file)
 
     private string[] ValuesOf(XFleetSetting setting)
     {
-        var values = LinesOf(setting).Where(line => setting.IsUpstream || !LacksInstance(line))
+        string[] lines = LinesOf(setting);
+        return lines.Length == 0 ? lines : ValuesIn(lines, setting);
+    }
+
+    private string[] ValuesIn(string[] lines, XFleetSetting setting)
+    {
+        var values = lines.Where(line => setting.IsUpstream || !LacksInstance(line))
             .SelectMany(line => setting.Split(XFleetSpecifiers.Expand(line, unit)));
         return setting.Count switch
         {
@@ -80,7 +88,13 @@ internal sealed class XFleetSection(string unit, UnitFile file)
 
     private string[] LinesOf(XFleetSetting setting)
     {
-        string[] lines = [.. setting.Names.SelectMany(name => _lines[name])];
+        // Most settings are absent, and a new leader reads each of them for thousands of units.
+        string[] lines = _lines.GetValueOrDefault(setting.Name, []);
+        foreach (string oldName in setting.OldNames)
+        {
+            lines = _lines.TryGetValue(oldName, out string[]? more) ? [.. lines, .. more] : lines;
+        }
+
         if (setting.IsUpstream || lines.Length == 0)
         {
             return lines;

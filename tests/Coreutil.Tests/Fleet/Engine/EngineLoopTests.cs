@@ -163,6 +163,11 @@ public sealed class EngineLoopTests : IAsyncLifetime
             await RegisterAsync($"m{number}");
         }
 
+        _machine.Keys.Written = key =>
+        {
+            _machine.Time.Advance(TimeSpan.FromMilliseconds(key == _machine.Layout.Assignment("m20") ? 25 : 0));
+            return Task.CompletedTask;
+        };
         Start();
         await Eventually.IsTrueAsync(() => Registry.Snapshot.Assignments.Count > Machines, "the machines get no assignments");
         await UntilPausingAsync();

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Engine;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Tests.Fleet.Simulation;
 
@@ -59,6 +60,25 @@ public sealed class BlindMirrorTests : IDisposable
 
         Assert.Null(Lease);
         Assert.True(_machine.Mirror.IsLive);
+    }
+
+    [Fact]
+    public void A_leader_keeps_its_lease_in_a_pass_that_takes_longer()
+    {
+        var (registry, none) = (_machine.Registry, CancellationToken.None);
+        _thread.Run(() => _ = registry.RegisterMachineAsync(new() { Id = "m1" }, TimeSpan.FromDays(1), none));
+        foreach (int number in Enumerable.Range(0, 600))
+        {
+            _thread.Run(() => _ = registry.CreateJobAsync($"a@{number}.service", FakeMachine.Unit, TargetState.Launched, none));
+        }
+
+        _machine.Keys.Writing = (key, cancel) =>
+            Task.Delay(Path.GetFileName(key) == "target" ? 6 * _second : default, _machine.Time, cancel);
+        StartEngine();
+        Pass(25 * _second);
+
+        Assert.Equal(600, registry.Snapshot.Jobs.Values.Count(job => job.TargetMachine == "m1"));
+        Assert.Equal(0, _machine.Log.Count("the lease ended"));
     }
 
     [Fact]
