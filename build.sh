@@ -253,7 +253,7 @@ kubernetes() {
 bench() {
   need_sdk
   if [[ "$*" != *"--target page"* ]]; then
-    need wrk=wrk nghttp2-client=h2load hyperfine=hyperfine procps=pgrep iproute2=ip
+    need wrk=wrk nghttp2-client=h2load hyperfine=hyperfine procps=pgrep iproute2=ip e2fsprogs=mkfs.ext4
     provide_etcd
     from_conda nomad nomad || true
     from_conda caddy caddy || true
@@ -261,7 +261,7 @@ bench() {
     provide_mounted_peers
     publish_if_stale
   fi
-  if [[ "$*" != *--target* || "$*" = *growth* ]]; then
+  if [[ "$*" != *--target* || "$*" = *growth* || "$*" = *node* ]]; then
     provide_release latest
   fi
   # Only the groups "fleet", "fleet-idle" and "fleet-engine" need the simulation, which takes long to compile.

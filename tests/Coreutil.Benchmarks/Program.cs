@@ -17,6 +17,7 @@ OrderedDictionary<string, Action<Bench>> groups = new()
     ["etcdctl"] = Etcdctl.Measure,
     ["growth"] = Growth.Measure,
     ["growth-etcd"] = Growth.MeasureEtcd,
+    ["growth-disk"] = IdleDisk.Measure,
     ["ingress"] = Ingress.Measure,
     ["confd"] = Confd.Measure,
     ["fleet"] = Fleet.MeasureStart,

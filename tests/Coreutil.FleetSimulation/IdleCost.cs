@@ -5,7 +5,7 @@ using Coreutil.Core.Tasks;
 namespace Coreutil.FleetSimulation;
 
 /// <summary>Measures what idle announced units cost the store and a watcher of their keys.</summary>
-internal sealed class IdleCost(Store store, int etcdProcess, Action<string, double> report)
+internal sealed class IdleCost(Store store, Action<string, double> report)
 {
     private const string SyncsOfEtcd2 = "etcd_wal_fsync_durations_seconds_count";
     private const string SyncsOfEtcd3 = "etcd_disk_wal_fsync_duration_seconds_count";
@@ -15,13 +15,12 @@ internal sealed class IdleCost(Store store, int etcdProcess, Action<string, doub
     {
         // The last writes of the start do not count.
         await Task.Delay(idle / 4, cancel);
-        var before = (Requests: requests.Total, Syncs: await ReadSyncsAsync(cancel), Bytes: ReadWrittenBytes());
+        var before = (Requests: requests.Total, Syncs: await ReadSyncsAsync(cancel));
         var watch = Stopwatch.StartNew();
         await Waiting.UntilFirstEndAsync([CountEventsAsync, stop => Task.Delay(idle, stop)], cancel);
         var elapsed = watch.Elapsed;
         report("requests a minute", (requests.Total - before.Requests) / elapsed.TotalMinutes);
         report("log syncs a minute", (await ReadSyncsAsync(cancel) - before.Syncs) / elapsed.TotalMinutes);
-        report("MB written a day", (ReadWrittenBytes() - before.Bytes) / 1e6 / elapsed.TotalDays);
         report("events a minute", _events / elapsed.TotalMinutes);
     }
 
@@ -45,7 +44,4 @@ internal sealed class IdleCost(Store store, int etcdProcess, Action<string, doub
         string metrics = await http.GetStringAsync(new Uri(store.Url, "/metrics"), cancel);
         return ValueOf(metrics, metrics.Contains(SyncsOfEtcd3, StringComparison.Ordinal) ? SyncsOfEtcd3 : SyncsOfEtcd2);
     }
-
-    /// <summary>The pages of the process, without the journal of the file system.</summary>
-    private double ReadWrittenBytes() => ValueOf(File.ReadAllText($"/proc/{etcdProcess}/io"), "write_bytes:");
 }

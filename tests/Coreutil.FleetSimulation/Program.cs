@@ -47,7 +47,7 @@ try
         ["realistic"] => simulation.RunRealisticAsync(limit.Token),
         ["engine"] => new EngineCost(store, Number(machines), Number(units), Report).RunAsync(limit.Token),
         [var seconds, "announced"] =>
-            simulation.RunAnnouncedAsync(new(store, etcd.Id, Report), TimeSpan.FromSeconds(Number(seconds)), limit.Token),
+            simulation.RunAnnouncedAsync(new(store, Report), TimeSpan.FromSeconds(Number(seconds)), limit.Token),
         var idle => simulation.RunAsync(TimeSpan.FromSeconds(Number(idle.FirstOrDefault("30"))), idle is [_, "page"], limit.Token),
     });
     return 0;

@@ -46,10 +46,9 @@ internal static class Fleet
                 bench,
                 Stores(bench),
                 $"3 machines, {units} idle announced units",
-                ["3", $"{units}", $"{4 * bench.Scale.IdleSeconds}", "announced"],
+                ["3", $"{units}", $"{bench.Scale.IdleSeconds}", "announced"],
                 new("requests a minute", "requests a minute", ""),
                 new("log syncs a minute", "log syncs a minute", ""),
-                new("disk writes a day", "MB written a day", "MB"),
                 new("events for a watcher a minute", "events a minute", ""));
         }
     }

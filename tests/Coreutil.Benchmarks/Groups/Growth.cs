@@ -6,13 +6,10 @@ namespace Coreutil.Benchmarks.Groups;
 /// <summary>All programs are one binary, so each new feature costs all of them. The peer is the latest release.</summary>
 internal static class Growth
 {
-    private static string Release =>
-        $"{Environment.GetEnvironmentVariable("COREUTIL_UPGRADE_FROM") ?? throw NoRelease()}/usr/bin/coreutil";
-
     public static void Measure(Bench bench)
     {
         using var cluster = new Cluster(bench, Contender.Ours("etcd"));
-        foreach (var etcdctl in bench.Turns([Contender.Ours("etcdctl"), new("latest release", Role.Peer, Release, "etcdctl")]))
+        foreach (var etcdctl in bench.Turns([Contender.Ours("etcdctl"), new("latest release", Role.Peer, Contender.Release, "etcdctl")]))
         {
             Hyperfine.Record(bench, etcdctl, "start and end of etcdctl", ["--version"]);
             using var watch = new Child(bench, [.. etcdctl.Command, "--endpoints", cluster.Leader.Url, "watch", "/key"]);
@@ -23,7 +20,7 @@ internal static class Growth
 
     public static void MeasureEtcd(Bench bench)
     {
-        foreach (var etcd in bench.Turns([Contender.Ours("etcd"), new("latest release", Role.Peer, Release, "etcd")]))
+        foreach (var etcd in bench.Turns([Contender.Ours("etcd"), new("latest release", Role.Peer, Contender.Release, "etcd")]))
         {
             using (var cluster = new Cluster(bench, etcd))
             {
@@ -35,6 +32,4 @@ internal static class Growth
             V3.With(bench, etcd with { Command = [.. etcd.Command, "--enable-v3"] }, members: 1, v3 => v3.MeasureCalls("alone"));
         }
     }
-
-    private static SkippedException NoRelease() => new("this clone lacks the commit of the latest release");
 }

@@ -14,18 +14,21 @@ internal sealed class Node(Bench bench, Contender program, Sandbox sandbox, Node
     {
         string nomad = CacheDirectory.Of("nomad/bin/nomad");
         string version = Contender.VersionOf(bench, nomad) ?? throw new SkippedException($"{nomad} is missing, which needs micromamba");
-        if (!Environment.IsPrivilegedProcess)
-        {
-            throw new SkippedException("it needs root, because each program gets its own namespaces");
-        }
-
+        Sandbox.SkipWithoutRoot();
+        Contender[] programs =
+        [
+            new("coreutil", Role.Ours, Bench.Binary),
+            new("latest release", Role.SecondPeer, Contender.Release),
+            new($"Nomad {version}", Role.Peer, nomad),
+        ];
         string[] earlierGroups = Cgroups.Named("nomad");
         try
         {
-            foreach (var program in bench.Turns([new("coreutil", Role.Ours, Bench.Binary), new($"Nomad {version}", Role.Peer, nomad)]))
+            foreach (var program in bench.Turns(programs))
             {
                 string directory = Directory.CreateDirectory(bench.NewPath("node")).FullName;
-                MeasureTurn(bench, program, program.Role == Role.Ours ? OfCoreutil(directory) : OfNomad(nomad, directory));
+                string binary = program.Command[0];
+                MeasureTurn(bench, program, program.Role == Role.Peer ? OfNomad(binary, directory) : OfCoreutil(binary, directory));
             }
         }
         finally
@@ -45,13 +48,14 @@ internal sealed class Node(Bench bench, Contender program, Sandbox sandbox, Node
         sandbox.Stop();
     }
 
-    private static Commands OfCoreutil(string directory)
+    /// <param name="settings">Further lines of the unit file.</param>
+    internal static Commands OfCoreutil(string binary, string directory, string settings = "")
     {
-        File.WriteAllText($"{directory}/web@.service", $"[Service]\nExecStart=/bin/{Service} infinity\n");
-        string[] fleetctl = [Bench.Binary, "fleetctl", $"--endpoint=unix://{directory}/data/fleet.sock"];
+        File.WriteAllText($"{directory}/web@.service", $"[Service]\nExecStart=/bin/{Service} infinity\n{settings}");
+        string[] fleetctl = [binary, "fleetctl", $"--endpoint=unix://{directory}/data/fleet.sock"];
         string isListed = $"{string.Join(' ', fleetctl)} list-machines | grep 127.0.0.1";
         return new(
-            [Bench.Binary, "node", $"--data-dir={directory}/data", "--address=127.0.0.1"],
+            [binary, "node", $"--data-dir={directory}/data", "--address=127.0.0.1"],
             TakesWork: isListed,
             HasMachine: isListed,
             count => [.. fleetctl, "start", "--no-block", .. Instances($"{directory}/web", count)],

@@ -11,6 +11,11 @@ internal sealed record Contender(string Name, Role Role, params string[] Command
     public static string? Originals =>
         Environment.GetEnvironmentVariable("ORIGINALS") is { Length: > 0 } directory ? Path.GetFullPath(directory) : null;
 
+    /// <summary>The binary of the latest release.</summary>
+    public static string Release => Environment.GetEnvironmentVariable("COREUTIL_UPGRADE_FROM") is { } installed
+        ? $"{installed}/usr/bin/coreutil"
+        : throw new SkippedException("this clone lacks the commit of the latest release");
+
     public static Contender Ours(string applet) => new("coreutil", Role.Ours, Bench.Binary, applet);
 
     /// <summary>Debian has only etcd and etcdctl, so the path of another program does not exist.</summary>

@@ -28,6 +28,14 @@ internal sealed class Sandbox : IDisposable
             .Where(directory => int.TryParse(Path.GetFileName(directory), out int id) && id > 1)
             .Select(directory => new Usage(directory))];
 
+    public static void SkipWithoutRoot()
+    {
+        if (!Environment.IsPrivilegedProcess)
+        {
+            throw new SkippedException("it needs root, because each program gets its own namespaces");
+        }
+    }
+
     public string[] Inside(params string[] command) => ["nsenter", "-t", First, "--net", "--", .. command];
 
     public void Until(string expected, Func<bool> isReached, int pauseMilliseconds) =>

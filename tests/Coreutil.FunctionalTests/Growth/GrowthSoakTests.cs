@@ -62,9 +62,10 @@ public sealed class GrowthSoakTests(ITestOutputHelper output) : IDisposable
         for (int round = first; round < end; round++)
         {
             Write("app/version", (round % Versions).ToString(CultureInfo.InvariantCulture));
-            await machine.FleetctlAsync("deploy", "--wait", "0s", _directory["web.service"]);
+            var deploying = machine.FleetctlAsync("deploy", "--wait", "0s", _directory["web.service"]);
             Assert.Contains("hello", await machine.FleetctlAsync("run", _directory["job.service"]), StringComparison.Ordinal);
-            await machine.InterruptLogsAsync("web.service");
+            await machine.InterruptLogsAsync("tick.timer");
+            await deploying;
             await UntilAsync(machine, () => Task.FromResult(new FileInfo(_directory["firings"]).Length > round), "the timer does not fire");
         }
 
