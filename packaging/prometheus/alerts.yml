@@ -21,7 +21,7 @@ groups:
           summary: "No machine of {{ $labels.job }} answers. Check the network, and see 'journalctl -u fleet' on the machines."
 
       - alert: FleetdDown
-        expr: up == 0 and on (job) job:coreutil:info and on (job) up == 1
+        expr: up == 0 and on (job) job:coreutil:info
         for: 3m
         labels:
           severity: warning

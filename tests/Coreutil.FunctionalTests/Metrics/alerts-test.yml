@@ -18,7 +18,7 @@ tests:
         exp_samples:
           - { labels: '{alertname="FleetdDown",job="c",instance="a"}', value: 1 }
 
-  - name: a cluster that is wholly down fires once, also after a day, until a machine answers
+  - name: a cluster that is wholly down fires, also after a day, until a machine answers
     interval: 5m
     input_series:
       - { series: 'up{job="c",instance="a"}', values: 1 0x300 1x3 }
@@ -28,6 +28,7 @@ tests:
         eval_time: 25h
         exp_samples:
           - { labels: 'ALERTS{alertname="FleetClusterDown",alertstate="firing",job="c",severity="critical"}', value: 1 }
+          - { labels: 'ALERTS{alertname="FleetdDown",alertstate="firing",job="c",instance="a",severity="warning"}', value: 1 }
       - { expr: *firing, eval_time: 25h15m }
 
   - name: unknown members fire when the last machine cannot read them
