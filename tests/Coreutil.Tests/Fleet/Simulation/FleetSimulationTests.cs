@@ -72,7 +72,7 @@ public sealed class FleetSimulationTests(ITestOutputHelper output)
     [Theory]
     [InlineData(nameof(Mistake.LetGoBeforeStopped), 2)]
     [InlineData(nameof(Mistake.ForgetTheHold), 15)]
-    [InlineData(nameof(Mistake.LoseAStart), 6)]
+    [InlineData(nameof(Mistake.LoseAStart), 8)]
     public void A_planted_mistake_is_detected(string name, int first) => AssertDetects(Enum.Parse<Mistake>(name), first);
 
     [Theory]

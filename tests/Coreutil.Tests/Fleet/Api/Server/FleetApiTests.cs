@@ -243,7 +243,10 @@ public sealed partial class FleetApiTests : IAsyncLifetime
         Assert.Equal("m1", Assert.Single(await _client.ListFormerMachinesAsync(Cancel)).Machine);
         Assert.NotEmpty(await ReadJournalAsync(_client, "m1", lines: 1, isFollowing: false));
 
-        _machine.Time.Advance(TimeSpan.FromDays(FormerMachine.KeptDays));
+        // A month on the clock would be half a million passes of the agent.
+        var record = await _machine.Keys.FindAsync(_machine.Layout.FormerMachine(Unit, "m1"), Cancel);
+        Assert.InRange(TimeSpan.FromSeconds(record!.TtlSeconds).TotalDays, FormerMachine.KeptDays - 2, FormerMachine.KeptDays);
+        _machine.Keys.Expire(record.Key);
         await Assert.ThrowsAsync<FleetApiException>(() => _client.OpenJournalAsync(Unit, "m1", new(1), Cancel));
     }
 

@@ -26,8 +26,8 @@ public sealed partial class ApplicationsSimulationTests(ITestOutputHelper output
     [Theory]
     [InlineData("once", nameof(Mistake.IgnoreConditions), 1)]
     [InlineData("firing", nameof(Mistake.FireWithoutClaim), 1)]
-    [InlineData("persistent", nameof(Mistake.KeepOwnStamps), 6)]
-    [InlineData("beside", nameof(Mistake.LoseAStart), 6)]
+    [InlineData("persistent", nameof(Mistake.KeepOwnStamps), 13)]
+    [InlineData("beside", nameof(Mistake.LoseAStart), 9)]
     [InlineData("secret", nameof(Mistake.KeepOldCredentials), 1)]
     [InlineData("moves", nameof(Mistake.ForgetRepairs), 2)]
     public void Each_invariant_detects_a_planted_mistake(string invariant, string name, int first) =>

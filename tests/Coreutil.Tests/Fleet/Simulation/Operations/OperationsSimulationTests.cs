@@ -21,11 +21,11 @@ public sealed class OperationsSimulationTests(ITestOutputHelper output)
 
     /// <param name="first">A seed that reveals the mistake at once. After a change of the fleet, a later one may be needed.</param>
     [Theory]
-    [InlineData("available", nameof(Mistake.PassEveryCheck), 11)]
+    [InlineData("available", nameof(Mistake.PassEveryCheck), 16)]
     [InlineData("available", nameof(Mistake.StopTheNeighbours), 3)]
     [InlineData("restored", nameof(Mistake.EndARestoreEarly), 2)]
     [InlineData("sticky", nameof(Mistake.DrainStickyUnits), 4)]
-    [InlineData("ends", nameof(Mistake.LoseAStart), 6)]
+    [InlineData("ends", nameof(Mistake.LoseAStart), 19)]
     [InlineData("fresh", nameof(Mistake.LoseAStart), 3)]
     [InlineData("withdrawn", nameof(Mistake.StopTheNeighbours), 2)]
     [InlineData("stale", nameof(Mistake.PassEveryCheck), 6)]
