@@ -23,7 +23,7 @@ public sealed class EtcdHttpClient : IDisposable
     private readonly EtcdClientOptions _options;
     private readonly HttpClient _http;
     private readonly string _login;
-    private readonly AdaptiveTimeout _timeout;
+    private volatile AdaptiveTimeout _timeout;
 
     /// <summary>An artificial host name for each Unix socket, because HttpClient pools connections by host name.</summary>
     private readonly ConcurrentDictionary<string, string> _hostsOfSockets = new(StringComparer.Ordinal);
@@ -135,6 +135,9 @@ public sealed class EtcdHttpClient : IDisposable
 
         throw new EtcdUnavailableException(errors.ToImmutable(), last) { IsAnswered = isAnswered, IsResultUnknown = isResultUnknown };
     }
+
+    /// <summary>Returns to the shortest timeout for good, so that a silent etcd does not hold up the end of the program.</summary>
+    public void StopExtendingTimeout() => _timeout = new(_options.EndpointTimeout, _options.EndpointTimeout, TimeProvider.System);
 
     public void Dispose() => _http.Dispose();
 

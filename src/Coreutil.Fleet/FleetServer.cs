@@ -248,6 +248,7 @@ public sealed class FleetServer : IAsyncDisposable
         _isStopped = true;
         await _stopLoops.CancelAsync();
         await Completion.EndAsync();
+        _http.StopExtendingTimeout();
         await _member.LeaveAsync(mode);
         await _stopWatches.CancelAsync();
         await _watching.EndAsync();
