@@ -34,13 +34,17 @@ internal sealed record SnapshotPolicy(ulong Count, int SnapshotsKept, int Segmen
 internal sealed partial class SnapshotKeeper(
     string directory, SnapshotPolicy policy, ulong coveredIndex, HeapGauge heap, MemberMetrics metrics, TimeProvider time, ILogger logger)
 {
-    private const int BytesBetweenTrims = 1 << 20;
+    /// <summary>A new cluster keeps its whole log, so that its first members join without a snapshot.</summary>
+    private const int BytesBeforeFirstTrim = 1 << 20;
+
+    /// <summary>An entry that leaves this soon is still young, and costs the garbage collector little.</summary>
+    private const int BytesBetweenTrims = 64 << 10;
     private static readonly TimeSpan _pauseAfterFailure = TimeSpan.FromSeconds(10);
 
     private ulong _coveredIndex = coveredIndex;
     private ulong _dueIndex = coveredIndex + policy.Count;
     private long _bytes;
-    private long _untrimmedBytes;
+    private long _bytesUntilTrim = BytesBeforeFirstTrim;
 
     // The writing thread sets it, so it may be read only while that one rests.
     private long? _failedAt;
@@ -55,7 +59,7 @@ internal sealed partial class SnapshotKeeper(
     public void OnApplied(int bytes)
     {
         _bytes += bytes;
-        _untrimmedBytes += bytes;
+        _bytesUntilTrim -= bytes;
     }
 
     /// <summary>
@@ -64,12 +68,12 @@ internal sealed partial class SnapshotKeeper(
     /// </summary>
     public bool TakeTrim(long storeBytes)
     {
-        if (_untrimmedBytes < BytesBetweenTrims || !_writing.IsCompleted || _failedAt is not null || IsCrowded(storeBytes))
+        if (_bytesUntilTrim > 0 || !_writing.IsCompleted || _failedAt is not null || IsCrowded(storeBytes))
         {
             return false;
         }
 
-        _untrimmedBytes = 0;
+        _bytesUntilTrim = BytesBetweenTrims;
         return true;
     }
 

@@ -20,7 +20,9 @@ internal static class Growth
 
     public static void MeasureEtcd(Bench bench)
     {
-        foreach (var etcd in bench.Turns([Contender.Ours("etcd"), new("latest release", Role.Peer, Contender.Release, "etcd")]))
+        // Two rounds of one program differ by more than two releases do.
+        Contender[] etcds = [Contender.Ours("etcd"), new("latest release", Role.Peer, Contender.Release, "etcd")];
+        foreach (var etcd in Enumerable.Range(0, bench.Scale.Rounds).SelectMany(_ => bench.Turns(etcds)))
         {
             using (var cluster = new Cluster(bench, etcd))
             {
