@@ -40,6 +40,7 @@ public sealed class EtcdHttpClient : IDisposable
         _candidates = [.. options.Endpoints];
         Choice = new(options.Endpoints.Length);
         _http = new HttpClient(EtcdTls.CreateHandler(options), disposeHandler: true) { Timeout = Timeout.InfiniteTimeSpan };
+        Calls = new(_http, () => EtcdTls.CreateHandler(options));
         _login = options.Username is { } user ? $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{options.Password}"))}" : "";
     }
 
@@ -50,6 +51,8 @@ public sealed class EtcdHttpClient : IDisposable
 
     /// <summary>True if the client logs in.</summary>
     public bool HasUser => _options.Username is not null;
+
+    internal Http2Calls Calls { get; }
 
     internal string User => _options.Username ?? "";
 
@@ -139,7 +142,11 @@ public sealed class EtcdHttpClient : IDisposable
     /// <summary>Returns to the shortest timeout for good, so that a silent etcd does not hold up the end of the program.</summary>
     public void StopExtendingTimeout() => _timeout = new(_options.EndpointTimeout, _options.EndpointTimeout, TimeProvider.System);
 
-    public void Dispose() => _http.Dispose();
+    public void Dispose()
+    {
+        Calls.Dispose();
+        _http.Dispose();
+    }
 
     /// <summary>Sets the endpoints that are tried after <see cref="Endpoints"/>. A client that is at a spare one begins anew.</summary>
     internal void SetSpares(ImmutableArray<Uri> spares)
@@ -228,7 +235,9 @@ public sealed class EtcdHttpClient : IDisposable
         using var message = MessageOf(endpoint, request);
         (message.Version, message.VersionPolicy, message.Content) = (HttpVersion.Version20, HttpVersionPolicy.RequestVersionExact, body);
         message.Headers.TryAddWithoutValidation("te", "trailers");
-        return await _http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, cancel);
+        return request.IsLongPoll
+            ? await _http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, cancel)
+            : await Calls.SendAsync(message, cancel);
     }
 
     /// <summary>Reads the body. The time limit applies to each part of it, because the listing of a large store has many megabytes.</summary>

@@ -49,10 +49,10 @@ internal sealed class GrpcAvailability(TimeProvider time)
     public void OnBroken() => _isAvailable = false;
 
     /// <summary>
-    /// One timeout means a slow server. If a later call gets no answer either, the one connection of HTTP/2 may have been dropped, and a
-    /// heartbeat cannot wait until the pings show that.
+    /// Returns true for the first timeout since an answer, which calls for a new connection. If a later call gets no answer either, the
+    /// gateway takes over until a probe succeeds.
     /// </summary>
-    public void OnTimeout(long sentAt)
+    public bool OnTimeout(long sentAt)
     {
         lock (_lock)
         {
@@ -61,7 +61,9 @@ internal sealed class GrpcAvailability(TimeProvider time)
                 _isAvailable = false;
             }
 
+            bool isFirst = _silentSince is null;
             _silentSince ??= time.GetTimestamp();
+            return isFirst;
         }
     }
 }

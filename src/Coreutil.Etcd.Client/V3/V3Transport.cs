@@ -91,7 +91,11 @@ internal sealed class V3Transport(EtcdHttpClient http, bool triesGrpc, TimeProvi
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            grpc.OnTimeout(sentAt);
+            if (grpc.OnTimeout(sentAt))
+            {
+                http.Calls.Reconnect();
+            }
+
             throw;
         }
         catch (Exception failure) when (failure is HttpRequestException or IOException)
