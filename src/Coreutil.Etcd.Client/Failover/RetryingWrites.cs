@@ -45,7 +45,8 @@ public sealed class RetryingWrites(IKeysApi inner, EndpointChoice endpoints, Tim
     {
         try
         {
-            return await WriteAsync(key, isRepeatable: options.PrevIndex > 0, () => Inner.DeleteAsync(key, options, cancel), cancel);
+            bool isRepeatable = options.PrevIndex > 0 || options.UnchangedSince is not null;
+            return await WriteAsync(key, isRepeatable, () => Inner.DeleteAsync(key, options, cancel), cancel);
         }
         catch (EtcdUnavailableException failure) when (failure.IsResultUnknown && RecognizesValues)
         {

@@ -12,8 +12,8 @@ internal static class UnitTargets
     private static readonly TimeSpan _longestRepair = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Writes the desired state of each unit that has another one. Returns the names of the units to wait for. These include units that still stop because of
-    /// an earlier command. Global units are only reported, because there is nothing to wait for.
+    /// Writes the desired state of each unit. Returns the names of the units to wait for. These include units that still stop because of an
+    /// earlier command. Global units are only reported, because there is nothing to wait for.
     /// </summary>
     public static async Task<ImmutableArray<string>> SetAsync(
         IFleetApi api, AppletContext context, IEnumerable<string> names, string state, string verb, CancellationToken cancel)
@@ -38,6 +38,10 @@ internal static class UnitTargets
             if (unit.DesiredState != state)
             {
                 await api.PutUnitAsync(name, state, null, cancel);
+            }
+            else
+            {
+                await ConfirmAsync(api, name, state, cancel);
             }
 
             if (isGlobal)
@@ -77,6 +81,19 @@ internal static class UnitTargets
     public static Task TellUnknownAsync(AppletContext context, IReadOnlyCollection<string> names, CancellationToken cancel) => names.Count == 0
         ? Task.CompletedTask
         : context.Error.WriteLineAsync($"Units not found in registry: {string.Join(' ', names)}".AsMemory(), cancel);
+
+    /// <summary>An earlier command may have ended with an unknown result. Only a write makes etcd refuse its delayed request.</summary>
+    private static async Task ConfirmAsync(IFleetApi api, string name, string state, CancellationToken cancel)
+    {
+        try
+        {
+            await api.PutUnitAsync(name, state, null, cancel);
+        }
+        catch (FleetApiException)
+        {
+            // The unit has the state, so the command succeeds as in upstream fleet, also at a read-only address.
+        }
+    }
 
     private static async Task LaunchAgainAsync(IFleetApi api, AppletContext context, string name)
     {
