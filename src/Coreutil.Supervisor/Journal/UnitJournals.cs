@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Coreutil.Supervisor.Machine;
 using Coreutil.Units.Files;
 
@@ -20,13 +19,16 @@ public sealed class UnitJournals(string directory, string boot, TimeProvider tim
     /// <summary>The most bytes that a single unit may write.</summary>
     private const long LeastOfAll = 2 * UnitJournal.LargestFile;
 
-    private readonly ConcurrentDictionary<string, UnitJournal> _journals = new(StringComparer.Ordinal);
+    /// <summary>The journal of a short run has a few lines, but takes a whole block of the disk.</summary>
+    private const long BlockBytes = 4096;
+
+    private readonly JournalTable _journals = new(directory);
     private readonly Lock _gate = new();
 
     /// <summary>The number of bytes that can be written before the size of all files must be checked again.</summary>
     private long _room;
 
-    public UnitJournal Of(string unit) => _journals.GetOrAdd(unit, name => new(Path.Combine(directory, name)));
+    public UnitJournal Of(string unit) => _journals.Of(unit);
 
     /// <summary>True if lines of the unit are stored. The name may be any text, so it is checked before it becomes a path.</summary>
     public bool Has(string unit) =>
@@ -34,11 +36,7 @@ public sealed class UnitJournals(string directory, string boot, TimeProvider tim
         && File.Exists(Path.Combine(directory, unit));
 
     /// <summary>Deletes the journal of a unit. Does nothing if there is none.</summary>
-    public void Delete(string unit)
-    {
-        Of(unit).Delete();
-        _journals.TryRemove(unit, out _);
-    }
+    public void Delete(string unit) => Of(unit).Delete();
 
     /// <summary>Writes lines that a process of the unit printed.</summary>
     public void Append(string unit, int process, string identifier, IEnumerable<(int Priority, string Text)> lines)
@@ -60,7 +58,8 @@ public sealed class UnitJournals(string directory, string boot, TimeProvider tim
         lock (_gate)
         {
             var files = new DirectoryInfo(directory).EnumerateFiles().Where(file => !file.Name.EndsWith(PipeSuffix, StringComparison.Ordinal))
-                .Select(file => (file.Name, file.Length, file.LastWriteTimeUtc)).OrderBy(file => file.LastWriteTimeUtc).ToArray();
+                .Select(file => (file.Name, Length: Math.Max(file.Length, BlockBytes), file.LastWriteTimeUtc))
+                .OrderBy(file => file.LastWriteTimeUtc).ToArray();
             long excess = files.Sum(file => file.Length) - (most ?? Math.Clamp(new DriveInfo(directory).TotalSize / 10, LeastOfAll, MostOfAll));
             Interlocked.Exchange(ref _room, -excess);
             foreach (var (name, length, _) in files.SkipLast(1).TakeWhile(_ => excess > 0))

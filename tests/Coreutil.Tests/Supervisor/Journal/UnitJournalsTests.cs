@@ -12,7 +12,7 @@ public sealed class UnitJournalsTests : IDisposable
     [Fact]
     public void The_most_recently_written_journals_are_kept()
     {
-        var journals = new UnitJournals(_directory, "boot", new SteppedTime(), most: 10_000);
+        var journals = new UnitJournals(_directory, "boot", new SteppedTime(), most: 10 * 4096);
         for (int version = 1; version <= 100; version++)
         {
             journals.Report($"app-{version}.service", new string('x', 900));
@@ -26,5 +26,18 @@ public sealed class UnitJournalsTests : IDisposable
         // A unit whose journal was deleted writes a new one.
         journals.Report("app-1.service", "again");
         Assert.Single(journals.Of("app-1.service").ReadLast(10, JournalFilter.Everything).Lines);
+    }
+
+    [Fact]
+    public void Only_a_journal_that_somebody_holds_stays_in_memory_after_many_other_names()
+    {
+        var journals = new UnitJournals(_directory, "boot", new SteppedTime());
+        var followed = journals.Of("web.service");
+        WeakReference[] runs = [.. Enumerable.Range(0, 3000).Select(number => new WeakReference(journals.Of($"run-{number}.service")))];
+
+        GC.Collect();
+
+        Assert.InRange(runs.Count(run => run.IsAlive), 1, 1100);
+        Assert.Same(followed, journals.Of("web.service"));
     }
 }
