@@ -11,6 +11,8 @@ internal sealed class Browser(Daemon process) : IAsyncDisposable
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(2);
     private readonly ClientWebSocket _socket = new();
     private int _calls;
+    private bool _isLoaded;
+    private bool _hasNetworkChanged;
 
     public static async Task<Browser> StartAsync(string profile)
     {
@@ -35,7 +37,22 @@ internal sealed class Browser(Daemon process) : IAsyncDisposable
         }
     }
 
-    public Task OpenAsync(string url) => CallAsync("Page.navigate", new() { ["url"] = url });
+    /// <summary>Chromium aborts its requests when another test adds a network to the host. Only then is the page loaded again.</summary>
+    public async Task OpenAsync(string url)
+    {
+        using var late = new CancellationTokenSource(_patience);
+        do
+        {
+            _isLoaded = false;
+            _hasNetworkChanged = false;
+            await CallAsync("Page.navigate", new() { ["url"] = url });
+            while (!_isLoaded)
+            {
+                await ReceiveAsync(url, late.Token);
+            }
+        }
+        while (_hasNetworkChanged);
+    }
 
     public Task TrustAllAsync() => CallAsync("Security.setIgnoreCertificateErrors", new() { ["ignore"] = true });
 
@@ -141,6 +158,8 @@ internal sealed class Browser(Daemon process) : IAsyncDisposable
         using var tab = await http.PutAsync(new Uri($"{url}/new"), null);
         await _socket.ConnectAsync(new($"{JsonNode.Parse(await tab.Content.ReadAsStringAsync())!["webSocketDebuggerUrl"]}"), CancellationToken.None);
         await CallAsync("Runtime.enable", []);
+        await CallAsync("Page.enable", []);
+        await CallAsync("Network.enable", []);
         await CallAsync("Emulation.setFocusEmulationEnabled", new() { ["enabled"] = true });
         await ResizeAsync(1280, 920);
     }
@@ -152,13 +171,21 @@ internal sealed class Browser(Daemon process) : IAsyncDisposable
         await _socket.SendAsync(Encoding.UTF8.GetBytes(call.ToJsonString()), WebSocketMessageType.Text, endOfMessage: true, late.Token);
         for (; ; )
         {
-            await using var stream = WebSocketStream.CreateReadableMessageStream(_socket);
-            var message = (await JsonNode.ParseAsync(stream, cancellationToken: late.Token))!;
-            Assert.False((string?)message["method"] == "Runtime.exceptionThrown" || message["error"] is not null, $"{method}: {message}");
+            var message = await ReceiveAsync(method, late.Token);
             if ((int?)message["id"] == _calls)
             {
                 return message["result"]!;
             }
         }
+    }
+
+    private async Task<JsonNode> ReceiveAsync(string awaited, CancellationToken cancel)
+    {
+        await using var stream = WebSocketStream.CreateReadableMessageStream(_socket);
+        var message = (await JsonNode.ParseAsync(stream, cancellationToken: cancel))!;
+        Assert.False((string?)message["method"] == "Runtime.exceptionThrown" || message["error"] is not null, $"{awaited}: {message}");
+        _isLoaded |= (string?)message["method"] == "Page.loadEventFired";
+        _hasNetworkChanged |= (string?)message["params"]?["errorText"] == "net::ERR_NETWORK_CHANGED";
+        return message;
     }
 }

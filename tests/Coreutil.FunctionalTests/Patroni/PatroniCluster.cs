@@ -33,10 +33,14 @@ internal sealed class PatroniCluster : IAsyncDisposable
 
     public IReadOnlyCollection<AcknowledgedRow> Acknowledged => [.. _clients.SelectMany(client => client.Acknowledged)];
 
+    public TimeSpan LongerThanTheLock => TimeSpan.FromSeconds(LockSeconds + 1);
+
+    private int LockSeconds { get; init; }
+
     public int Promotions => Acknowledged.Max(row => row.Timeline) - 1;
 
     /// <summary>Returns when the standbys follow the primary and the clients write.</summary>
-    public static async Task<PatroniCluster> StartAsync()
+    public static async Task<PatroniCluster> StartAsync(int lockSeconds = 8)
     {
         Assert.SkipUnless(File.Exists("/usr/bin/patroni"), "Debian's patroni is not installed here, and apt-get could not bring it");
         string? programs = !Directory.Exists("/usr/lib/postgresql") ? null : Directory.EnumerateDirectories("/usr/lib/postgresql")
@@ -44,7 +48,7 @@ internal sealed class PatroniCluster : IAsyncDisposable
             .Select(version => Path.Combine(version, "bin"))
             .LastOrDefault(bin => File.Exists(Path.Combine(bin, "postgres")));
         Assert.SkipWhen(programs is null, "Debian's postgresql is not installed here, and apt-get could not bring it");
-        var cluster = new PatroniCluster(await TestCluster.StartAsync(Size), programs);
+        var cluster = new PatroniCluster(await TestCluster.StartAsync(Size), programs) { LockSeconds = lockSeconds };
         try
         {
             await Task.WhenAll(Enumerable.Range(0, Size).Select(cluster.StartPatroniAsync));
@@ -183,7 +187,7 @@ internal sealed class PatroniCluster : IAsyncDisposable
             .Replace("name: pg1", $"name: {Name(machine)}", StringComparison.Ordinal)
             .Replace("/usr/lib/postgresql/15/bin", _programs, StringComparison.Ordinal)
             .Replace("/var/lib/postgresql/15/patroni", $"{home}/data", StringComparison.Ordinal)
-            .Replace("ttl: 30", "ttl: 8", StringComparison.Ordinal)
+            .Replace("ttl: 30", $"ttl: {LockSeconds}", StringComparison.Ordinal)
             .Replace("loop_wait: 10", "loop_wait: 2", StringComparison.Ordinal)
             .Replace("retry_timeout: 10", "retry_timeout: 3", StringComparison.Ordinal);
     }

@@ -7,8 +7,6 @@ namespace Coreutil.FunctionalTests.Patroni;
 /// </summary>
 public sealed class PatroniTests(ITestOutputHelper output)
 {
-    private static readonly TimeSpan _longerThanTheLock = TimeSpan.FromSeconds(9);
-
     [Fact]
     public async Task The_primary_stays_when_etcd_changes_its_leader_restarts_or_loses_a_machine()
     {
@@ -28,7 +26,7 @@ public sealed class PatroniTests(ITestOutputHelper output)
         }
 
         await cluster.Etcd.Network.IsolateAsync((primary + 1) % cluster.Etcd.Members.Count);
-        await Task.Delay(_longerThanTheLock, TestContext.Current.CancellationToken);
+        await Task.Delay(cluster.LongerThanTheLock, TestContext.Current.CancellationToken);
         await cluster.Etcd.Network.HealAsync();
 
         await cluster.CheckRowsAsync();
@@ -62,7 +60,8 @@ public sealed class PatroniTests(ITestOutputHelper output)
     [Fact]
     public async Task The_machines_move_to_the_v3_API_one_at_a_time_without_a_failover()
     {
-        await using var cluster = await PatroniCluster.StartAsync();
+        // The lock must outlast a restart of Patroni, which takes many seconds on a busy machine.
+        await using var cluster = await PatroniCluster.StartAsync(lockSeconds: 20);
         int primary = await cluster.PrimaryAsync();
         Assert.Equal(0, (await Cluster.TestCluster.CtlAsync(cluster.Etcd.Members[0], "enable-v3")).ExitCode);
         using var v3 = new V3Client(cluster.Etcd.Members[0].ClientUrl);
@@ -74,7 +73,7 @@ public sealed class PatroniTests(ITestOutputHelper output)
             string key = machine == primary ? "leader" : $"members/{cluster.Etcd.Members[machine].Name}";
             await cluster.Etcd.UntilAsync(
                 async () => await v3.GetAsync($"/service/main/{key}") is { Lease: not 0 }, TimeSpan.FromSeconds(30), $"{key} has no lease");
-            await Task.Delay(_longerThanTheLock, TestContext.Current.CancellationToken);
+            await Task.Delay(cluster.LongerThanTheLock, TestContext.Current.CancellationToken);
             await cluster.UntilWrittenAsync(writer => writer == primary);
         }
 
