@@ -157,12 +157,12 @@ public sealed class FleetctlTests : IDisposable
     }
 
     [Fact]
-    public async Task An_existing_unit_is_not_sent_again()
+    public async Task An_existing_unit_is_sent_only_its_state()
     {
         _api.Add("a.service", "launched", Service);
 
         Assert.Equal(0, await TargetAsync("start", "launched", "a"));
-        Assert.Empty(_api.Written);
+        Assert.Equal(["a.service launched"], _api.Written);
     }
 
     [Fact]
@@ -284,7 +284,7 @@ public sealed class FleetctlTests : IDisposable
         Assert.Equal(code, await TargetAsync("start", "launched", "a", policy: new(0, false) { Watch = TimeSpan.FromSeconds(seconds) }));
         Assert.Equal(
             what.Length == 0 ? "" : $"Unit a.service was started before and has {what} on c9f1a2b3.../192.0.2.7: 'fleetctl restart a.service' starts it again\n", _error.ToString());
-        Assert.Empty(_api.Written);
+        Assert.Equal(["a.service launched"], _api.Written);
     }
 
     [Fact]
@@ -376,7 +376,7 @@ public sealed class FleetctlTests : IDisposable
         Assert.Equal(0, verb == "load" ? await TargetAsync(verb, state, "a") : await ReverseCommand.RunAsync(_api, _context, new(verb, "stopped", state, ["a"], new(0, false)), Cancel));
         Assert.Equal(100, looks);
         Assert.Equal(output, _output.ToString());
-        Assert.Empty(_api.Written);
+        Assert.Equal(["a.service loaded"], _api.Written);
     }
 
     // fleet.md §7: fleetctl never waits for a global unit.
