@@ -97,7 +97,7 @@ internal sealed class FleetMember
         var beats = config.Fence ? new BeatRecord(Path.Combine(config.StateDirectory, "beat"), ground.Boot) : null;
         Mirror = new(ground.Keys, paths, _time, _log) { PollInterval = config.DisableWatches ? config.EngineReconcileInterval : null };
         Watch = new(ground.Keys, paths, _id, _time, _log) { LastBeat = beats?.Read() ?? _time.GetTimestamp() };
-        Registry = new(ground.Keys, paths, Mirror);
+        Registry = new(ground.Keys, paths, Mirror) { DepartureTtl = config.DepartureTtl };
         var engine = new EngineSettings
         {
             Interval = config.EngineReconcileInterval,
@@ -109,7 +109,8 @@ internal sealed class FleetMember
         };
         Lease = new(ground.Keys, paths, _id, EngineLoop.ProtocolVersion, engine.LeaseTtl);
         var known = new KnownRegistry(Path.Combine(config.StateDirectory, "registry"));
-        _engine = new(Registry, Lease, Watch, known, new(ground.Keys, paths, _time, _log), engine, Metrics, _time, _log);
+        var care = new RegistryCare(ground.Keys, paths, _time, _log) { DepartureTtl = config.DepartureTtl };
+        _engine = new(Registry, Lease, Watch, known, care, engine, Metrics, _time, _log);
         var specifiers = new SpecifierContext { HostName = Environment.MachineName, MachineId = _id };
         string boot = ground.Boot ?? BootIdentity.Read(ground.Manager.SoftReboots);
         Units = new(ground.Manager, new(Path.Combine(config.StateDirectory, "launched"), boot), specifiers);

@@ -13,7 +13,9 @@ public sealed record FormerMachine(string Unit, string Machine, DateTimeOffset L
 {
     public const int KeptDays = 30;
 
+    public static TimeSpan DefaultTtl { get; } = TimeSpan.FromDays(KeptDays);
+
     /// <summary>It is written before the state is removed, so that one of the two always leads to the journal.</summary>
-    internal Task WriteAsync(IKeysApi keys, RegistryKeys paths, CancellationToken cancel) =>
-        keys.SetAsync(paths.FormerMachine(Unit, Machine), RegistryJson.WriteFormerMachine(this), new(TimeSpan.FromDays(KeptDays)), cancel);
+    internal Task WriteAsync(IKeysApi keys, RegistryKeys paths, TimeSpan ttl, CancellationToken cancel) =>
+        keys.SetAsync(paths.FormerMachine(Unit, Machine), RegistryJson.WriteFormerMachine(this), new(ttl), cancel);
 }

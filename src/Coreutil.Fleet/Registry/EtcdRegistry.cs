@@ -16,7 +16,9 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
     // Long enough for every machine to see the confirmation, and short enough that no machine follows a wrong registry later.
     private static readonly TimeSpan _adoption = TimeSpan.FromMinutes(10);
 
-    private static readonly TimeSpan _departureTtl = TimeSpan.FromDays(1);
+    private static readonly TimeSpan _lastDepartureTtl = TimeSpan.FromDays(1);
+
+    public TimeSpan DepartureTtl { get; init; } = FormerMachine.DefaultTtl;
 
     public RegistrySnapshot Snapshot => mirror.Snapshot;
 
@@ -152,7 +154,8 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
     {
         try
         {
-            SetOptions options = new(Ttl: _departureTtl, PrevExist: isReplacing ? null : false);
+            var ttl = DepartureTtl < _lastDepartureTtl ? DepartureTtl : _lastDepartureTtl;
+            SetOptions options = new(Ttl: ttl, PrevExist: isReplacing ? null : false);
             await keys.SetAsync(paths.Departure(name), RegistryJson.WriteDeparture(departure), options, cancel);
         }
         catch (EtcdException noted) when (noted.Error.Code == EtcdErrorCode.NodeExist)
@@ -164,7 +167,8 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
     public async Task<Departure?> FindDepartureAsync(string name, CancellationToken cancel) =>
         await TryReadAsync(paths.Departure(name), new(IsQuorum: true), cancel) is { } json ? RegistryJson.ReadDeparture(json) : null;
 
-    public Task NoteFormerMachineAsync(FormerMachine former, CancellationToken cancel) => former.WriteAsync(keys, paths, cancel);
+    public Task NoteFormerMachineAsync(FormerMachine former, CancellationToken cancel) =>
+        former.WriteAsync(keys, paths, DepartureTtl, cancel);
 
     /// <summary>The value decides, because a member of 0.3.0 checks only the value that a worker writes.</summary>
     public async Task<bool> IsFormerMachineAsync(string name, string machineId, CancellationToken cancel) =>

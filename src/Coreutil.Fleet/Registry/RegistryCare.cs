@@ -31,6 +31,8 @@ public sealed class RegistryCare(IKeysApi keys, RegistryKeys layout, TimeProvide
     private long _sweptAt = time.GetTimestamp();
     private RegistrySnapshot? _swept;
 
+    public TimeSpan DepartureTtl { get; init; } = FormerMachine.DefaultTtl;
+
     /// <param name="snapshot">The registry.</param>
     /// <param name="reading">A number that changes when the whole registry was read again. All waiting times then start again.</param>
     /// <param name="late">Absent machines that keep their keys.</param>
@@ -160,7 +162,7 @@ public sealed class RegistryCare(IKeysApi keys, RegistryKeys layout, TimeProvide
             return;
         }
 
-        await new FormerMachine(state.UnitName, state.MachineId, time.GetUtcNow()).WriteAsync(keys, layout, cancel);
+        await new FormerMachine(state.UnitName, state.MachineId, time.GetUtcNow()).WriteAsync(keys, layout, DepartureTtl, cancel);
         if (await TryRemoveAsync(key, new(PrevIndex: node.ModifiedIndex), cancel))
         {
             log.StateSwept(state.UnitName, state.MachineId);

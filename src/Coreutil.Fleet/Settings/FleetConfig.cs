@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Settings;
 
@@ -55,6 +56,9 @@ public sealed record FleetConfig
     public ImmutableSortedDictionary<string, string> Metadata { get; init; } = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
 
     public TimeSpan AgentTtl { get; init; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>How long the registry remembers the machines that a unit has left.</summary>
+    public TimeSpan DepartureTtl { get; init; } = FormerMachine.DefaultTtl;
 
     public string UnitsDirectory { get; init; } = DefaultUnitsDirectory;
 

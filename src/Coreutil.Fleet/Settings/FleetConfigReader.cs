@@ -26,7 +26,7 @@ public static class FleetConfigReader
         "metrics_listen", "confd_metrics_file", .. IngressConfig.Options.Select(option => option.Name),
         "unit_manager", "state_dir", "machine_id", "leave_running", "engine_reschedule_grace", "fence", "fence_margin",
         "docker_endpoint", "memory", "etcd_peers", "secret_key_file", "credentials_dir", "fetch_dir", "fetch_limit", "roster_file",
-        "upload_limit", "container_engine",
+        "upload_limit", "container_engine", "departure_ttl",
     ];
 
     /// <param name="fileText">The text of fleet.conf; null for none.</param>
@@ -113,6 +113,7 @@ public static class FleetConfigReader
         "public_ip" => config with { PublicIp = setting.Optional() },
         "metadata" => config with { Metadata = ParseMetadata(setting.Value) },
         "agent_ttl" => config with { AgentTtl = setting.Duration() },
+        "departure_ttl" => config with { DepartureTtl = setting.Duration() },
         "units_directory" => config with { UnitsDirectory = setting.Value },
         "systemd_user" => config with { SystemdUser = setting.Boolean() },
         "token_limit" => config with { TokenLimit = setting.Integer() is > 0 and <= ushort.MaxValue and int limit ? limit : throw setting.Refuse("a number from 1 to 65535") },

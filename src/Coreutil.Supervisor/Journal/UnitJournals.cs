@@ -17,7 +17,7 @@ public sealed class UnitJournals(string directory, string boot, TimeProvider tim
     private const long MostOfAll = 4L << 30;
 
     /// <summary>The most bytes that a single unit may write.</summary>
-    private const long LeastOfAll = 2 * UnitJournal.LargestFile;
+    public const long LeastOfAll = 2 * UnitJournal.LargestFile;
 
     /// <summary>The journal of a short run has a few lines, but takes a whole block of the disk.</summary>
     private const long BlockBytes = 4096;
@@ -58,7 +58,7 @@ public sealed class UnitJournals(string directory, string boot, TimeProvider tim
         lock (_gate)
         {
             var files = new DirectoryInfo(directory).EnumerateFiles().Where(file => !file.Name.EndsWith(PipeSuffix, StringComparison.Ordinal))
-                .Select(file => (file.Name, Length: Math.Max(file.Length, BlockBytes), file.LastWriteTimeUtc))
+                .Select(file => (file.Name, Length: (file.Length + BlockBytes - 1) / BlockBytes * BlockBytes, file.LastWriteTimeUtc))
                 .OrderBy(file => file.LastWriteTimeUtc).ToArray();
             long excess = files.Sum(file => file.Length) - (most ?? Math.Clamp(new DriveInfo(directory).TotalSize / 10, LeastOfAll, MostOfAll));
             Interlocked.Exchange(ref _room, -excess);

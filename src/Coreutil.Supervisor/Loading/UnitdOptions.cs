@@ -19,6 +19,9 @@ public sealed record UnitdOptions
     /// <summary>The directory for unit files that were loaded over the socket. Null means <c>units</c> in the state directory.</summary>
     public string? UnitsDirectory { get; init; }
 
+    /// <summary>The most bytes for all journals together. Null means a share of the file system.</summary>
+    public long? JournalLimit { get; init; }
+
     public string LoadedUnits => UnitsDirectory ?? Path.Combine(StateDirectory, "units");
 
     /// <summary>Directories with unit files besides the loaded ones. The first file with a name counts.</summary>

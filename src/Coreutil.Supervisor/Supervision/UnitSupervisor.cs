@@ -75,7 +75,7 @@ public sealed partial class UnitSupervisor : IDisposable
 
         // No earlier supervisor has reported this number. So a client that knows an older number reads the states again.
         _feed = new ChangeFeed(time.GetUtcNow().ToUnixTimeMilliseconds());
-        _journals = new UnitJournals(Path.Combine(options.StateDirectory, "journal"), specifiers.BootId, time);
+        _journals = new UnitJournals(Path.Combine(options.StateDirectory, "journal"), specifiers.BootId, time, options.JournalLimit);
         _jobs = new JobQueue(_index, unit => StartOutcomes(unit, unit.Definition.Dependencies.OnFailure, "OnFailure"), OnJobEnded, NoteJob, Report);
         Files = new UnitFiles(options);
         Installer = new UnitInstaller(options, Files);

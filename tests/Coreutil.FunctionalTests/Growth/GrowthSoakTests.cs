@@ -27,6 +27,17 @@ public sealed class GrowthSoakTests(ITestOutputHelper output) : IDisposable
         await UntilAsync(machine, () => Task.FromResult(machine.SupervisorDescriptors <= before + 1), "unitd keeps the descriptors");
     }
 
+    [Theory]
+    [InlineData("7M")]
+    [InlineData("large")]
+    public async Task Unitd_refuses_a_journal_limit_that_cannot_hold_one_unit(string size)
+    {
+        var refused = await Published.RunAsync(Published.Binary, ["unitd", "--state-dir", _directory.Path, "--journal-limit", size]);
+
+        Assert.Equal(2, refused.ExitCode);
+        Assert.Contains($"{size} is no size of at least 8M", refused.Error, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task The_second_half_of_many_deployments_runs_firings_uploads_and_interrupted_logs_adds_nothing()
     {
@@ -36,7 +47,7 @@ public sealed class GrowthSoakTests(ITestOutputHelper output) : IDisposable
         Directory.CreateDirectory(_directory["app"]);
         Write("firings", "");
         Write("web.service", "[Service]\nExecStart=/bin/sleep infinity\n[X-Fleet]\nFetch=./app\n");
-        Write("job.service", "[Service]\nExecStart=/bin/echo hello\n");
+        Write("job.service", "[Service]\nExecStart=/bin/sh -c 'seq 100; echo hello'\n");
         Write("tick.service", $"[Unit]\nStartLimitIntervalSec=0\n[Service]\nExecStart=/bin/sh -c 'echo >>{_directory["firings"]}'\n");
         Write("tick.timer", "[Timer]\nOnCalendar=*:*:*\nAccuracySec=10ms\n");
         await machine.FleetctlAsync("load", _directory["tick.service"]);
@@ -49,6 +60,8 @@ public sealed class GrowthSoakTests(ITestOutputHelper output) : IDisposable
             () => Assert.InRange(last.Descriptors, 0, middle.Descriptors + 20),
             () => Assert.InRange(last.Threads, 0, middle.Threads + 10),
             () => Assert.InRange(last.Keys, 0, middle.Keys + 10),
+            () => Assert.InRange(last.ExpiringKeys, 0, middle.ExpiringKeys + 10),
+            () => Assert.InRange(last.JournalKb, 0, SoakMachine.JournalLimitKb * 105 / 100),
             () => Assert.InRange(last.DiskKb, 0, middle.DiskKb + LogSegmentKb),
             () => Assert.InRange(last.PrivateKb, 0, middle.PrivateKb * 115 / 100));
     }
@@ -64,7 +77,7 @@ public sealed class GrowthSoakTests(ITestOutputHelper output) : IDisposable
             Write("app/version", (round % Versions).ToString(CultureInfo.InvariantCulture));
             var deploying = machine.FleetctlAsync("deploy", "--wait", "0s", _directory["web.service"]);
             Assert.Contains("hello", await machine.FleetctlAsync("run", _directory["job.service"]), StringComparison.Ordinal);
-            await machine.InterruptLogsAsync("tick.timer");
+            await machine.InterruptLogsAsync("tick.service");
             await deploying;
             await UntilAsync(machine, () => Task.FromResult(new FileInfo(_directory["firings"]).Length > round), "the timer does not fire");
         }
@@ -72,6 +85,7 @@ public sealed class GrowthSoakTests(ITestOutputHelper output) : IDisposable
         // The directory itself, and a directory with one state for each of the three units.
         await machine.FleetctlAsync("stop", "tick.timer");
         await UntilAsync(machine, async () => (await machine.ListAsync("states")).Length <= 7, "the runs leave their directories");
+        await UntilAsync(machine, async () => (await machine.ListAsync("x-departed")).Length == 1, "the departures do not expire");
         var footprint = await machine.MeasureAsync();
         output.WriteLine($"after {end} rounds: {footprint}");
         var counts = (await machine.ListAsync("")).CountBy(node => $"{node.GetProperty("key")}".Split('/').ElementAtOrDefault(3) ?? "");

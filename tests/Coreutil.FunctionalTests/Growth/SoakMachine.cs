@@ -6,12 +6,14 @@ namespace Coreutil.FunctionalTests.Growth;
 
 /// <summary>What etcd, fleetd and unitd use together.</summary>
 /// <param name="Keys">The keys and directories of the registry that have no TTL.</param>
-/// <param name="DiskKb">All files but the journals, which have a budget that no soak reaches.</param>
+/// <param name="DiskKb">All files but the journals.</param>
 internal sealed record Footprint(int Descriptors, int Threads, int Keys, int ExpiringKeys, long DiskKb, long JournalKb, long PrivateKb);
 
-/// <summary>One machine whose etcd has small budgets for its log and its history.</summary>
+/// <summary>One machine with small budgets for its log, its history and its journals.</summary>
 internal sealed class SoakMachine(TemporaryDirectory directory, Daemon etcd, string url, FleetMachine machine) : IAsyncDisposable
 {
+    public const int JournalLimitKb = 8 << 10;
+
     public FleetMachine Fleet => machine;
 
     public int SupervisorDescriptors => Count(machine.SupervisorPids, "fd");
@@ -28,8 +30,10 @@ internal sealed class SoakMachine(TemporaryDirectory directory, Daemon etcd, str
         string[] settings =
         [
             "--agent-ttl=30s", "--etcd-request-timeout=30", $"--roster-file={directory["roster"]}", $"--fetch-dir={directory["fetched"]}",
+            "--departure-ttl=20s",
         ];
-        var soak = new SoakMachine(directory, etcd, url, new(directory["fleet"], id, url, settings));
+        var fleet = new FleetMachine(directory["fleet"], id, url, settings) { Variables = [$"UNITD_JOURNAL_LIMIT={JournalLimitKb}K"] };
+        var soak = new SoakMachine(directory, etcd, url, fleet);
         try
         {
             await soak.Fleet.StartAsync();

@@ -23,6 +23,7 @@ public sealed class FleetOptionsTests
         { "public_ip=10.0.0.1", "PublicIp", "10.0.0.1" },
         { "metadata=a=b", "Metadata", "[a, b]" },
         { "agent_ttl=7s", "AgentTtl", "00:00:07" },
+        { "departure_ttl=7s", "DepartureTtl", "00:00:07" },
         { "units_directory=/a", "UnitsDirectory", "/a" },
         { "systemd_user=true", "SystemdUser", "True" },
         { "token_limit=7", "TokenLimit", "7" },

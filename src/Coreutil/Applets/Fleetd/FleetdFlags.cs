@@ -56,6 +56,7 @@ internal sealed class FleetdFlags
         "public_ip" => "The address of this machine for the cluster (default: that of the interface with the default route)",
         "metadata" => "Properties of this machine that units can ask for, such as region=us,disk=ssd",
         "agent_ttl" => "The time after which a silent machine counts as gone (default: 30s)",
+        "departure_ttl" => "How long fleetctl logs finds the machines that a unit has left (default: 720h)",
         "units_directory" => "The directory for unit files (default: /run/fleet/units/, or the state directory of unitd)",
         "systemd_user" => "Use the systemd of the user's session (default: false)",
         "token_limit" => "The number of entries in one page of the API (default: 100)",

@@ -7,9 +7,11 @@ using Coreutil.Output;
 using Coreutil.Supervisor;
 using Coreutil.Supervisor.Exec;
 using Coreutil.Supervisor.Guard;
+using Coreutil.Supervisor.Journal;
 using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Processes;
 using Coreutil.Supervisor.Requests;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Unitd;
 
@@ -18,6 +20,7 @@ internal static class UnitdApplet
 {
     public const string DefaultStateDirectory = "/var/lib/unitd";
     public const string StateDirectoryVariable = "UNITD_STATE_DIR";
+    private const string JournalLimitVariable = "UNITD_JOURNAL_LIMIT";
 
     public static Applet Declaration { get; } = new()
     {
@@ -39,8 +42,9 @@ internal static class UnitdApplet
         var address = new Option<string>("--address") { Description = "COREOS_PRIVATE_IPV4 and COREOS_PUBLIC_IPV4 of units" };
         var bin = new Option<string>("--bin-dir") { Description = "first directory of the units' PATH" };
         var etcd = new Option<string>("--etcd-endpoint") { Description = "IP:PORT that makes etcd.service active when it answers", DefaultValueFactory = _ => "127.0.0.1:2379" };
+        var journals = new Option<string>("--journal-limit") { Description = $"size of all journals together ({JournalLimitVariable})" };
         var main = new Argument<string[]>("UNIT") { Arity = ArgumentArity.ZeroOrMore, Description = "start only these units, print their output, and end with them" };
-        var root = new Command(Declaration.Name, Declaration.Summary) { state, units, path, address, bin, etcd, main };
+        var root = new Command(Declaration.Name, Declaration.Summary) { state, units, path, address, bin, etcd, journals, main };
         root.SetAction((parsed, cancel) =>
         {
             if (!IPEndPoint.TryParse(parsed.GetRequiredValue(etcd), out var endpoint))
@@ -53,6 +57,14 @@ internal static class UnitdApplet
             if (parsed.GetValue(address) is { } text && !IPAddress.TryParse(text, out given))
             {
                 context.Error.WriteLine($"unitd: --address {text} is no IP address");
+                return Task.FromResult(ExitCode.Usage);
+            }
+
+            string? size = parsed.GetValue(journals) ?? context.Variable(JournalLimitVariable);
+            ulong? journalLimit = size is null ? null : SizeText.Parse(size);
+            if (size is not null && journalLimit is not (>= UnitJournals.LeastOfAll and <= long.MaxValue))
+            {
+                context.Error.WriteLine($"unitd: --journal-limit or {JournalLimitVariable}: {size} is no size of at least 8M");
                 return Task.FromResult(ExitCode.Usage);
             }
 
@@ -74,6 +86,7 @@ internal static class UnitdApplet
                     BinDirectory = parsed.GetValue(bin) ?? LinkDirectory.Of(context),
                     Address = given ?? LocalAddress.Main(),
                     EtcdEndpoint = endpoint,
+                    JournalLimit = (long?)journalLimit,
                     GuardDescriptor = int.TryParse(guard, NumberStyles.None, CultureInfo.InvariantCulture, out int link) ? link : null,
                     Refusal = context.Variable(GuardProcess.RefusalVariable),
                 },
