@@ -157,7 +157,7 @@ public sealed class FleetctlTests : IDisposable
     }
 
     [Fact]
-    public async Task An_existing_unit_is_sent_only_its_state()
+    public async Task The_start_of_a_launched_unit_is_one_write()
     {
         _api.Add("a.service", "launched", Service);
 

@@ -8,7 +8,7 @@ using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
 
-/// <summary>Implements stop and unload, which set a lower desired state. Units that already have this state are skipped.</summary>
+/// <summary>Implements stop and unload, which set a lower desired state.</summary>
 internal static class ReverseCommand
 {
     internal sealed record Request(string Verb, string Past, string TargetState, IReadOnlyList<string> Units, WaitPolicy Policy);
