@@ -172,6 +172,10 @@ public sealed partial class OverviewTests : IAsyncLifetime
         await using var browser = await Browser.StartAsync(_directory["profile"]);
         await using var cluster = await FleetCluster.StartNamedAsync(_directory, 1, [.. _slow, "--agent-ttl=10m"]);
         (await cluster[0].FleetctlAsync("start", await cluster.WriteUnitAsync("exporter.service", $"{Service}[X-Fleet]\nGlobal=true\n"))).Of("start");
+
+        // A leader records only the changes that follow its first event.
+        await browser.OpenAsync($"http://localhost:{cluster[0].Port}/");
+        await browser.UntilAsync("#events", "leads the cluster");
         using var http = new HttpClient();
         await Parallel.ForAsync(1, 1000, new ParallelOptions { MaxDegreeOfParallelism = 16 }, async (number, _) =>
         {

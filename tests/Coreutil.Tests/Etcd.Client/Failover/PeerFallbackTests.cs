@@ -74,6 +74,11 @@ public sealed class PeerFallbackTests : IAsyncLifetime
 
         await UntilDoneAsync(() => new MembersApi(second).RemoveAsync(_members[0].MemberId, Cancel));
 
+        // The program ends a removed member, which may still list itself if only a peer's refusal has told it.
+        await _members[0].Completion.WaitAsync(TimeSpan.FromMinutes(1), Cancel);
+        await _members[0].DisposeAsync();
+        _members = _members[1..];
+
         await Eventually.IsTrueAsync(() => _changes.Last().IsEmpty, "the peers stay");
     }
 
