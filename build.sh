@@ -67,7 +67,7 @@ Long tests:
       send the largest requests to full members in a cgroup of 512 MiB and on an imitated machine of 1 GB (needs root, TMPDIR on a disk)
   soak --target growth [--rounds N]
       deploy, upload, run, fire and follow logs 3000 times, and check that descriptors, threads, keys, disk and memory stay flat
-      (N is at least 100, because the lists of events and deployments must be full after the first half)
+      (N is at least 200, because the lists of events and deployments must be full after the first half)
   kubernetes
       run kube-apiserver and kubectl on three members, and kill them in turn (needs root and micromamba)
   upgrade VERSION|COMMIT

@@ -11,10 +11,6 @@ public sealed record Departure(string MachineId, bool HadTrouble);
 /// <param name="Left">When the unit's state there was removed.</param>
 public sealed record FormerMachine(string Unit, string Machine, DateTimeOffset Left)
 {
-    public const int KeptDays = 30;
-
-    public static TimeSpan DefaultTtl { get; } = TimeSpan.FromDays(KeptDays);
-
     /// <summary>It is written before the state is removed, so that one of the two always leads to the journal.</summary>
     internal Task WriteAsync(IKeysApi keys, RegistryKeys paths, TimeSpan ttl, CancellationToken cancel) =>
         keys.SetAsync(paths.FormerMachine(Unit, Machine), RegistryJson.WriteFormerMachine(this), new(ttl), cancel);

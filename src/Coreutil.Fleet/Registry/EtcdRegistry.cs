@@ -4,6 +4,7 @@ using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Watching;
+using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -18,7 +19,7 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
 
     private static readonly TimeSpan _lastDepartureTtl = TimeSpan.FromDays(1);
 
-    public TimeSpan DepartureTtl { get; init; } = FormerMachine.DefaultTtl;
+    public TimeSpan DepartureTtl { get; init; } = FleetConfig.DefaultDepartureTtl;
 
     public RegistrySnapshot Snapshot => mirror.Snapshot;
 

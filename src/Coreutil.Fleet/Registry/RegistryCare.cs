@@ -3,6 +3,7 @@ using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Settings;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Fleet.Registry;
@@ -31,7 +32,7 @@ public sealed class RegistryCare(IKeysApi keys, RegistryKeys layout, TimeProvide
     private long _sweptAt = time.GetTimestamp();
     private RegistrySnapshot? _swept;
 
-    public TimeSpan DepartureTtl { get; init; } = FormerMachine.DefaultTtl;
+    public TimeSpan DepartureTtl { get; init; } = FleetConfig.DefaultDepartureTtl;
 
     /// <param name="snapshot">The registry.</param>
     /// <param name="reading">A number that changes when the whole registry was read again. All waiting times then start again.</param>

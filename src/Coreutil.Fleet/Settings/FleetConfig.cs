@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
 using Coreutil.Etcd.Client;
-using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Settings;
 
@@ -57,8 +56,10 @@ public sealed record FleetConfig
 
     public TimeSpan AgentTtl { get; init; } = TimeSpan.FromSeconds(30);
 
+    public static TimeSpan DefaultDepartureTtl { get; } = TimeSpan.FromDays(30);
+
     /// <summary>How long the registry remembers the machines that a unit has left.</summary>
-    public TimeSpan DepartureTtl { get; init; } = FormerMachine.DefaultTtl;
+    public TimeSpan DepartureTtl { get; init; } = DefaultDepartureTtl;
 
     public string UnitsDirectory { get; init; } = DefaultUnitsDirectory;
 

@@ -113,7 +113,9 @@ public static class FleetConfigReader
         "public_ip" => config with { PublicIp = setting.Optional() },
         "metadata" => config with { Metadata = ParseMetadata(setting.Value) },
         "agent_ttl" => config with { AgentTtl = setting.Duration() },
-        "departure_ttl" => config with { DepartureTtl = setting.Duration() },
+        "departure_ttl" => setting.Duration() <= FleetConfig.DefaultDepartureTtl
+            ? config with { DepartureTtl = setting.Duration() }
+            : throw setting.Refuse("a duration of at most 720h"),
         "units_directory" => config with { UnitsDirectory = setting.Value },
         "systemd_user" => config with { SystemdUser = setting.Boolean() },
         "token_limit" => config with { TokenLimit = setting.Integer() is > 0 and <= ushort.MaxValue and int limit ? limit : throw setting.Refuse("a number from 1 to 65535") },

@@ -2,7 +2,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Settings;
 using Coreutil.Output;
 using Coreutil.Units;
 using Coreutil.Units.Files;
@@ -103,9 +103,10 @@ internal sealed class UnitLogs(IFleetApi api, AppletContext context, IReadOnlyLi
             where isNamed || former.Left >= since - _clockSkew
             let isAsked = _names.Contains(former.Unit) && (isNamed || !placed.Contains(former.Unit))
             select new Source(former.Unit, former.Machine, IsOptional: !isAsked, former.Left));
-        if (since < context.Time.GetUtcNow().AddDays(-FormerMachine.KeptDays))
+        var kept = FleetConfig.DefaultDepartureTtl;
+        if (since < context.Time.GetUtcNow() - kept)
         {
-            await TellAsync($"Machines that a unit left more than {FormerMachine.KeptDays} days ago are not known, and are not asked.");
+            await TellAsync($"Machines that a unit left more than {kept.Days} days ago are not known, and are not asked.");
         }
     }
 
