@@ -245,7 +245,7 @@ public sealed partial class FleetApiTests : IAsyncLifetime
 
         // A month on the clock would be half a million passes of the agent.
         var record = await _machine.Keys.FindAsync(_machine.Layout.FormerMachine(Unit, "m1"), Cancel);
-        Assert.InRange(TimeSpan.FromSeconds(record!.TtlSeconds).TotalDays, 30 - 2, 30);
+        Assert.InRange(TimeSpan.FromSeconds(record!.TtlSeconds).TotalDays, 28, 30);
         _machine.Keys.Expire(record.Key);
         await Assert.ThrowsAsync<FleetApiException>(() => _client.OpenJournalAsync(Unit, "m1", new(1), Cancel));
     }
