@@ -55,6 +55,7 @@ public sealed partial class PageTests
     public void Output_may_differ_only_in_blanks_gaps_times_and_IDs(string documented, string real, bool matches) =>
         Assert.Equal(matches, Assert.Single(Page.Steps($"```console\nn1# true\n{documented}\n```")).TryMatch(real) is not null);
 
-    [GeneratedRegex(@"^\|[^|]+\| (?<peer>\d[^|]*?) +\| (?<ours>\d[^|]*?) +\|", RegexOptions.Multiline)]
+    // The first table of the performance page has the name of the peer before its figure.
+    [GeneratedRegex(@"^\|[^|]+\|(?: [A-Za-z][^|]*\|)? (?<peer>\d[^|]*?) +\| (?<ours>\d[^|]*?) +\|", RegexOptions.Multiline)]
     private static partial Regex Figures();
 }
