@@ -9,7 +9,7 @@ namespace Coreutil.Fleet.Agent;
 /// identifies the boot. After another boot the record is ignored.
 /// <para>
 /// A launched unit has a line with its name. An <see cref="Interruption"/> has a second line, <c>NAME interrupted [OTHER...]</c>. Earlier
-/// releases take that for the name of a unit that they do not have.
+/// releases take that for the name of a unit that they do not have. Of several such lines, the last one counts.
 /// </para>
 /// </summary>
 /// <param name="file">The path of the record.</param>
@@ -40,12 +40,9 @@ public sealed class LaunchRecord(string file, string? boot = null)
             return;
         }
 
-        // ext4 writes a file to the disk when it replaces another one. A start avoids this wait.
-        if (!wasLaunched && _isFileCurrent && File.Exists(file))
+        if (!wasLaunched)
         {
-            _isFileCurrent = false;
-            File.AppendAllBytes(file, Encoding.UTF8.GetBytes($"\n{unit}"));
-            _isFileCurrent = true;
+            Append([unit]);
             return;
         }
 
@@ -63,11 +60,27 @@ public sealed class LaunchRecord(string file, string? boot = null)
 
         if (interruptions.Count > 0)
         {
-            Write();
+            Append(interruptions.SelectMany(each => new[] { each.Key, LineOf(each.Key, each.Value) }));
         }
     }
 
     private Dictionary<string, Interruption?> Launched => _launched ??= Read();
+
+    private static string LineOf(string unit, Interruption interruption) => string.Join(' ', [unit, Interrupted, .. interruption.WaitsFor]);
+
+    /// <summary>ext4 writes a file to the disk when it replaces another one. Starts and stops avoid this wait.</summary>
+    private void Append(IEnumerable<string> lines)
+    {
+        if (!_isFileCurrent || !File.Exists(file))
+        {
+            Write();
+            return;
+        }
+
+        _isFileCurrent = false;
+        File.AppendAllBytes(file, Encoding.UTF8.GetBytes($"\n{string.Join('\n', lines)}"));
+        _isFileCurrent = true;
+    }
 
     private void Write()
     {
@@ -77,7 +90,7 @@ public sealed class LaunchRecord(string file, string? boot = null)
             lines.Add(unit);
             if (interruption is not null)
             {
-                lines.Add(string.Join(' ', [unit, Interrupted, .. interruption.WaitsFor]));
+                lines.Add(LineOf(unit, interruption));
             }
         }
 
