@@ -15,6 +15,9 @@ internal sealed class ServiceOutput(ServiceHost host, string unit, Func<UnitDefi
 {
     private readonly string _pipe = Path.Combine(host.StateDirectory, "journal", $"{unit}{UnitJournals.PipeSuffix}");
     private readonly LineCount _count = new(host.Time);
+
+    // The table would let go of a quiet journal, and so forget the size of its files.
+    private readonly UnitJournal _journal = host.Journals.Of(unit);
     private OutputPipe? _open;
     private volatile string? _failure;
 
@@ -91,7 +94,7 @@ internal sealed class ServiceOutput(ServiceHost host, string unit, Func<UnitDefi
 
         if (written > 0)
         {
-            host.Journals.Of(unit).FileBytes = definition().Context.LineLimit.FileBytes;
+            _journal.FileBytes = definition().Context.LineLimit.FileBytes;
             host.Journals.Append(unit, sender, identifier, lines[..written].ToArray());
         }
     }
