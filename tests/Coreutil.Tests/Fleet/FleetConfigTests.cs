@@ -37,6 +37,7 @@ public sealed class FleetConfigTests
     }
 
     [Theory]
+    [InlineData("departure_ttl=721h", "fleet.conf:1: departure_ttl: \"721h\" is not a duration of at most 720h")]
     [InlineData("agent_ttl=30", "fleet.conf:1: agent_ttl: \"30\" is not a duration of a second or more, such as 30s")]
     [InlineData("listen=:8080", "fleet.conf:1: listen: \":8080\" is not a list of unix:///path, http://host:port and https://host:port")]
     [InlineData("unit_manager=upstart", "fleet.conf:1: unit_manager: \"upstart\" is not auto, systemd or embedded")]
