@@ -68,6 +68,9 @@ public sealed record SetOptions(
 {
     /// <summary>The client keeps the key alive with <see cref="IKeysApi.RenewAsync"/>. On etcd 3 such keys share one lease.</summary>
     public bool IsRenewed { get; init; }
+
+    /// <summary>Refuses a creation if this other key exists. Upstream's v2 API ignores it.</summary>
+    public string? UnlessExists { get; init; }
 }
 
 public sealed record DeleteOptions(bool IsDirectory = false, bool IsRecursive = false, string? PrevValue = null, ulong PrevIndex = 0)

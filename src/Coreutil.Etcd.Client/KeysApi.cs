@@ -59,6 +59,11 @@ public sealed class KeysApi(EtcdHttpClient http, string prefix = "/v2/keys") : I
             query.Add(("refresh", "true"));
         }
 
+        if (options.UnlessExists is { } marker)
+        {
+            query.Add(("x-unlessExists", marker));
+        }
+
         return SendAsync(new(HttpMethod.Put, PathOf(key, query), FormOf(value, options.Ttl)), isLinearizable: true, cancel);
     }
 

@@ -43,10 +43,11 @@ public sealed class RetryingWrites(IKeysApi inner, EndpointChoice endpoints, Tim
 
     public override async Task<KeyResponse> DeleteAsync(string key, DeleteOptions options, CancellationToken cancel)
     {
+        int attempts = 0;
         try
         {
             bool isRepeatable = options.PrevIndex > 0 || options.UnchangedSince is not null;
-            return await WriteAsync(key, isRepeatable, () => Inner.DeleteAsync(key, options, cancel), cancel);
+            return await WriteAsync(key, isRepeatable, SendAsync, cancel);
         }
         catch (EtcdUnavailableException failure) when (failure.IsResultUnknown && RecognizesValues)
         {
@@ -58,6 +59,28 @@ public sealed class RetryingWrites(IKeysApi inner, EndpointChoice endpoints, Tim
 
             return new(new("delete", new() { Key = key, ModifiedIndex = index }), index);
         }
+
+        async Task<KeyResponse> SendAsync()
+        {
+            if (++attempts > 1 && options.UnchangedSince is { } since)
+            {
+                await RequireUnchangedAsync(key, since, cancel);
+            }
+
+            return await Inner.DeleteAsync(key, options, cancel);
+        }
+    }
+
+    /// <summary>Upstream's v2 API ignores the condition of a directory, so the client tests it before it repeats the removal.</summary>
+    private async Task RequireUnchangedAsync(string key, ulong since, CancellationToken cancel)
+    {
+        var found = await Inner.GetAsync(key, new(IsQuorum: true, IsRecursive: true), cancel);
+        if (HasChanged(found.Node))
+        {
+            throw new EtcdException(new(EtcdErrorCode.TestFailed, $"{key} has changed", found.EtcdIndex));
+        }
+
+        bool HasChanged(KeyNode node) => node.ModifiedIndex > since || node.Nodes.Any(HasChanged);
     }
 
     private async Task<KeyResponse> WriteAsync(string key, bool isRepeatable, Func<Task<KeyResponse>> send, CancellationToken cancel)

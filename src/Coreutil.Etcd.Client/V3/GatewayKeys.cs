@@ -76,11 +76,18 @@ public sealed class GatewayKeys(Gateway gateway, TimeProvider time) : IKeysApi
             conditions.Add(Condition.Exists(name));
         }
 
+        if (options.UnlessExists is { } marker)
+        {
+            conditions.Add(Condition.IsMissing(KeyRange.Only(NameOf(marker))));
+        }
+
         var lease = LeaseName.Of(name, options);
         var written = await PutAsync(name, options.IsRefresh ? null : value ?? "", lease, conditions.ToImmutable(), cancel);
         if (!written.HasHeld)
         {
-            throw new EtcdException(RefusalOf(name, written, options.PrevExist == false, options.PrevValue, options.PrevIndex));
+            var refusal = RefusalOf(name, written, options.PrevExist == false, options.PrevValue, options.PrevIndex);
+            bool isRevoked = options.UnlessExists is not null && refusal.Code == EtcdErrorCode.KeyNotFound;
+            throw new EtcdException(isRevoked ? new(EtcdErrorCode.TestFailed, $"{options.UnlessExists} exists", refusal.Index) : refusal);
         }
 
         string action = options.PrevValue is not null || options.PrevIndex > 0 ? "compareAndSwap" : options.PrevExist switch { true => "update", false => "create", null => "set" };

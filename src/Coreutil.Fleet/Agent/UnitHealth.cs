@@ -71,7 +71,8 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         return trouble;
     }
 
-    /// <summary>Renews the keys of the units that <see cref="ObserveAsync"/> has found healthy, and returns false if that is not due.</summary>
+    /// <summary>Renews the keys of the units that <see cref="ObserveAsync"/> has found healthy.</summary>
+    /// <returns>False if no renewal is due.</returns>
     public async Task<bool> RenewAsync(CancellationToken cancel)
     {
         using var turn = await _turns.TakeAsync(cancel);

@@ -22,6 +22,7 @@ public sealed class WorkerRights(Host worker, RegistryKeys paths, Func<string, s
         ["job", var unit, "x-runs"] => value is not null && Has(unit),
         ["state", var unit] => Has(unit) || (value is null && read(key) is null),
         ["x-departed", var name] => value is not null && IsOwnDeparture(name, value),
+        ["x-revoked", _] => value == "" && read(key) is null,
         _ => false,
     };
 

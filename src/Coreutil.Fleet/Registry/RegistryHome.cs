@@ -19,11 +19,15 @@ public sealed class RegistryHome(EtcdHttpClient http, RegistryKeys paths, ApiVer
 {
     /// <summary>Returns the keys of the registry. The first request finds the API.</summary>
     /// <param name="isMember">True for a fleetd, which records the choice. False for a client, which only follows it.</param>
-    public IKeysApi Keys(bool isMember) => WithSafeWrites(new DeferredKeys(cancel => FindAsync(isMember, cancel)), http.Choice, time);
+    public IKeysApi Keys(bool isMember) =>
+        WithSafeWrites(new DeferredKeys(cancel => FindAsync(isMember, cancel)), paths, http.Choice, time);
 
     /// <summary>A value of the registry for which machines compete names its writer, so each can recognize its own.</summary>
-    public static IKeysApi WithSafeWrites(IKeysApi keys, EndpointChoice endpoints, TimeProvider time) =>
-        new ConditionalWrites(new RetryingWrites(keys, endpoints, time) { RecognizesValues = true });
+    public static IKeysApi WithSafeWrites(IKeysApi keys, RegistryKeys paths, EndpointChoice endpoints, TimeProvider time)
+    {
+        var revocable = new RevocableCreations(keys, paths.Revocations);
+        return new ConditionalWrites(new RetryingWrites(revocable, endpoints, time) { RecognizesValues = true });
+    }
 
     private async Task<IKeysApi> FindAsync(bool isMember, CancellationToken cancel)
     {

@@ -119,6 +119,9 @@ public sealed class RegistryKeys(string prefix)
     /// <summary>Exists while a machine is drained, also while it is switched off.</summary>
     public string Drained(string machineId) => $"{Root}/x-drained/{machineId}";
 
+    /// <summary>The markers that make etcd refuse delayed creations.</summary>
+    public string Revocations => $"{Root}/x-revoked";
+
     public string Departures => $"{Root}/x-departed";
 
     /// <summary>The machine that the unit has left last.</summary>

@@ -30,17 +30,11 @@ public sealed class AgainstTheServerTests : IAsyncLifetime
     public async Task One_request_renews_many_keys_but_none_without_the_right_to_it()
     {
         var none = CancellationToken.None;
-        var (root, auth) = (new KeysApi(_http), new AuthApi(_http));
+        var root = new KeysApi(_http);
         KeyValuePair<string, string>[] own = [new("/app/a", "v"), new("/app/b", "v"), new("/app/c", "v")];
         await Task.WhenAll(own.Select(pair => pair.Key).Append("/other").Select(key => root.SetAsync(key, "v", new(), none)));
-        await auth.SetUserAsync("root", "p", none);
-        await auth.SetUserAsync("ann", "a", none);
-        await auth.CreateRoleAsync("app", none);
-        await auth.GrantAsync(new("app", ["/app/*"], ["/app/*"]), none);
-        await auth.GrantRolesAsync("ann", ["app"], none);
-        await auth.EnableAsync(none);
         int requests = 0;
-        var options = new EtcdClientOptions { Endpoints = [_server.Url], EndpointTimeout = default, Username = "ann", Password = "a" };
+        var options = await CreateUserOfAppAsync();
         using var http = new EtcdHttpClient(options with { OnRequest = (_, _) => requests++ });
 
         Assert.Empty(await new KeysApi(http).RenewAsync(own, TimeSpan.FromHours(1), none));
@@ -49,6 +43,23 @@ public sealed class AgainstTheServerTests : IAsyncLifetime
         await new KeysApi(http).RenewAsync([own[0], new("/other", "v"), new("/app/../other", "v")], TimeSpan.FromHours(1), none);
         Assert.NotNull((await root.GetAsync("/app/c", new(), none)).Node.Expiration);
         Assert.Null((await root.GetAsync("/other", new(), none)).Node.Expiration);
+    }
+
+    [Theory]
+    [InlineData("/other")]
+    [InlineData("/app/../other")]
+    public async Task The_marker_of_a_creation_needs_the_right_to_read_it(string marker)
+    {
+        var none = CancellationToken.None;
+        using var http = new EtcdHttpClient(await CreateUserOfAppAsync());
+        await CreateAsync("/app/a", "/app/marker");
+
+        var refused = await Assert.ThrowsAsync<EtcdException>(() => CreateAsync("/app/b", marker));
+
+        Assert.Equal(EtcdErrorCode.Unauthorized, refused.Error.Code);
+
+        Task CreateAsync(string key, string unless) =>
+            new KeysApi(http).SetAsync(key, "v", new(PrevExist: false) { UnlessExists = unless }, none);
     }
 
     [Fact]
@@ -111,5 +122,17 @@ public sealed class AgainstTheServerTests : IAsyncLifetime
         Assert.Equal(["http://m1:1", "http://m1:2"], (await members.LeaderAsync(none)).PeerUrls.AsEnumerable());
         Assert.Equal("No such member: 99", refused.Message);
         Assert.Equal(["1", added.IdText], (await members.ListAsync(none)).Select(known => known.IdText));
+    }
+
+    private async Task<EtcdClientOptions> CreateUserOfAppAsync()
+    {
+        var (auth, none) = (new AuthApi(_http), CancellationToken.None);
+        await auth.SetUserAsync("root", "p", none);
+        await auth.SetUserAsync("ann", "a", none);
+        await auth.CreateRoleAsync("app", none);
+        await auth.GrantAsync(new("app", ["/app/*"], ["/app/*"]), none);
+        await auth.GrantRolesAsync("ann", ["app"], none);
+        await auth.EnableAsync(none);
+        return new() { Endpoints = [_server.Url], EndpointTimeout = default, Username = "ann", Password = "a" };
     }
 }

@@ -79,6 +79,19 @@ public abstract class KeysContract : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_creation_is_refused_once_its_marker_exists_except_in_upstreams_v2()
+    {
+        var creation = new SetOptions(PrevExist: false) { UnlessExists = "/revoked/1" };
+        await _keys.SetAsync("/first", "v", creation, Cancel);
+        await _keys.SetAsync("/revoked/1", "", new(), Cancel);
+
+        var refusal = await Record.ExceptionAsync(() => _keys.SetAsync("/second", "v", creation, Cancel));
+
+        bool knowsCondition = Expected == ApiVersion.V3 || this is BuiltInEtcdKeysTests;
+        Assert.Equal(knowsCondition ? EtcdErrorCode.TestFailed : null, (refusal as EtcdException)?.Error.Code);
+    }
+
+    [Fact]
     public async Task A_key_has_its_value_and_both_indexes()
     {
         var created = await _keys.SetAsync("/a/\u00e9 b", "v \u00e9\n\"", new(), Cancel);

@@ -65,7 +65,7 @@ internal sealed class KeysHandler(
                     result = write switch
                     {
                         { Further.Count: > 0 } => await RefreshBatchAsync(context, write, givenUp),
-                        { UnchangedSince: > 0 } => await DeleteUnchangedAsync(write, givenUp),
+                        { UnchangedSince: > 0 } or { UnlessExists: not null } => await ProposeUnlessDelayedAsync(write, givenUp),
                         _ => await member.Store.ProposeAsync(write.Command, givenUp),
                     };
                 }
@@ -165,7 +165,7 @@ internal sealed class KeysHandler(
     /// The test comes before the log, so that older members can apply the entry. It sees each write that was acknowledged before the
     /// request arrived, which is enough to refuse a delayed one.
     /// </summary>
-    private async Task<StoreResult> DeleteUnchangedAsync(KeysRequest.Write write, CancellationToken cancel)
+    private async Task<StoreResult> ProposeUnlessDelayedAsync(KeysRequest.Write write, CancellationToken cancel)
     {
         if (await member.Store.ReadIndexAsync(cancel) is { } failure)
         {
@@ -173,10 +173,19 @@ internal sealed class KeysHandler(
         }
 
         var command = write.Command;
-        ulong changed = member.Store.View.Root(command.Space).Find(KeyPath.Parse(command.Key).Components)?.ChangedIndex ?? 0;
-        return changed > write.UnchangedSince
-            ? StoreResult.Refused(new EtcdError(EtcdErrorCode.TestFailed, $"{command.Key} has changed", changed))
-            : await member.Store.ProposeAsync(command, cancel);
+        var view = member.Store.View;
+        var root = view.Root(command.Space);
+        if (write.UnlessExists is { } marker && root.Find(KeyPath.Parse(marker).Components) is not null)
+        {
+            return StoreResult.Refused(new EtcdError(EtcdErrorCode.TestFailed, $"{marker} exists", view.Index));
+        }
+
+        if (write.UnchangedSince > 0 && root.Find(KeyPath.Parse(command.Key).Components)?.ChangedIndex > write.UnchangedSince)
+        {
+            return StoreResult.Refused(new EtcdError(EtcdErrorCode.TestFailed, $"{command.Key} has changed", view.Index));
+        }
+
+        return await member.Store.ProposeAsync(command, cancel);
     }
 
     private bool HasAccessRules(HttpContext context) => access.IsEnabled || !protectedKeys.IsEmpty || IsOfWorker(context);
@@ -187,7 +196,7 @@ internal sealed class KeysHandler(
 
     private async ValueTask<EtcdError?> RefuseAccessAsync(HttpContext context, string key, KeysRequest request)
     {
-        if (!await MayPassAsync(context, key, request))
+        if (!await MayPassAsync(context, key, request) || !await MayReadMarkerAsync(context, request))
         {
             return new EtcdError(EtcdErrorCode.Unauthorized, "Insufficient credentials", 0);
         }
@@ -201,6 +210,11 @@ internal sealed class KeysHandler(
         context.Request.Path == "/v2/keys" ? "" : key,
         request is KeysRequest.Read { IsRecursive: true } or KeysRequest.Watch { IsRecursive: true } or KeysRequest.Write { Command.IsRecursive: true },
         isWrite: context.Request.Method is not ("GET" or "HEAD"));
+
+    /// <summary>The answer shows whether the marker exists.</summary>
+    private async ValueTask<bool> MayReadMarkerAsync(HttpContext context, KeysRequest request) =>
+        request is not KeysRequest.Write { UnlessExists: { } marker }
+        || await access.MayUseKeyAsync(Caller.Of(context), KeyPath.Parse(marker).Text, isRecursive: false, isWrite: false);
 
     private Task WatchAsync(HttpContext context, KeysRequest.Watch watch) =>
         watches.RunAsync(context, watch, () => access.IsEnabled ? MayPassAsync(context, watch.Key, watch) : new(true));

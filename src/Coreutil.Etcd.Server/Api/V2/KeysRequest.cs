@@ -31,6 +31,9 @@ internal abstract record KeysRequest
 
         /// <summary>A removal is refused if anything has changed there after this index. 0: no such condition.</summary>
         public ulong UnchangedSince { get; init; }
+
+        /// <summary>A creation is refused if this other key exists.</summary>
+        public string? UnlessExists { get; init; }
     }
 
     /// <summary>The request, or the first error in upstream etcd's order of checks (etcd.md §1.2).</summary>
@@ -134,6 +137,11 @@ internal abstract record KeysRequest
             return TryNumber(form["x-unchangedSince"], out ulong since)
                 ? (new Write(command) { UnchangedSince = since }, null)
                 : Refuse(EtcdErrorCode.IndexNotNumber, "invalid value for \"x-unchangedSince\"");
+        }
+
+        if (prevExist == false)
+        {
+            return (new Write(command) { UnlessExists = form["x-unlessExists"] }, null);
         }
 
         bool mayBeBatch = command is { IsRefresh: true, Action: StoreAction.CompareAndSwap, PrevIndex: 0 };

@@ -209,8 +209,10 @@ public sealed class EtcdV3BackendTests : IAsyncLifetime
                     await context.Response.WriteAsync("{\"error\":\"etcdserver: invalid auth token\",\"code\":16}");
                     break;
                 case "/v3/kv/txn":
-                    JsonElement[] reads = [.. body.RootElement.GetProperty("success").EnumerateArray().Select(read => read.GetProperty("request_range"))];
-                    Transactions.Enqueue((reads.Length, reads[0].TryGetProperty("revision", out var revision) ? revision.GetString()! : "0"));
+                    var operations = body.RootElement.GetProperty("success").EnumerateArray();
+                    JsonElement[] reads = [.. operations.Select(read => read.GetProperty("request_range"))];
+                    bool hasRevision = reads[0].TryGetProperty("revision", out var revision);
+                    Transactions.Enqueue((reads.Length, hasRevision ? revision.GetString()! : "0"));
                     string kvs = string.Join(',', reads.Select(read => $"{{\"response_range\":{{\"kvs\":[{{\"key\":\"{read.GetProperty("key").GetString()}\"}}]}}}}"));
                     await context.Response.WriteAsync($"{{\"header\":{{\"revision\":\"7\"}},\"responses\":[{kvs}]}}");
                     break;

@@ -34,7 +34,7 @@ public sealed class DroppedConnectionTests
             EndpointTimeout = TimeSpan.FromSeconds(15),
             OnRequest = (request, _) => paths.Enqueue(request.PathAndQuery),
         });
-        var keys = RegistryHome.WithSafeWrites(new GatewayKeys(Gateway.WithGrpc(http, time), time), http.Choice, time);
+        var keys = RegistryHome.WithSafeWrites(new GatewayKeys(Gateway.WithGrpc(http, time), time), new("/fleet/"), http.Choice, time);
         await keys.SetAsync("/target", "launched", new(), cancel);
         paths.Clear();
         Interlocked.Increment(ref _drops);

@@ -17,6 +17,7 @@ public abstract class LateWriteTests(ApiVersion api) : IAsyncLifetime
     private EtcdHttpClient? _http;
     private HttpRequestMessage? _delayed;
     private Fault _next;
+    private Func<Task> _beforeLostAnswer = () => Task.CompletedTask;
 
     private enum Fault
     {
@@ -76,7 +77,7 @@ public abstract class LateWriteTests(ApiVersion api) : IAsyncLifetime
     [Fact]
     public async Task Fleet_recognizes_its_own_writes_and_not_those_of_a_rival()
     {
-        var keys = RegistryHome.WithSafeWrites(Plain, _http!.Choice, TimeProvider.System);
+        var keys = KeysOfFleet();
         var lease = new EngineLease(keys, new("/fleet/"), "m1", version: 1, TimeSpan.FromMinutes(10));
         for (int renewal = 0; renewal < 3; renewal++)
         {
@@ -96,7 +97,7 @@ public abstract class LateWriteTests(ApiVersion api) : IAsyncLifetime
     [Fact]
     public async Task A_delayed_copy_of_a_write_of_fleet_does_not_undo_a_later_write()
     {
-        var keys = RegistryHome.WithSafeWrites(Plain, _http!.Choice, TimeProvider.System);
+        var keys = KeysOfFleet();
         Func<Task> start = () => keys.SetAsync("/target", "launched", new(), Cancel);
         foreach (var write in (Func<Task>[])[start, start, () => keys.DeleteAsync("/target", new(), Cancel)])
         {
@@ -115,6 +116,31 @@ public abstract class LateWriteTests(ApiVersion api) : IAsyncLifetime
         await start();
         Assert.Equal("launched", (await keys.FindAsync("/target", Cancel))?.Value);
     }
+
+    [Fact]
+    public async Task A_delayed_creation_does_not_bring_back_a_removed_key_except_in_upstreams_v2()
+    {
+        _next = Fault.DelayWrite;
+        await KeysOfFleet().SetAsync("/job/object", "unit", new(), Cancel);
+        await KeysOfFleet().DeleteAsync("/job", new(IsRecursive: true), Cancel);
+
+        using var late = await _forwarder.SendAsync(_delayed!, Cancel);
+
+        Assert.Equal(api == ApiVersion.V2 ? "unit" : null, (await Plain.FindAsync("/job/object", Cancel))?.Value);
+    }
+
+    [Fact]
+    public async Task A_removal_without_an_answer_is_not_repeated_on_a_directory_that_was_created_again()
+    {
+        await Plain.SetAsync("/job/object", "old", new(), Cancel);
+        _beforeLostAnswer = () => Plain.SetAsync("/job/object", "new", new(), Cancel);
+
+        await AssertUnknownAsync(() => KeysOfFleet().DeleteAsync("/job", new(IsRecursive: true), Cancel));
+
+        Assert.Equal("new", (await Plain.FindAsync("/job/object", Cancel))?.Value);
+    }
+
+    private IKeysApi KeysOfFleet() => RegistryHome.WithSafeWrites(Plain, new("/fleet/"), _http!.Choice, TimeProvider.System);
 
     private async Task AssertUnknownAsync(Func<Task> write)
     {
@@ -145,6 +171,7 @@ public abstract class LateWriteTests(ApiVersion api) : IAsyncLifetime
         using var reply = await _forwarder.SendAsync(request, Cancel);
         if (fault == Fault.LoseAnswer)
         {
+            await _beforeLostAnswer();
             context.Abort();
             return;
         }

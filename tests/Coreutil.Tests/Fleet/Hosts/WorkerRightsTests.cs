@@ -57,6 +57,8 @@ public sealed class WorkerRightsTests
     [InlineData("x-departed/own.service", """{"machineID":"w"}""", true)]
     [InlineData("x-departed/own.service", """{"machineID":"m"}""", false)]
     [InlineData("x-departed/own.service,w", """{"machineID":"w"}""", true)]
+    [InlineData("x-revoked/1a", "", true)]
+    [InlineData("x-revoked/1a", null, false)]
     [InlineData("x-departed/own.service,m", """{"machineID":"w"}""", false)]
     [InlineData("x-assigned/w", "{}", false)]
     [InlineData("x-drained/w", null, false)]

@@ -182,6 +182,11 @@ internal sealed class FakeKeys(TimeProvider? time = null) : IKeysApi
                 return Task.FromException<KeyResponse>(GatewayFailure.ToKeyError(new("etcdserver: mvcc: database space exceeded", 429)));
             }
 
+            if (options.UnlessExists is { } marker && _nodes.ContainsKey(marker))
+            {
+                return Refuse(EtcdErrorCode.TestFailed, marker);
+            }
+
             var known = _nodes.GetValueOrDefault(key);
             if (options.PrevExist == false && known is not null)
             {

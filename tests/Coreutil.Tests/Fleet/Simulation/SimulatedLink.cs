@@ -46,7 +46,7 @@ internal sealed class SimulatedLink(FakeKeys store, RegistryKeys paths, string m
 
     /// <summary>Returns the keys as a fleetd uses them, with the real guards of its watches and writes.</summary>
     public IKeysApi Guarded(TimeSpan agentTtl, TimeProvider clock) =>
-        new GuardedKeys(RegistryHome.WithSafeWrites(this, _endpoints, clock), _endpoints, agentTtl, clock);
+        new GuardedKeys(RegistryHome.WithSafeWrites(this, paths, _endpoints, clock), _endpoints, agentTtl, clock);
 
     public void Cut()
     {
@@ -73,9 +73,10 @@ internal sealed class SimulatedLink(FakeKeys store, RegistryKeys paths, string m
             Mistake.ForgetTheHold => key == paths.MachineHold(machineId),
             _ => false,
         };
+        bool isNewAnnouncement = options is { IsRenewed: true, PrevExist: false };
         return isForgotten
             ? Task.FromResult(new KeyResponse(new("set", new() { Key = key, Value = value }), 0))
-            : WriteAsync(() => store.SetAsync(key, value, options, cancel), mayBeDelayed: options.PrevExist != false, cancel);
+            : WriteAsync(() => store.SetAsync(key, value, options, cancel), mayBeDelayed: !isNewAnnouncement, cancel);
     }
 
     public Task<KeyResponse> CreateInOrderAsync(string directory, string value, TimeSpan? ttl, CancellationToken cancel) =>
@@ -136,7 +137,7 @@ internal sealed class SimulatedLink(FakeKeys store, RegistryKeys paths, string m
         return response with { Event = response.Event with { Node = response.Node with { Nodes = [.. nodes] } } };
     }
 
-    /// <param name="mayBeDelayed">False for a creation, which no condition protects after a removal (README.md of Coreutil.Etcd.Client).</param>
+    /// <param name="mayBeDelayed">False for a new announcement, whose delayed copy stays until it expires.</param>
     private async Task<KeyResponse> WriteAsync(Func<Task<KeyResponse>> write, bool mayBeDelayed, CancellationToken cancel)
     {
         if (LatePercent == 0 || IsCut || !random.Chance(LatePercent))
