@@ -139,9 +139,9 @@ internal abstract record KeysRequest
                 : Refuse(EtcdErrorCode.IndexNotNumber, "invalid value for \"x-unchangedSince\"");
         }
 
-        if (prevExist == false)
+        if (prevExist == false && form["x-unlessExists"] is { } marker)
         {
-            return (new Write(command) { UnlessExists = form["x-unlessExists"] }, null);
+            return (new Write(command) { UnlessExists = GoPath.CleanRequest(marker) }, null);
         }
 
         bool mayBeBatch = command is { IsRefresh: true, Action: StoreAction.CompareAndSwap, PrevIndex: 0 };

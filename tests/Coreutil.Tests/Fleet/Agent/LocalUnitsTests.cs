@@ -57,6 +57,18 @@ public sealed class LocalUnitsTests : IDisposable
         }
     }
 
+    [Fact]
+    public void The_next_process_reads_the_last_interruption_of_a_unit()
+    {
+        var record = new LaunchRecord(Record);
+        record.Set("a", isLaunched: true);
+
+        record.Set(new Dictionary<string, Interruption> { ["a"] = new(["b", "c"]) });
+        record.Set(new Dictionary<string, Interruption> { ["a"] = new(["c"]) });
+
+        Assert.Equal("c", Assert.Single(new LaunchRecord(Record).InterruptionOf("a")!.WaitsFor));
+    }
+
     // Units of upstream fleet or of an older release, without a record of their start.
     [Theory]
     [InlineData("active", true)]
