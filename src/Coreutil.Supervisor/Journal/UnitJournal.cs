@@ -30,7 +30,7 @@ public sealed class UnitJournal(string path, long maximumBytes = UnitJournal.Lar
     private int _lost;
 
     /// <summary>The number of files that were begun.</summary>
-    private int _files;
+    private long _writtenBytes;
     private TaskCompletionSource? _appended;
 
     /// <summary>The size at which the newer file is full.</summary>
@@ -38,12 +38,12 @@ public sealed class UnitJournal(string path, long maximumBytes = UnitJournal.Lar
 
     private string OlderPath => path + ".1";
 
-    /// <returns>True if a new file was begun. There may be too many files then.</returns>
-    public bool Append(params ReadOnlySpan<JournalLine> lines)
+    /// <returns>The bytes of the disk that these lines have taken.</returns>
+    public long Append(params ReadOnlySpan<JournalLine> lines)
     {
         lock (_gate)
         {
-            int files = _files;
+            long before = _writtenBytes;
             for (int written = 0; written < lines.Length;)
             {
                 int begin = written;
@@ -62,8 +62,15 @@ public sealed class UnitJournal(string path, long maximumBytes = UnitJournal.Lar
                 _appended = null;
             }
 
-            return files != _files;
+            return _writtenBytes - before;
         }
+    }
+
+    /// <summary>The journal of a short run has a few lines, but takes a whole block of the disk.</summary>
+    internal static long OnDisk(long length)
+    {
+        const long BlockBytes = 4096;
+        return (length + BlockBytes - 1) / BlockBytes * BlockBytes;
     }
 
     /// <summary>Deletes the older file, or the only one.</summary>
@@ -127,9 +134,9 @@ public sealed class UnitJournal(string path, long maximumBytes = UnitJournal.Lar
             (_length, _rotations) = (0, _rotations + 1);
         }
 
-        _files += _length == 0 ? 1 : 0;
         using var file = new FileStream(path, FileMode.Append, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
         WriteWhole(file, bytes);
+        _writtenBytes += OnDisk(file.Position) - OnDisk(file.Position - bytes.Length);
         _length = file.Position;
     }
 

@@ -19,8 +19,8 @@ public sealed class UnitJournals(string directory, string boot, TimeProvider tim
     /// <summary>The most bytes that a single unit may write.</summary>
     public const long LeastOfAll = 2 * UnitJournal.LargestFile;
 
-    /// <summary>The journal of a short run has a few lines, but takes a whole block of the disk.</summary>
-    private const long BlockBytes = 4096;
+    /// <summary>The journals may exceed their limit by this much, so that not every line causes a listing of all files.</summary>
+    private const int SlackPercent = 3;
 
     private readonly JournalTable _journals = new(directory);
     private readonly Lock _gate = new();
@@ -42,8 +42,8 @@ public sealed class UnitJournals(string directory, string boot, TimeProvider tim
     public void Append(string unit, int process, string identifier, IEnumerable<(int Priority, string Text)> lines)
     {
         var now = time.GetUtcNow();
-        if (Of(unit).Append([.. lines.Select(line => new JournalLine(now, boot, line.Priority, process, identifier, line.Text))])
-            && Interlocked.Add(ref _room, -Of(unit).FileBytes) < 0)
+        long bytes = Of(unit).Append([.. lines.Select(line => new JournalLine(now, boot, line.Priority, process, identifier, line.Text))]);
+        if (bytes > 0 && Interlocked.Add(ref _room, -bytes) < 0)
         {
             MakeRoom();
         }
@@ -58,10 +58,11 @@ public sealed class UnitJournals(string directory, string boot, TimeProvider tim
         lock (_gate)
         {
             var files = new DirectoryInfo(directory).EnumerateFiles().Where(file => !file.Name.EndsWith(PipeSuffix, StringComparison.Ordinal))
-                .Select(file => (file.Name, Length: (file.Length + BlockBytes - 1) / BlockBytes * BlockBytes, file.LastWriteTimeUtc))
+                .Select(file => (file.Name, Length: UnitJournal.OnDisk(file.Length), file.LastWriteTimeUtc))
                 .OrderBy(file => file.LastWriteTimeUtc).ToArray();
-            long excess = files.Sum(file => file.Length) - (most ?? Math.Clamp(new DriveInfo(directory).TotalSize / 10, LeastOfAll, MostOfAll));
-            Interlocked.Exchange(ref _room, -excess);
+            long limit = most ?? Math.Clamp(new DriveInfo(directory).TotalSize / 10, LeastOfAll, MostOfAll);
+            long excess = files.Sum(file => file.Length) - limit;
+            Interlocked.Exchange(ref _room, Math.Max(-excess, limit / 100 * SlackPercent));
             foreach (var (name, length, _) in files.SkipLast(1).TakeWhile(_ => excess > 0))
             {
                 excess -= length;

@@ -64,7 +64,8 @@ internal static class UnitdApplet
             ulong? journalLimit = size is null ? null : SizeText.Parse(size);
             if (size is not null && journalLimit is not (>= UnitJournals.LeastOfAll and <= long.MaxValue))
             {
-                context.Error.WriteLine($"unitd: --journal-limit or {JournalLimitVariable}: {size} is no size of at least 8M");
+                context.Error.WriteLine(
+                    $"unitd: --journal-limit or {JournalLimitVariable}: {size} is no size of at least 8M (use K, M or G)");
                 return Task.FromResult(ExitCode.Usage);
             }
 

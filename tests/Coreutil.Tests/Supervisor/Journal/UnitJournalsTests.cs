@@ -29,6 +29,18 @@ public sealed class UnitJournalsTests : IDisposable
     }
 
     [Fact]
+    public void Journals_that_grow_together_keep_the_limit_without_a_new_file()
+    {
+        const int Limit = 400_000;
+        var journals = new UnitJournals(_directory, "boot", new SteppedTime(), Limit);
+        for (int line = 0; line < 1000; line++)
+        {
+            journals.Report($"app-{line % 6}.service", new string('x', 1000));
+            Assert.InRange(new DirectoryInfo(_directory).EnumerateFiles().Sum(file => file.Length), 1, Limit * 103 / 100);
+        }
+    }
+
+    [Fact]
     public void Only_a_journal_that_somebody_holds_stays_in_memory_after_many_other_names()
     {
         var journals = new UnitJournals(_directory, "boot", new SteppedTime());
