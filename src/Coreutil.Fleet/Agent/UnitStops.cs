@@ -137,28 +137,38 @@ public sealed class UnitStops(
 
     /// <summary>
     /// Stops all launched units at once, and marks them as not launched, so that they start again if they still belong to this machine when
-    /// the store is back. A command that has ended stays as it is, because it must not run again.
+    /// the store is back. A unit that has ended for good stays as it is, because it must not run again.
     /// </summary>
     public async Task FenceAsync(TaskFailures failures, CancellationToken cancel)
     {
-        var launched = units.Current.Where(unit => unit.Value.IsLaunched).ToDictionary(StringComparer.Ordinal);
-        ImmutableArray<string> commands = [.. launched.Keys.Where(name => launched[name] is { IsOneTime: true, Interruption: null })];
-        var states = ImmutableDictionary<string, UnitState>.Empty;
-        if (!commands.IsEmpty)
-        {
-            await failures.TryAsync(new("read units"), async () => states = await manager.ReadStatesAsync(commands, cancel));
-        }
-
-        string[] running = [.. launched.Keys.Where(name => !HasEnded(name))];
+        string[] launched = [.. units.Current.Where(unit => unit.Value.IsLaunched).Select(unit => unit.Key)];
+        List<string> ended = [];
+        await failures.TryAsync(new("read units"), async () => ended = await FindEndedForGoodAsync(cancel));
+        string[] running = [.. launched.Except(ended)];
         await failures.TryAsync(new("record the fence"), () => units.Interrupt(running));
         await Task.WhenAll(running.Select(name => failures.TryAsync(new("fence", name), async () =>
         {
             await manager.StopAsync(name, cancel);
             units.SetLaunched(name, isLaunched: false);
         })));
+    }
 
-        bool HasEnded(string name) =>
-            states.TryGetValue(name, out var state) && state.Activity.IsDown() && state.LastStart != StartResult.Pending;
+    /// <summary>Returns the commands that have ended, and the services that an administrator or their own limit has stopped.</summary>
+    private async Task<List<string>> FindEndedForGoodAsync(CancellationToken cancel)
+    {
+        var started = units.Current.Where(unit => unit.Value.IsStarted).ToDictionary(StringComparer.Ordinal);
+        var states = started.Count == 0 ? [] : await manager.ReadStatesAsync([.. started.Keys], cancel);
+        List<string> ended = [];
+        foreach (var (name, unit) in started)
+        {
+            bool isDown = states.TryGetValue(name, out var state) && state.Activity.IsDown() && state.LastStart != StartResult.Pending;
+            if (isDown && (unit.IsOneTime || await manager.ReadEndAsync(name, cancel) is { Cause: EndCause.Stopped or EndCause.OwnLimit }))
+            {
+                ended.Add(name);
+            }
+        }
+
+        return ended;
     }
 
     /// <summary>Stops the unit for a restart. Returns its record when it is down, or null if it must not start or does not stop.</summary>

@@ -14,6 +14,10 @@ public sealed class WantedSimulationTests(ITestOutputHelper output)
     public void A_retry_does_not_start_a_wanted_unit_during_its_unload(int seed) =>
         Assert.DoesNotContain(_seeds.TraceOf(seed), line => line.Contains("FAILED", StringComparison.Ordinal));
 
+    [Fact]
+    public void The_end_of_a_fence_does_not_start_a_service_that_an_administrator_has_stopped() =>
+        Assert.DoesNotContain(_seeds.TraceOf(530052), line => line.Contains("FAILED", StringComparison.Ordinal));
+
     [Theory]
     [InlineData("back", nameof(Mistake.ForgetWhyUnitsEnd))]
     [InlineData("held", nameof(Mistake.BlameTheDependency))]
