@@ -135,7 +135,7 @@ public sealed class FleetServer : IAsyncDisposable
             _files.Cluster,
             new(_files.Cluster, _files.Own, ReadCurrentAsync),
             new(registry, _member.Images!, _forwarder, _id, id => roster?.Current.Members.Any(member => member.Id == id) == true));
-        _api = new(parts, cancel => IsAvailableAsync(config.EtcdRequestTimeout, cancel), log)
+        _api = new(parts, cancel => WaitUntilAvailableAsync(config.EtcdRequestTimeout, cancel), log)
         {
             IsStoreFull = () => _member.Presence.IsStoreFull,
         };
@@ -294,6 +294,17 @@ public sealed class FleetServer : IAsyncDisposable
         }
 
         return System.Text.Encoding.UTF8.GetString(buffer.ToArray());
+    }
+
+    /// <summary>A watch returns a moment after its connection has closed. A command that is half done must not fail meanwhile.</summary>
+    private async Task<bool> WaitUntilAvailableAsync(TimeSpan timeout, CancellationToken cancel)
+    {
+        if (_member.Presence.IsRegistered && !_member.Watch.IsLive)
+        {
+            await WaitUntilServingAsync(timeout, cancel);
+        }
+
+        return await IsAvailableAsync(timeout, cancel);
     }
 
     private async Task<bool> IsAvailableAsync(TimeSpan patience, CancellationToken cancel) =>

@@ -153,9 +153,9 @@ public sealed class RegistryMirror(IKeysApi keys, RegistryKeys layout, TimeProvi
         await WaitUntilAsync(() => _index >= index || !_isLive, atMost, cancel);
         lock (_lock)
         {
-            if (_index < index && PollInterval is null && _progress.OnBehind())
+            if (_index < index && PollInterval is null)
             {
-                _stalled.TrySetResult();
+                NoteBehind();
             }
 
             return _isLive && _index >= index;
@@ -176,7 +176,7 @@ public sealed class RegistryMirror(IKeysApi keys, RegistryKeys layout, TimeProvi
     /// </summary>
     public async Task<bool> WaitUntilCurrentAsync(TimeSpan atMost, CancellationToken cancel)
     {
-        if (!await WaitUntilLiveAsync(atMost, cancel))
+        if (!await WaitUntilLiveAsync(atMost, cancel) || !await WaitForMissingEventAsync(atMost, cancel))
         {
             return false;
         }
@@ -197,6 +197,41 @@ public sealed class RegistryMirror(IKeysApi keys, RegistryKeys layout, TimeProvi
         catch (Exception unreachable) when (unreachable is EtcdException or EtcdUnavailableException or EtcdProtocolException)
         {
             return false;
+        }
+    }
+
+    /// <summary>A mirror without this machine's last write would tell a user that a new unit does not exist.</summary>
+    private async Task<bool> WaitForMissingEventAsync(TimeSpan atMost, CancellationToken cancel)
+    {
+        ulong seen;
+        lock (_lock)
+        {
+            if (!_progress.IsBehind)
+            {
+                return true;
+            }
+
+            seen = _index;
+        }
+
+        await WaitUntilAsync(() => _index != seen, atMost, cancel);
+        lock (_lock)
+        {
+            if (_index == seen)
+            {
+                NoteBehind();
+                return false;
+            }
+
+            return true;
+        }
+    }
+
+    private void NoteBehind()
+    {
+        if (_progress.OnBehind())
+        {
+            _stalled.TrySetResult();
         }
     }
 

@@ -108,6 +108,23 @@ public sealed class FleetServerTests : IAsyncLifetime
         Assert.Equal(["Load a.service", "Reload", "Start a.service"], _machine.Manager.Calls);
     }
 
+    [Fact]
+    public async Task A_request_waits_for_a_watch_that_has_just_lost_its_connection()
+    {
+        await using var server = Start(Config with { AgentTtl = TimeSpan.FromHours(1) });
+        await UntilPublishedAsync();
+        _machine.Keys.GoAway();
+        await Eventually.IsTrueAsync(
+            () => server.DumpState().Contains("\"EtcdAnswers\": false", StringComparison.Ordinal), server.DumpState);
+        var http = new DefaultHttpContext { Request = { Method = "GET", Path = "/fleet/v1/units" } };
+
+        var answering = server.AnswerAsync(http);
+        _machine.Keys.ComeBack();
+        await answering.Soon();
+
+        Assert.Equal(StatusCodes.Status200OK, http.Response.StatusCode);
+    }
+
     // The machine was away for so long that the engine removed its states.
     [Fact]
     public async Task After_every_loss_of_the_store_the_states_are_published_again()

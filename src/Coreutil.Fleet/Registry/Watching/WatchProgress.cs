@@ -18,6 +18,9 @@ internal sealed class WatchProgress(TimeProvider time)
 
     public bool IsQuiet => _isOpen && time.GetElapsedTime(_heardAt) > _longestSilence;
 
+    /// <summary>True if the mirror lacks a write, and has had no event since that was noticed.</summary>
+    public bool IsBehind => _behindSince is not null;
+
     public void OnListed() => (_isOpen, _heardAt, _behindSince) = (true, time.GetTimestamp(), null);
 
     public void OnEvent() => (IsTrusted, _heardAt, _behindSince) = (true, time.GetTimestamp(), null);

@@ -96,6 +96,18 @@ public sealed class BlindMirrorTests : IDisposable
         Assert.True(IsCurrent());
     }
 
+    [Fact]
+    public void A_mirror_that_lacks_a_write_of_its_own_machine_is_not_current()
+    {
+        _thread.Run(() => _machine.Keys.IsWatchHeld = true);
+        _thread.Run(() => _ = _machine.Registry.SetTargetStateAsync("a.service", TargetState.Loaded, CancellationToken.None));
+        Pass(2 * _second);
+        Assert.False(IsCurrent());
+
+        _thread.Run(() => _machine.Keys.IsWatchHeld = false);
+        Assert.True(IsCurrent());
+    }
+
     private void StartEngine() => _thread.Run(() =>
     {
         var settings = new EngineSettings();
