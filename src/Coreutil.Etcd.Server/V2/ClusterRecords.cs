@@ -128,10 +128,17 @@ internal static class ClusterRecords
     }
 
     /// <summary>The members, ordered by id.</summary>
-    public static ImmutableArray<Member> Members(StoreView view) =>
-        view.Cluster.Find(["members"])?.Children is not { } members
-            ? []
-            : [.. members.Select(member => Read(member.Name, member.Node)).OrderBy(member => member.Id)];
+    public static ImmutableArray<Member> Members(StoreView view)
+    {
+        if (view.Cluster.Find(["members"])?.Children is not { } records)
+        {
+            return [];
+        }
+
+        // An announcement can reach the log after its member's removal. It is stored, because all releases must use the same indexes.
+        var members = records.Select(record => Read(record.Name, record.Node)).Where(member => !IsRemoved(view, member.Id));
+        return [.. members.OrderBy(member => member.Id)];
+    }
 
     private static Member Read(string id, StoreNode node)
     {

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Keyspace;
+using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Raft;
 
@@ -42,6 +43,19 @@ public sealed class ClusterRecordsTests
         Make(MembershipChangeKind.AddVoter, 2);
 
         Assert.Equal(MembershipRefusal.IdExists, Refuse(MembershipChangeKind.AddVoter, 2));
+    }
+
+    [Fact]
+    public void An_announcement_that_follows_the_removal_does_not_bring_the_member_back()
+    {
+        var second = ClusterRecords.Members(_store.View)[1];
+        var late = ClusterRecords.Announcements(_store.View, second, LocalMember.Formats, isLeader: false, default).Single();
+        Make(MembershipChangeKind.Remove, 2);
+
+        _store.Apply(late);
+
+        Assert.Equal([1ul], ClusterRecords.Members(_store.View).Select(member => member.Id));
+        Assert.Equal(MemberSet.Of([new(1)]), ClusterRecords.MemberSetOf(_store.View));
     }
 
     private static MembershipRecord Record(MembershipChangeKind kind, ulong id, params ImmutableArray<string> urls) => new(default, kind, id, urls);
