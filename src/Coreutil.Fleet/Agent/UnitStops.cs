@@ -143,7 +143,7 @@ public sealed class UnitStops(
     {
         string[] launched = [.. units.Current.Where(unit => unit.Value.IsLaunched).Select(unit => unit.Key)];
         List<string> ended = [];
-        await failures.TryAsync(new("read units"), async () => ended = await FindEndedForGoodAsync(cancel));
+        await failures.TryAsync(new("read units"), async () => ended = await FindEndedForGoodAsync(failures, cancel));
         string[] running = [.. launched.Except(ended)];
         await failures.TryAsync(new("record the fence"), () => units.Interrupt(running));
         await Task.WhenAll(running.Select(name => failures.TryAsync(new("fence", name), async () =>
@@ -154,7 +154,7 @@ public sealed class UnitStops(
     }
 
     /// <summary>Returns the commands that have ended, and the services that an administrator or their own limit has stopped.</summary>
-    private async Task<List<string>> FindEndedForGoodAsync(CancellationToken cancel)
+    private async Task<List<string>> FindEndedForGoodAsync(TaskFailures failures, CancellationToken cancel)
     {
         var started = units.Current.Where(unit => unit.Value.IsStarted).ToDictionary(StringComparer.Ordinal);
         var states = started.Count == 0 ? [] : await manager.ReadStatesAsync([.. started.Keys], cancel);
@@ -162,13 +162,20 @@ public sealed class UnitStops(
         foreach (var (name, unit) in started)
         {
             bool isDown = states.TryGetValue(name, out var state) && state.Activity.IsDown() && state.LastStart != StartResult.Pending;
-            if (isDown && (unit.IsOneTime || await manager.ReadEndAsync(name, cancel) is { Cause: EndCause.Stopped or EndCause.OwnLimit }))
+            if (isDown && (unit.IsOneTime || await MustStayDownAsync(name)))
             {
                 ended.Add(name);
             }
         }
 
         return ended;
+
+        async Task<bool> MustStayDownAsync(string name)
+        {
+            var end = UnitEnd.Unknown;
+            await failures.TryAsync(new("read the end of", name), async () => end = await manager.ReadEndAsync(name, cancel));
+            return end.Cause is EndCause.Stopped or EndCause.OwnLimit;
+        }
     }
 
     /// <summary>Stops the unit for a restart. Returns its record when it is down, or null if it must not start or does not stop.</summary>

@@ -87,7 +87,11 @@ internal sealed class MemoryUnitManager(TimeProvider time) : IUnitManager
     /// <summary>True while the host shuts down.</summary>
     public bool IsHostStopping { get; set; }
 
-    public Task<UnitEnd> ReadEndAsync(string name, CancellationToken cancel) => Task.FromResult(UnitEnd.Unknown);
+    public Task<UnitEnd> ReadEndAsync(string name, CancellationToken cancel)
+    {
+        ThrowIfFailing("ReadEnd");
+        return Task.FromResult(UnitEnd.Unknown);
+    }
 
     public Task<ImmutableArray<int>> ReadProcessesAsync(string name, CancellationToken cancel) => Task.FromResult<ImmutableArray<int>>([]);
 

@@ -121,6 +121,9 @@ public sealed class FenceTests : IAsyncDisposable
         _machine.Manager.Become("migrate.service", "inactive", "dead");
         _machine.Manager.EndStart("migrate.service", StartResult.Done);
         await _machine.Publisher.PublishAsync(CancellationToken.None);
+        await LaunchAsync("unreadable.service", "[Service]\nExecStart=/b\n");
+        _machine.Manager.Become("unreadable.service", "failed", "failed");
+        _machine.Manager.Failures["ReadEnd"] = "timeout";
         _machine.Time.Advance(TimeSpan.FromSeconds(4));
 
         _machine.Run(_machine.NewAgent(TimeSpan.FromSeconds(3)).GuardAsync);
