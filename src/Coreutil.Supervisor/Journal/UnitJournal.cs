@@ -29,7 +29,7 @@ public sealed class UnitJournal(string path, long maximumBytes = UnitJournal.Lar
     private int _rotations;
     private int _lost;
 
-    /// <summary>The number of files that were begun.</summary>
+    /// <summary>The bytes of the disk that all writes have taken.</summary>
     private long _writtenBytes;
     private TaskCompletionSource? _appended;
 
