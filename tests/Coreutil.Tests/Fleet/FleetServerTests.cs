@@ -113,6 +113,10 @@ public sealed class FleetServerTests : IAsyncLifetime
     {
         await using var server = Start(Config with { AgentTtl = TimeSpan.FromHours(1) });
         await UntilPublishedAsync();
+
+        // Only the watch must fail, so a heartbeat waits for the end of the outage.
+        var back = new TaskCompletionSource();
+        _machine.Keys.Writing = (_, cancel) => back.Task.WaitAsync(cancel);
         _machine.Keys.GoAway();
         await Eventually.IsTrueAsync(
             () => server.DumpState().Contains("\"EtcdAnswers\": false", StringComparison.Ordinal), server.DumpState);
@@ -120,6 +124,7 @@ public sealed class FleetServerTests : IAsyncLifetime
 
         var answering = server.AnswerAsync(http);
         _machine.Keys.ComeBack();
+        back.SetResult();
         await answering.Soon();
 
         Assert.Equal(StatusCodes.Status200OK, http.Response.StatusCode);
