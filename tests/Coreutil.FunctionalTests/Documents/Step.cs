@@ -51,6 +51,8 @@ internal sealed partial record Step(int Line, string Section, string User, strin
     [GeneratedRegex(@"[#,] exits with (\d+)$")]
     private static partial Regex ExitNote();
 
-    [GeneratedRegex(@"^(fleetctl (list-|status|journal|why|ssh \S+ (docker ps|pgrep))|etcdctl (get|ls|cluster-health|member list)|unitctl (is-|journal)|systemctl is-|(curl|cat|grep|journalctl) [^>]*$)")]
+    [GeneratedRegex(
+        @"^(fleetctl (list-|status|journal|why|ssh \S+ (docker ps|pgrep))|etcdctl (get|ls|cluster-health|member list)"
+        + "|unitctl (is-|journal)|systemctl is-|confd -onetime -diff|(curl|cat|grep|journalctl) [^>]*$)")]
     private static partial Regex Question();
 }
