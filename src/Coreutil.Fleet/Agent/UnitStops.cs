@@ -141,41 +141,38 @@ public sealed class UnitStops(
     /// </summary>
     public async Task FenceAsync(TaskFailures failures, CancellationToken cancel)
     {
-        string[] launched = [.. units.Current.Where(unit => unit.Value.IsLaunched).Select(unit => unit.Key)];
-        List<string> ended = [];
-        await failures.TryAsync(new("read units"), async () => ended = await FindEndedForGoodAsync(failures, cancel));
-        string[] running = [.. launched.Except(ended)];
-        await failures.TryAsync(new("record the fence"), () => units.Interrupt(running));
-        await Task.WhenAll(running.Select(name => failures.TryAsync(new("fence", name), async () =>
+        var launched = units.Current.Where(unit => unit.Value.IsLaunched).ToDictionary(StringComparer.Ordinal);
+        ImmutableArray<string> started = [.. launched.Keys.Where(name => launched[name].IsStarted)];
+        var states = ImmutableDictionary<string, UnitState>.Empty;
+        if (!started.IsEmpty)
+        {
+            await failures.TryAsync(new("read units"), async () => states = await manager.ReadStatesAsync(started, cancel));
+        }
+
+        // The cause of an end can take long to read, and the running units must stop before another machine starts them.
+        await FenceUnitsAsync([.. launched.Keys.Where(name => !HasEnded(name))], failures, cancel);
+        foreach (string name in started.Where(name => HasEnded(name) && !launched[name].IsOneTime))
+        {
+            var end = UnitEnd.Unknown;
+            await failures.TryAsync(new("read the end of", name), async () => end = await manager.ReadEndAsync(name, cancel));
+            if (end.Cause is not (EndCause.Stopped or EndCause.OwnLimit))
+            {
+                await FenceUnitsAsync([name], failures, cancel);
+            }
+        }
+
+        bool HasEnded(string name) =>
+            states.TryGetValue(name, out var state) && state.Activity.IsDown() && state.LastStart != StartResult.Pending;
+    }
+
+    private async Task FenceUnitsAsync(string[] names, TaskFailures failures, CancellationToken cancel)
+    {
+        await failures.TryAsync(new("record the fence"), () => units.Interrupt(names));
+        await Task.WhenAll(names.Select(name => failures.TryAsync(new("fence", name), async () =>
         {
             await manager.StopAsync(name, cancel);
             units.SetLaunched(name, isLaunched: false);
         })));
-    }
-
-    /// <summary>Returns the commands that have ended, and the services that an administrator or their own limit has stopped.</summary>
-    private async Task<List<string>> FindEndedForGoodAsync(TaskFailures failures, CancellationToken cancel)
-    {
-        var started = units.Current.Where(unit => unit.Value.IsStarted).ToDictionary(StringComparer.Ordinal);
-        var states = started.Count == 0 ? [] : await manager.ReadStatesAsync([.. started.Keys], cancel);
-        List<string> ended = [];
-        foreach (var (name, unit) in started)
-        {
-            bool isDown = states.TryGetValue(name, out var state) && state.Activity.IsDown() && state.LastStart != StartResult.Pending;
-            if (isDown && (unit.IsOneTime || await MustStayDownAsync(name)))
-            {
-                ended.Add(name);
-            }
-        }
-
-        return ended;
-
-        async Task<bool> MustStayDownAsync(string name)
-        {
-            var end = UnitEnd.Unknown;
-            await failures.TryAsync(new("read the end of", name), async () => end = await manager.ReadEndAsync(name, cancel));
-            return end.Cause is EndCause.Stopped or EndCause.OwnLimit;
-        }
     }
 
     /// <summary>Stops the unit for a restart. Returns its record when it is down, or null if it must not start or does not stop.</summary>

@@ -87,10 +87,11 @@ internal sealed class MemoryUnitManager(TimeProvider time) : IUnitManager
     /// <summary>True while the host shuts down.</summary>
     public bool IsHostStopping { get; set; }
 
-    public Task<UnitEnd> ReadEndAsync(string name, CancellationToken cancel)
+    public async Task<UnitEnd> ReadEndAsync(string name, CancellationToken cancel)
     {
+        await Pauses.GetValueOrDefault("ReadEnd", Task.CompletedTask).WaitAsync(cancel);
         ThrowIfFailing("ReadEnd");
-        return Task.FromResult(UnitEnd.Unknown);
+        return UnitEnd.Unknown;
     }
 
     public Task<ImmutableArray<int>> ReadProcessesAsync(string name, CancellationToken cancel) => Task.FromResult<ImmutableArray<int>>([]);

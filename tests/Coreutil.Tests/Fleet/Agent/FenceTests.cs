@@ -123,12 +123,16 @@ public sealed class FenceTests : IAsyncDisposable
         await _machine.Publisher.PublishAsync(CancellationToken.None);
         await LaunchAsync("unreadable.service", "[Service]\nExecStart=/b\n");
         _machine.Manager.Become("unreadable.service", "failed", "failed");
+        var timeout = new TaskCompletionSource();
+        _machine.Manager.Pauses["ReadEnd"] = timeout.Task;
         _machine.Manager.Failures["ReadEnd"] = "timeout";
         _machine.Time.Advance(TimeSpan.FromSeconds(4));
 
         _machine.Run(_machine.NewAgent(TimeSpan.FromSeconds(3)).GuardAsync);
 
         await Eventually.IsTrueAsync(() => _machine.Units.Current["a.service"] is { IsLaunched: false }, "the unit is not stopped");
+        timeout.SetResult();
+        await Eventually.IsTrueAsync(() => !_machine.Units.Current["unreadable.service"].IsLaunched, "the failed unit is not fenced");
         Assert.False(_machine.Units.Current["migrate.service"].NeedsStart);
 
         async Task LaunchAsync(string name, string text)
