@@ -115,6 +115,12 @@ internal static partial class EtcdTour
             etcdctl -o json member list
             etcdctl -o json cluster-health
             """);
+
+        // The leader shows a removed member for a moment, and a record must not promise its fields.
+        await tour.UntilAsync(async () => added is null || !await ShowsRemovedAsync(), "the leader still shows a removed member");
+
+        async Task<bool> ShowsRemovedAsync() =>
+            (await tour.Http.GetStringAsync($"{tour["etcd"]}/debug/vars")).Contains(tour["absent-id"], StringComparison.Ordinal);
     }
 
     private static async Task VisitStatusAsync(Tour tour)

@@ -1,6 +1,8 @@
+using System.Security.Cryptography;
+
 namespace Coreutil.FunctionalTests.Releases;
 
-/// <summary>Visits the commands of the binary itself, the discovery service, confd, paas-monitor and the join port.</summary>
+/// <summary>Visits the commands of the binary itself, the discovery service, confd, paas-monitor, the join port and uploads.</summary>
 internal static class SmallTours
 {
     private const int TokenSecretLength = 32;
@@ -121,5 +123,26 @@ internal static class SmallTours
             node token create -o json
             node token list -o json
             """);
+        await VisitUploadsAsync(tour, $"{tour["dir"]}/lone/fleet.sock");
+    }
+
+    /// <summary>Only the fleetd of a member keeps files, so <see cref="FleetTour"/> cannot visit these routes.</summary>
+    private static async Task VisitUploadsAsync(Tour tour, string socket)
+    {
+        using var handler = new SocketsHttpHandler { ConnectCallback = (_, cancel) => FleetTour.ConnectAsync(socket, cancel) };
+        using var http = new HttpClient(handler);
+        tour.Http = http;
+        tour["fleet"] = "http://localhost";
+        tour["sum"] = Convert.ToHexStringLower(SHA256.HashData("content"u8));
+        await tour.UntilAsync("{fleet}/fleet/v1/machines", "127.0.0.1");
+        await tour.AskAllAsync("fleet", """
+            PUT /fleet/v1/x-files/{sum} content
+            POST /fleet/v1/x-files/{sum}/replicate
+            POST /fleet/v1/x-files/{sum}/keep
+            GET /fleet/v1/x-files/{sum}
+            HEAD /fleet/v1/x-files/{sum}
+            """);
+        await tour.AskAsync("fleet", "POST /fleet/v1/x-images", 400);
+        tour.Http = Daemon.Http;
     }
 }
