@@ -61,6 +61,7 @@ provide_system_peers() {
   provide_quick_peers
   provide_mounted_peers
   from_conda proxies traefik coredns || true
+  from_conda caddy caddy || true
   unpack_packages prometheus bookworm "$host_architecture" prometheus || true
   unpack_packages pebble bookworm "$host_architecture" pebble || true
   unpack_packages vip-manager bookworm "$host_architecture" vip-manager || true
