@@ -6,6 +6,13 @@ machine=0123456789abcdef0123456789abcdef
 century=3153600000
 export machine century
 
+need_recording_host() {
+  if [ "$(cat /etc/machine-id)" != "$machine" ]; then
+    echo "${0##*/}: this is not the host of a recording: use record-data.sh" >&2
+    exit 2
+  fi
+}
+
 until_true() {
   local deadline=$((SECONDS + 60))
   until "$@" >/dev/null 2>&1; do

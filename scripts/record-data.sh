@@ -176,6 +176,7 @@ record_etcd
 record_unitd
 record_node
 "$scripts/record-v3.sh"
-"$scripts/record-host.sh"
+"$scripts/record-host.sh" setup
+"$scripts/record-host.sh" application
 find . \( -type s -o -type p -o -name unitd.log \) -delete
 tar --sort=name --numeric-owner -czf "$archive" -- *

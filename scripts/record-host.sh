@@ -1,30 +1,33 @@
 #!/usr/bin/env bash
-# Boots a test host with systemd and without a network, and lets record-setup.sh fill ./setup there.
+# record-host.sh NAME: boots a test host with systemd and without a network, and lets record-NAME.sh fill ./NAME there.
 # record-data.sh runs this script in its namespaces.
 set -euo pipefail
+name=$1
 scripts=$(dirname "$0")
 # shellcheck source=scripts/record-common.sh
 . "$scripts/record-common.sh"
 
-debian=${XDG_CACHE_HOME:-$HOME/.cache}/coreutil/bookworm-systemd
-if [ ! -d "$debian" ] || ! command -v systemd-nspawn >/dev/null; then
-  echo "record-host.sh: this needs systemd-nspawn and $debian: use ./build.sh record, which provides them" >&2
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/coreutil
+# The layer of the shop has openssl.
+debian=$cache/bookworm-systemd layer=$cache/bookworm-shop pebble=$cache/pebble/usr/bin/pebble
+if [ ! -d "$layer" ] || [ ! -x "$pebble" ] || ! command -v systemd-nspawn >/dev/null; then
+  echo "record-host.sh: this needs systemd-nspawn, $layer and $pebble: use ./build.sh record, which provides them" >&2
   exit 1
 fi
 
 host=/run/recording
-mkdir -p setup $host/{upper,work,root}
-mount -t overlay overlay -o "lowerdir=$debian,upperdir=$host/upper,workdir=$host/work" $host/root
+mkdir -p "$name" $host/{upper,work,root,docker}
+mount -t overlay overlay -o "lowerdir=$layer:$debian,upperdir=$host/upper,workdir=$host/work" $host/root
 echo "$machine" >$host/root/etc/machine-id
 echo fixture >$host/root/etc/hostname
-cp "$(command -v coreutil)" "$scripts"/record-{common,setup}.sh $host/root/root
-cat >$host/root/etc/systemd/system/record.service <<'UNIT'
+cp "$(command -v coreutil)" "$pebble" "$scripts"/record-{common,"$name"}.sh $host/root/root
+cat >$host/root/etc/systemd/system/record.service <<UNIT
 [Unit]
 Wants=dbus.service
 SuccessAction=exit-force
 FailureAction=exit-force
 [Service]
-ExecStart=/root/record-setup.sh
+ExecStart=/root/record-$name.sh
 StandardOutput=file:/root/log
 UNIT
 
@@ -42,8 +45,10 @@ boot() (
     mkdir -p "$group"
     echo 0 >"$group/cgroup.procs"
   done
+  # Docker needs cgroup v2, the settings of its own network, and a directory that is not on an overlay.
+  export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 SYSTEMD_NSPAWN_API_VFS_WRITABLE=network
   exec systemd-nspawn --quiet --directory $host/root --machine fixture --keep-unit --register=no --private-network --console=pipe \
-    --bind "$PWD/setup:/mnt" --boot systemd.unit=record.service
+    --system-call-filter='@keyring bpf' --bind $host/docker:/var/lib/docker --bind "$PWD/$name:/mnt" --boot systemd.unit=record.service
 )
 
 if ! boot </dev/null >$host/console 2>&1; then
@@ -51,3 +56,5 @@ if ! boot </dev/null >$host/console 2>&1; then
   tail -n 30 $host/console $host/root/root/log >&2
   exit 1
 fi
+umount $host/root
+rm -r $host

@@ -4,10 +4,7 @@
 set -euo pipefail
 # shellcheck source=scripts/record-common.sh
 . "$(dirname "$0")/record-common.sh"
-if [ "$(cat /etc/machine-id)" != "$machine" ]; then
-  echo "record-setup.sh: this is not the host of a recording: use record-data.sh" >&2
-  exit 2
-fi
+need_recording_host
 export PATH=/opt/bin:$PATH
 worker=11111111111111111111111111111111 removed=22222222222222222222222222222222
 

@@ -4,6 +4,7 @@ set -euo pipefail
 # shellcheck source=scripts/record-common.sh
 . "$(dirname "$0")/record-common.sh"
 client=http://127.0.0.1:2379
+all='key: "AA==", range_end: "AA=="'
 
 # body FILTER: prints a request. In the filter, b is the encoding of keys and values.
 body() { jq -nc "def b: @base64; $1"; }
@@ -50,17 +51,33 @@ answer() {
     < <(curl -sN --max-time 60 "$client/v3/$2" -d "$request") >>"answers/$1.jsonl"
 }
 
-# record_answers COMPACTED
-record_answers() {
-  local all='key: "AA==", range_end: "AA=="' past
-  answer v3 kv/range "{$all}"
-  answer v3 lease/leases '{}'
-  answer v3 lease/timetolive '{ID: 10, keys: true}'
-  answer v3 lease/timetolive '{ID: 20, keys: true}'
+# record_present FILE
+record_present() {
+  answer "$1" kv/range "{$all}"
+  answer "$1" lease/leases '{}'
+  answer "$1" lease/timetolive '{ID: 10, keys: true}'
+  answer "$1" lease/timetolive '{ID: 20, keys: true}'
+}
+
+# record_history COMPACTED
+record_history() {
+  local past
   for past in $(seq $(($1 - 1)) "$(revision)"); do
     answer v3-history kv/range "{$all, revision: $past}"
   done
   answer v3-history watch "{create_request: {$all, start_revision: $(($1 + 1)), prev_kv: true}}"
+}
+
+# Only the target of a copy has commands of format 6 in its log.
+record_copy() {
+  local source=$client client=http://127.0.0.1:2389 etcd_pid
+  etcd --name copy --data-dir v3/copy --enable-v3 --listen-client-urls $client --advertise-client-urls $client \
+    --listen-peer-urls http://127.0.0.1:2390 2>/run/copy.log &
+  etcd_pid=$!
+  until_true revision
+  etcdctl3 --endpoints "$source" copy $client >/dev/null
+  record_present v3-copy
+  stop_etcd
 }
 
 mkdir v3
@@ -81,6 +98,8 @@ stop_etcd
 start_etcd
 write_keys new 20
 change kv/compaction "{revision: $((compacted + 1))}"
-record_answers $((compacted + 1))
+record_present v3
+record_history $((compacted + 1))
 etcdctl backup --from $client v3/backup >/dev/null
+record_copy
 stop_etcd
