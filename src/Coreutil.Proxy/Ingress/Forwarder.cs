@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Coreutil.Core.Net;
 using Coreutil.Proxy.Backends;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -14,7 +15,6 @@ namespace Coreutil.Proxy.Ingress;
 internal sealed class Forwarder : IDisposable
 {
     private static readonly Uri _unchosen = new("http://instance.invalid");
-    private static readonly UriCreationOptions _unchanged = new() { DangerousDisablePathAndQueryCanonicalization = true };
     private static readonly HttpRequestOptionsKey<Exchange> _exchange = new(nameof(Exchange));
     private static readonly ForwarderRequestConfig _config = new()
     {
@@ -41,12 +41,17 @@ internal sealed class Forwarder : IDisposable
 
     public Forwarder() => _yarp = _services.GetRequiredService<IHttpForwarder>();
 
-    /// <summary>Returns the path and the query as the client has written them.</summary>
-    public static string TargetOf(HttpContext http) => http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget switch
+    /// <summary>Returns the path and the query as the client has written them, except for bytes that only HTTP/2 can carry.</summary>
+    public static string TargetOf(HttpContext http)
     {
-        ['/', ..] target => target,
-        _ => $"/{http.Request.Path.ToUriComponent().TrimStart('/')}{http.Request.QueryString}",
-    };
+        string target = http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
+        if (!target.StartsWith('/'))
+        {
+            target = $"/{http.Request.Path.ToUriComponent().TrimStart('/')}{http.Request.QueryString}";
+        }
+
+        return RequestTarget.Encode(target, Encoding.Latin1);
+    }
 
     public ValueTask<ForwarderError> SendAsync(HttpContext http, BackendPool pool) =>
         _yarp.SendAsync(http, _unchosen.OriginalString, _client, _config, new Exchange(pool, TargetOf(http)));
@@ -86,7 +91,7 @@ internal sealed class Forwarder : IDisposable
             }
 
             _backend = backend;
-            request.RequestUri = new(backend.Origin + target, _unchanged);
+            request.RequestUri = RequestTarget.ToUri(backend.Origin, target);
             return request;
         }
 
