@@ -142,13 +142,17 @@ public sealed class ProxyServer : IAsyncDisposable
         if (request.Table is { } table)
         {
             _table = table;
-            _backends.Replace(table.Routes.SelectMany(route => route.Endpoints).Concat(table.Ports.SelectMany(port => port.Endpoints)));
+            _backends.Replace(table);
             await (_ingress?.ApplyAsync(table, _backends) ?? Task.CompletedTask);
         }
 
         // Each request tries the ports again that were in use.
         var errors = _ports.Apply(_table?.Ports ?? []);
-        var status = new ProxyStatus(_options.Name, Environment.ProcessId, errors, request.WithMetrics ? _ingress?.WriteMetrics() : null);
+        var status = new ProxyStatus(_options.Name, Environment.ProcessId, errors, request.WithMetrics ? _ingress?.WriteMetrics() : null)
+        {
+            Drained = _backends.Drained,
+            Unreachable = _backends.Unreachable,
+        };
         await connection.WriteAsync(status, ProxyJson.Default.ProxyStatus, cancel);
     }
 

@@ -23,11 +23,29 @@ internal sealed class Backend(string endpoint, Action<string> log, TimeProvider 
     public string Origin { get; } = $"http://{endpoint}";
 
     /// <summary>Lower is better. An instance that has stopped answering collects waiting requests, and so gets no more.</summary>
-    public int Cost => _failedAt != 0 && time.GetElapsedTime(_failedAt) < _avoidance ? int.MaxValue : _waiting;
+    public int Cost => HasFailedLately ? int.MaxValue : _waiting;
+
+    public bool HasFailedLately => _failedAt != 0 && time.GetElapsedTime(_failedAt) < _avoidance;
+
+    public BackendDrain Drain { get; } = new(time);
+
+    public bool HasClients => Drain.HasRequests || !_connections.IsEmpty;
+
+    /// <summary>The instance's machine has found that it reads no requests.</summary>
+    public bool IsFrozen { get; private set; }
 
     public bool IsAt(DnsEndPoint address) => address.Port == _address.Port && address.Host.Trim('[', ']') == _address.DnsSafeHost;
 
     public void CountWaiting(int change) => Interlocked.Add(ref _waiting, change);
+
+    public void SetFrozen(bool isFrozen)
+    {
+        IsFrozen = isFrozen;
+        if (isFrozen)
+        {
+            ResetConnections();
+        }
+    }
 
     /// <exception cref="UnreachableException">The instance refuses, or is silent.</exception>
     public async Task<NetworkStream> ConnectAsync()
@@ -61,6 +79,11 @@ internal sealed class Backend(string endpoint, Action<string> log, TimeProvider 
             }
         }
 
+        ResetConnections();
+    }
+
+    private void ResetConnections()
+    {
         foreach (var connection in _connections.Keys)
         {
             connection.Socket.Close(timeout: 0);

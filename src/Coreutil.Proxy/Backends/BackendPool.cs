@@ -6,54 +6,76 @@ internal sealed class BackendPool(TimeProvider time)
     /// <summary>How long a client waits for an instance. That bridges the restart of a service with only one.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
+    /// <summary>The time for the start of a successor, after an instance has drained and stopped.</summary>
+    private static readonly TimeSpan _successorTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>Ends the wait for a successor even if no new table comes.</summary>
+    private static readonly TimeSpan _longestWait = TimeSpan.FromMinutes(5);
+
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(100);
     private volatile Backend[] _backends = [];
+    private volatile bool _isDraining;
     private long _lastHealthy;
+    private long _lastDraining;
     private uint _turn;
 
     public int Count => _backends.Length;
 
     /// <summary>The service has had no instance for so long that waiting is useless.</summary>
-    public bool IsDown => _backends.Length == 0 && (_lastHealthy == 0 || time.GetElapsedTime(_lastHealthy) > Timeout);
+    public bool IsDown => _backends.Length == 0 && !ExpectsSuccessor && !IsRecent(_lastHealthy, Timeout);
 
-    public void Replace(Backend[] backends)
+    private bool ExpectsSuccessor => _isDraining || IsRecent(_lastDraining, _successorTimeout);
+
+    public void Replace(Backend[] backends, bool isDraining)
     {
+        long now = time.GetTimestamp();
         if (_backends.Length > 0)
         {
-            _lastHealthy = time.GetTimestamp();
+            (_lastHealthy, _lastDraining) = (now, 0);
+        }
+        else if (_isDraining)
+        {
+            _lastDraining = now;
         }
 
+        _isDraining = isDraining;
         _backends = backends;
     }
 
+    /// <summary>Ends the wait for a successor, because the route or the port is gone.</summary>
+    public void Close() => (_isDraining, _lastDraining) = (false, 0);
+
     /// <summary>Tries instances until one accepts a connection. Other failures end it, because no request may run twice.</summary>
-    /// <exception cref="UnreachableException">None has within <see cref="Timeout"/>.</exception>
+    /// <exception cref="UnreachableException">None has within <see cref="Timeout"/>, and no successor is expected.</exception>
     public async Task<T> UseAsync<T>(Func<Backend, Task<T>> use, CancellationToken cancel)
     {
-        for (long begun = time.GetTimestamp(); time.GetElapsedTime(begun) < Timeout; await Task.Delay(_pause, time, cancel))
+        for (long begun = time.GetTimestamp(); ; await Task.Delay(_pause, time, cancel))
         {
-            if (Choose() is not { } backend)
+            if (Choose() is { } backend)
             {
-                continue;
+                backend.CountWaiting(+1);
+                try
+                {
+                    return await use(backend);
+                }
+                catch (Exception failure) when (failure is UnreachableException || failure.InnerException is UnreachableException)
+                {
+                    // The instance now has the highest cost, so the next round takes another one.
+                }
+                finally
+                {
+                    backend.CountWaiting(-1);
+                }
             }
 
-            backend.CountWaiting(+1);
-            try
+            if (time.GetElapsedTime(begun) >= (ExpectsSuccessor ? _longestWait : Timeout))
             {
-                return await use(backend);
-            }
-            catch (Exception failure) when (failure is UnreachableException || failure.InnerException is UnreachableException)
-            {
-                // The instance now has the highest cost, so the next round takes another one.
-            }
-            finally
-            {
-                backend.CountWaiting(-1);
+                throw new UnreachableException();
             }
         }
-
-        throw new UnreachableException();
     }
+
+    private bool IsRecent(long timestamp, TimeSpan span) => timestamp != 0 && time.GetElapsedTime(timestamp) <= span;
 
     private Backend? Choose()
     {

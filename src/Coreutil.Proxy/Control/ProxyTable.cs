@@ -15,17 +15,30 @@ public sealed record ProxyTable(ProxyRoute[] Routes, ProxyPort[] Ports)
     public string[] TrustedProxies { get => field ?? []; init; }
 
     public bool LogsRequests { get; init; }
+
+    /// <summary>The instances that are about to stop, each with the time after which its event streams and WebSockets end.</summary>
+    public Dictionary<string, TimeSpan> Stopping { get => field ?? []; init; }
+
+    /// <summary>The instances that will never answer their requests.</summary>
+    public string[] Frozen { get => field ?? []; init; }
 }
 
 /// <param name="Prefix">Empty, or a path without a final slash.</param>
 /// <param name="Endpoints">The healthy instances, as <c>HOST:PORT</c>.</param>
 /// <param name="GetsChallenges">The cluster orders no certificate for this host, so the program may have its own ACME client.</param>
-public sealed record ProxyRoute(string Host, string Prefix, bool AllowsHttp, string[] Endpoints, bool GetsChallenges = false);
+public sealed record ProxyRoute(string Host, string Prefix, bool AllowsHttp, string[] Endpoints, bool GetsChallenges = false)
+{
+    /// <summary>An instance finishes its requests before a voluntary stop, so clients that find no other one wait.</summary>
+    public bool IsDraining { get; init; }
+}
 
 /// <summary>A port on the loopback interface that leads to a service.</summary>
 /// <param name="Address">Null: both addresses of localhost.</param>
 public sealed record ProxyPort(int Port, string[] Endpoints, string? Address = null)
 {
+    /// <inheritdoc cref="ProxyRoute.IsDraining"/>
+    public bool IsDraining { get; init; }
+
     internal string Listener => $"{Address ?? "localhost"}:{Port}";
 }
 
@@ -36,7 +49,14 @@ public sealed record ProxyRequest(ProxyTable? Table = null, bool WithMetrics = f
 /// <param name="Name">The name that the proxy was started with.</param>
 /// <param name="Process">Changes when another process answers, which may lack the table.</param>
 /// <param name="PortErrors">Why ports of the table are not open, by <c>ADDRESS:PORT</c> or <c>localhost:PORT</c>.</param>
-public sealed record ProxyStatus(string Name, int Process, Dictionary<string, string> PortErrors, string? Metrics = null);
+public sealed record ProxyStatus(string Name, int Process, Dictionary<string, string> PortErrors, string? Metrics = null)
+{
+    /// <summary>Those of <see cref="ProxyTable.Stopping"/> that have no request under way.</summary>
+    public string[] Drained { get => field ?? []; init; }
+
+    /// <summary>The instances that have not accepted a connection in the last seconds.</summary>
+    public string[] Unreachable { get => field ?? []; init; }
+}
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(ProxyRequest))]

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using System.Text;
 using Coreutil.Core.Net;
 using Coreutil.Proxy.Backends;
@@ -53,8 +54,18 @@ internal sealed class Forwarder : IDisposable
         return RequestTarget.Encode(target, Encoding.Latin1);
     }
 
-    public ValueTask<ForwarderError> SendAsync(HttpContext http, BackendPool pool) =>
-        _yarp.SendAsync(http, _unchosen.OriginalString, _client, _config, new Exchange(pool, TargetOf(http)));
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<ForwarderError> SendAsync(HttpContext http, BackendPool pool)
+    {
+        using var exchange = new Exchange(pool, TargetOf(http));
+        var error = await _yarp.SendAsync(http, _unchosen.OriginalString, _client, _config, exchange);
+        if (error != ForwarderError.None && exchange.IsFrozen && !http.Response.HasStarted)
+        {
+            http.Response.StatusCode = StatusCodes.Status504GatewayTimeout;
+        }
+
+        return error;
+    }
 
     public void Dispose()
     {
@@ -76,11 +87,17 @@ internal sealed class Forwarder : IDisposable
         }
     }
 
-    private sealed class Exchange(BackendPool pool, string target) : HttpTransformer
+    private sealed class Exchange(BackendPool pool, string target) : HttpTransformer, IDisposable
     {
         private Backend? _backend;
 
+        // The drain that waits for this request. Null for a stream.
+        private BackendDrain? _drain;
+        private CancellationTokenRegistration _abort;
+
         public BackendPool Pool => pool;
+
+        public bool IsFrozen => _backend?.IsFrozen == true;
 
         public HttpRequestMessage Direct(HttpRequestMessage request, Backend backend)
         {
@@ -91,13 +108,21 @@ internal sealed class Forwarder : IDisposable
             }
 
             _backend = backend;
+            CountIn(backend.Drain);
             request.RequestUri = RequestTarget.ToUri(backend.Origin, target);
             return request;
         }
 
         /// <summary>The request may have gone on to another instance, whose connection must not join the pool of this address.</summary>
-        public Task<NetworkStream> ConnectAsync(DnsEndPoint address) =>
-            _backend is { } backend && backend.IsAt(address) ? backend.ConnectAsync() : throw new UnreachableException();
+        public Task<NetworkStream> ConnectAsync(DnsEndPoint address)
+        {
+            if (_backend is not { } backend || !backend.IsAt(address))
+            {
+                throw new UnreachableException();
+            }
+
+            return backend.IsFrozen ? throw new IOException("the instance reads no requests") : backend.ConnectAsync();
+        }
 
         public override ValueTask TransformRequestAsync(
             HttpContext httpContext, HttpRequestMessage proxyRequest, string destinationPrefix, CancellationToken cancellationToken)
@@ -133,10 +158,40 @@ internal sealed class Forwarder : IDisposable
 
             if (response.ContentType?.StartsWith("text/event-stream", StringComparison.OrdinalIgnoreCase) == true)
             {
+                await BeginEventStreamAsync(httpContext.Request, proxyResponse, cancellationToken);
                 await response.Body.FlushAsync(cancellationToken);
+            }
+            else if (proxyResponse.StatusCode == HttpStatusCode.SwitchingProtocols)
+            {
+                CountIn(drain: null);
+                _abort = _backend!.Drain.StreamsEnd.Register(httpContext.Abort);
             }
 
             return true;
+        }
+
+        public void Dispose()
+        {
+            CountIn(drain: null);
+            _abort.Dispose();
+        }
+
+        /// <summary>A client can open only a GET again. The events of a POST are its one response, so it remains a request.</summary>
+        private async Task BeginEventStreamAsync(HttpRequest request, HttpResponseMessage response, CancellationToken cancel)
+        {
+            if (HttpMethods.IsGet(request.Method))
+            {
+                CountIn(drain: null);
+                var events = await response.Content.ReadAsStreamAsync(cancel);
+                response.Content = new StreamContent(new EventStreamBody(events, _backend!.Drain));
+            }
+        }
+
+        private void CountIn(BackendDrain? drain)
+        {
+            drain?.CountRequests(+1);
+            _drain?.CountRequests(-1);
+            _drain = drain;
         }
     }
 }

@@ -28,6 +28,11 @@ internal sealed class RouteIndex
         var known = (earlier?.Routes ?? []).ToDictionary(route => route.Name);
         _hosts = table.Routes.OrderByDescending(rule => rule.Prefix.Length).GroupBy(rule => rule.Host, Serve)
             .ToDictionary(routes => routes.Key, routes => routes.ToArray(), StringComparer.OrdinalIgnoreCase);
+        foreach (string removed in known.Keys.Except(Routes.Select(route => route.Name)))
+        {
+            known[removed].Pool.Close();
+        }
+
         _trusted = [.. table.TrustedProxies.Select(text => IPNetwork.Parse(text))];
         var loaded = earlier?._loaded ?? [];
         _loaded = table.Certificates.Values.Distinct().ToDictionary(pem => pem, pem => loaded.GetValueOrDefault(pem) ?? LoadLater(pem));
@@ -36,7 +41,7 @@ internal sealed class RouteIndex
         ServedRoute Serve(ProxyRoute rule)
         {
             var route = known.GetValueOrDefault(rule.Host + rule.Prefix) ?? new(rule, new(time), new());
-            route.Pool.Replace(backends.Select(rule.Endpoints));
+            route.Pool.Replace(backends.Select(rule.Endpoints), rule.IsDraining);
             return route with { Rule = rule };
         }
     }

@@ -24,7 +24,7 @@ internal sealed class LocalPorts(Listeners listeners, BackendSet backends, TimeP
             try
             {
                 var pool = _ports.TryGetValue(port.Listener, out var open) ? open.Pool : Open(port);
-                pool.Replace(backends.Select(port.Endpoints));
+                pool.Replace(backends.Select(port.Endpoints), port.IsDraining);
             }
             catch (SocketException refused)
             {
@@ -65,6 +65,7 @@ internal sealed class LocalPorts(Listeners listeners, BackendSet backends, TimeP
     private void Close(string listener)
     {
         _ports[listener].Sockets.ForEach(listeners.Close);
+        _ports[listener].Pool.Close();
         _ports.Remove(listener);
     }
 
