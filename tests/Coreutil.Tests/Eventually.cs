@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net.Sockets;
 
 namespace Coreutil.Tests;
 
@@ -19,6 +20,22 @@ internal static class Eventually
         {
             Assert.True(Stopwatch.GetElapsedTime(started) < _patience, otherwise());
             await Task.Delay(1, TestContext.Current.CancellationToken);
+        }
+    }
+
+    /// <summary>
+    /// Waits until nothing listens on a Unix socket. A child process of another test holds a copy of a closed socket until it executes its
+    /// program.
+    /// </summary>
+    public static Task RefusesAsync(string path)
+    {
+        return IsTrueAsync(IsRefused, $"{path} still accepts connections");
+
+        bool IsRefused()
+        {
+            using var client = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { Blocking = false };
+            var failure = Record.Exception(() => client.Connect(new UnixDomainSocketEndPoint(path)));
+            return failure is SocketException { SocketErrorCode: SocketError.ConnectionRefused or SocketError.AddressNotAvailable };
         }
     }
 

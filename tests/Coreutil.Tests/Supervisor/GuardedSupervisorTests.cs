@@ -128,7 +128,7 @@ public sealed class GuardedSupervisorTests : IAsyncLifetime
             await _host.DoAsync("stop", "a.socket", "a.service");
             await _host.DieAsync("/a", Signals.Terminate);
             _host.Children.TakeLog();
-            Assert.Throws<SocketException>(() => Connect());
+            await Eventually.RefusesAsync(_host["path"]);
             await _host.DoAsync("start", "a.socket");
         }
     }

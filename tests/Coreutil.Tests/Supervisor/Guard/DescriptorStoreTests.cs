@@ -8,7 +8,7 @@ public sealed class DescriptorStoreTests
     private readonly DescriptorStore _store = new();
 
     [Fact]
-    public void A_descriptor_is_kept_until_it_is_replaced_or_removed()
+    public async Task A_descriptor_is_kept_until_it_is_replaced_or_removed()
     {
         using var first = new Pipe();
         using var second = new Pipe();
@@ -18,11 +18,13 @@ public sealed class DescriptorStoreTests
         Assert.False(first.IsClosed);
 
         _store.Take("keep a key", [second.Held]);
-        Assert.Equal((true, false), (first.IsClosed, second.IsClosed));
+        await first.UntilClosedAsync();
+        Assert.False(second.IsClosed);
         Assert.Equal([KeyValuePair.Create("a key", second.Held), KeyValuePair.Create("other", other.Held)], _store.All.OrderBy(kept => kept.Key, StringComparer.Ordinal));
 
         _store.Take("drop a key", []);
-        Assert.Equal((true, false), (second.IsClosed, other.IsClosed));
+        await second.UntilClosedAsync();
+        Assert.False(other.IsClosed);
         Assert.Equal(["other"], _store.All.Select(kept => kept.Key));
 
         _store.Take("drop other", []);
@@ -30,12 +32,12 @@ public sealed class DescriptorStoreTests
     }
 
     [Fact]
-    public void A_descriptor_without_a_key_is_closed()
+    public async Task A_descriptor_without_a_key_is_closed()
     {
         using var unwanted = new Pipe();
 
         _store.Take("keep", [unwanted.Held]);
 
-        Assert.True(unwanted.IsClosed);
+        await unwanted.UntilClosedAsync();
     }
 }

@@ -53,7 +53,7 @@ public sealed class GuardLinkTests : IDisposable
     }
 
     [Fact]
-    public void Unused_descriptors_are_closed_in_both_processes()
+    public async Task Unused_descriptors_are_closed_in_both_processes()
     {
         using var pipe = new Pipe();
         Send("gone", pipe.Held);
@@ -64,7 +64,7 @@ public sealed class GuardLinkTests : IDisposable
         link.DropTheRest(_ => false);
         link.DropTheRest(_ => false);
 
-        Assert.True(pipe.IsClosed);
+        await pipe.UntilClosedAsync();
         Assert.Equal("drop gone", Receive());
         link.DropDescriptor("last");
         Assert.Equal("drop last", Receive());

@@ -29,5 +29,8 @@ internal sealed unsafe class Pipe : IDisposable
         }
     }
 
+    /// <summary>Waits, because a child process of another test holds a copy of each descriptor until it executes its program.</summary>
+    public Task UntilClosedAsync() => Eventually.IsTrueAsync(() => IsClosed, "the descriptor stays open");
+
     public void Dispose() => Assert.Equal(0, LibC.Close(_reading));
 }

@@ -111,7 +111,7 @@ public sealed class SocketUnitTests : IAsyncLifetime
         await _host.DoAsync("start", "a.socket");
 
         Assert.Equal("failed/failed", await _host.StatesAsync("a.socket"));
-        Assert.Throws<SocketException>(() => Connect("path"));
+        await Eventually.RefusesAsync(_host["path"]);
     }
 
     // A garbage collection must not remove the file either.
@@ -180,7 +180,7 @@ public sealed class SocketUnitTests : IAsyncLifetime
             await _host.DoAsync("stop", "a.socket");
 
             Assert.False(File.Exists(_host["path"]));
-            Assert.Throws<SocketException>(() => Connect("path"));
+            await Eventually.RefusesAsync(_host["path"]);
         }
     }
 
@@ -201,7 +201,7 @@ public sealed class SocketUnitTests : IAsyncLifetime
 
         await _host.UntilAsync("a.socket", "failed/failed");
         Assert.Equal("service-start-limit-hit", await _host.ShowAsync("a.socket", "Result"));
-        Assert.Throws<SocketException>(() => Connect("path"));
+        await Eventually.RefusesAsync(_host["path"]);
 
         // After the interval of its service, or after a reset, the socket works again.
         await _host.DoAsync("start", "a.socket");
@@ -238,7 +238,7 @@ public sealed class SocketUnitTests : IAsyncLifetime
         if (!isLoaded)
         {
             await _host.DoAsync("unload", "a.socket");
-            Assert.Throws<SocketException>(() => Connect("path"));
+            await Eventually.RefusesAsync(_host["path"]);
         }
 
         await _host.DoAsync("start", "a@x.service");
@@ -322,7 +322,7 @@ public sealed class SocketUnitTests : IAsyncLifetime
         await _host.DoAsync("start", "a.socket");
 
         Assert.Equal(("failed/failed", "exit-code"), (await _host.StatesAsync("a.socket"), await _host.ShowAsync("a.socket", "Result")));
-        Assert.Throws<SocketException>(() => Connect("path"));
+        await Eventually.RefusesAsync(_host["path"]);
         await _host.DoAsync("reset-failed", "a.socket");
         Assert.Equal(("inactive/dead", "success"), (await _host.StatesAsync("a.socket"), await _host.ShowAsync("a.socket", "Result")));
         _host.Write("a.socket", $"[Socket]\nListenStream={_host["path"]}\n");
