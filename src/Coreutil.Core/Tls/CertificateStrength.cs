@@ -35,11 +35,13 @@ internal static class CertificateStrength
     public static string? FindOld(X509Certificate2Collection chain) =>
         FindWeak(chain, leastRsaBits: 2048, "SHA-1", [Sha1WithRsa, Sha1WithEcdsa]);
 
+    public static bool IsWeak(X509Certificate2 certificate) => (FindUnusable([certificate]) ?? FindOld([certificate])) is not null;
+
     private static string? FindWeak(X509Certificate2Collection chain, int leastRsaBits, string digest, string[] signatures)
     {
         foreach (var certificate in chain)
         {
-            // A root is not sent, and nobody checks the signature of a certificate that has signed itself.
+            // A weak root is not sent, and nobody checks the signature of a certificate that has signed itself.
             bool isOwn = ReferenceEquals(certificate, chain[0]);
             bool isSelfSigned = certificate.SubjectName.RawData.AsSpan().SequenceEqual(certificate.IssuerName.RawData);
             string whose = isOwn ? "" : "has an authority that ";

@@ -32,7 +32,7 @@ internal static class OwnCertificate
             OldCertificates.Allow();
         }
 
-        return SslStreamCertificateContext.Create(WithKey(certificates, key, chain[0]), chain, offline: true);
+        return SentChain.Of(WithKey(certificates, key, chain[0]), chain);
     }
 
     private static X509Certificate2 WithKey(string certificates, string key, X509Certificate2 first)

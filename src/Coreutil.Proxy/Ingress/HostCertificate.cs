@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Coreutil.Core.Tls;
 
 namespace Coreutil.Proxy.Ingress;
 
@@ -14,7 +15,7 @@ public static class HostCertificate
         {
             var chain = new X509Certificate2Collection();
             chain.ImportFromPem(pem);
-            return SslStreamCertificateContext.Create(X509Certificate2.CreateFromPem(pem, pem), chain, offline: true);
+            return SentChain.Of(X509Certificate2.CreateFromPem(pem, pem), chain);
         }
         catch (Exception invalid) when (invalid is CryptographicException or ArgumentException or NotSupportedException)
         {
@@ -28,6 +29,6 @@ public static class HostCertificate
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=no certificate for this host", key, HashAlgorithmName.SHA256);
-        return SslStreamCertificateContext.Create(request.CreateSelfSigned(now.AddDays(-1), now.AddYears(1)), [], offline: true);
+        return SentChain.Of(request.CreateSelfSigned(now.AddDays(-1), now.AddYears(1)), []);
     }
 }
