@@ -345,6 +345,12 @@ public sealed class EtcdHttpClient : IDisposable
 
     private HttpRequestMessage MessageOf(Uri endpoint, EtcdRequest request)
     {
+        // A server has chosen the token, and .NET would send a line end in it as it is.
+        if (request.Authorization.AsSpan().ContainsAnyExceptInRange(' ', '~'))
+        {
+            throw new HttpRequestException("the login has returned a token that is not printable ASCII: check that the endpoint is etcd");
+        }
+
         bool isSocket = UnixUrl.Is(endpoint);
         string start = isSocket ? $"http://{_hostsOfSockets.GetOrAdd(endpoint.LocalPath, NewHostOfSocket)}" : BaseOf(endpoint);
         var message = new HttpRequestMessage(request.Method, new Uri(start + request.PathAndQuery));

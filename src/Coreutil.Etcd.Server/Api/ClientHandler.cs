@@ -31,7 +31,7 @@ internal sealed class ClientHandler(
             context.Response.Headers.Connection = "close";
         }
 
-        var target = RequestTarget.Of(context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget);
+        var target = ReceivedTarget.Of(context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget);
         if (target is null)
         {
             await Reply.TextAsync(context, StatusCodes.Status400BadRequest, "400 Bad Request");

@@ -11,7 +11,7 @@ internal sealed class DiscoveryServiceHandler(DiscoveryHandler discovery, Metric
 {
     public Task HandleAsync(HttpContext context)
     {
-        var target = RequestTarget.Of(context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget);
+        var target = ReceivedTarget.Of(context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget);
         return target is null ? Reply.TextAsync(context, StatusCodes.Status400BadRequest, "400 Bad Request")
             : target.Path == "/metrics" ? metrics.MetricsAsync(context)
             : discovery.HandleAsync(context, target.Path, target.Query);

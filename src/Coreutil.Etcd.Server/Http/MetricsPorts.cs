@@ -21,7 +21,7 @@ internal static class MetricsPorts
 
     private static bool IsServed(HttpContext context)
     {
-        var target = RequestTarget.Of(context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget);
+        var target = ReceivedTarget.Of(context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget);
         return target?.Path.Split('/') is ["", "metrics" or "health" or "livez" or "readyz"] or ["", "livez" or "readyz", not ".."];
     }
 }

@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Net;
+using System.Text;
 using Coreutil.Core.Metrics;
+using Coreutil.Core.Net;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Rpc;
 using Coreutil.Etcd.Server.Api.V2;
@@ -87,7 +89,7 @@ internal sealed partial class ReverseProxy(
     {
         long started = time.GetTimestamp();
         metrics.CountRequest(context.Request.Method);
-        string target = RequestTarget.PathAndQuery(context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget);
+        string target = ReceivedTarget.PathAndQuery(context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget);
         if (!target.StartsWith('/'))
         {
             await Reply.MessageAsync(context, StatusCodes.Status400BadRequest, "proxy: the request has no path");
@@ -120,7 +122,7 @@ internal sealed partial class ReverseProxy(
     }
 
     private static bool IsWatch(string method, string target) =>
-        method == "GET" && RequestTarget.Of(target) is { } parsed
+        method == "GET" && ReceivedTarget.Of(target) is { } parsed
         && KeysRequest.Parse(method, "/", FormValues.Parse([], parsed.Query.Span), DateTimeOffset.UnixEpoch).Request is KeysRequest.Watch;
 
     /// <summary>The body and its room are free before the client reads its answer. Null if the client has got an error.</summary>
@@ -223,7 +225,7 @@ internal sealed partial class ReverseProxy(
 
     private HttpRequestMessage Redirect(HttpContext context, string endpoint, string target, byte[] body)
     {
-        var request = new HttpRequestMessage(new HttpMethod(context.Request.Method), new Uri(endpoint.TrimEnd('/') + target)) { Version = new Version(1, 1) };
+        var request = new HttpRequestMessage(new HttpMethod(context.Request.Method), UrlOf(endpoint, target));
         if (body.Length > 0 || context.Request.ContentLength is not null)
         {
             request.Content = new ByteArrayContent(body);
@@ -250,6 +252,18 @@ internal sealed partial class ReverseProxy(
         string[] through = [.. context.Request.Headers["X-Forwarded-For"].OfType<string>(), $"{context.Connection.RemoteIpAddress}"];
         request.Headers.TryAddWithoutValidation("X-Forwarded-For", string.Join(", ", through));
         return request;
+    }
+
+    /// <summary>
+    /// <see cref="Uri"/> would cut a key at # and turn its backslash into a slash. It still resolves dots and escapes a lone %, so such a
+    /// request gets no redirect or error from the member.
+    /// </summary>
+    private static Uri UrlOf(string endpoint, string target)
+    {
+        string encoded = RequestTarget.Encode(target, Encoding.Latin1)
+            .Replace("#", "%23", StringComparison.Ordinal)
+            .Replace("\\", "%5C", StringComparison.Ordinal);
+        return new(endpoint.TrimEnd('/') + encoded);
     }
 
     private static async Task CopyAsync(HttpContext context, HttpResponseMessage answer, CancellationToken unwanted)

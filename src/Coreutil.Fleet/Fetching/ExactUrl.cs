@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Coreutil.Core.Net;
 
 namespace Coreutil.Fleet.Fetching;
 
@@ -21,8 +22,7 @@ internal static partial class ExactUrl
         // Only IdnHost has the zone of an IPv6 address.
         string host = url.HostNameType == UriHostNameType.IPv6 ? $"[{url.IdnHost}]" : url.Host;
         string target = ProtectedEscape().Replace(url.PathAndQuery, "%");
-        var verbatim = new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true };
-        return new Uri($"{url.Scheme}://{host}:{url.Port}{target}", verbatim);
+        return RequestTarget.ToUri($"{url.Scheme}://{host}:{url.Port}", target);
     }
 
     [GeneratedRegex(@"\A(\w+:)?//[^/?#]*|%(?=[0-9a-fA-F]{2})")]

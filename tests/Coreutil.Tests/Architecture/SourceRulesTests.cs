@@ -14,6 +14,8 @@ public sealed class SourceRulesTests
     [InlineData("TimeProvider.System.GetLocalNow", "")]
     [InlineData("Thread.Sleep(", "")]
     [InlineData("Environment.Exit(", "src/Coreutil.Core/CommandLine/StopSignals.cs")]
+    [InlineData("DangerousDisablePathAndQueryCanonicalization", "src/Coreutil.Core/Net/RequestTarget.cs")]
+    [InlineData("SslStreamCertificateContext.Create(", "src/Coreutil.Core/Tls/SentChain.cs")]
     [InlineData("using static System.", "")] // It would hide the calls above from this search.
     [InlineData("#region", "")]
     public void A_restricted_call_occurs_only_in_its_allowed_file(string word, string allowedFile)

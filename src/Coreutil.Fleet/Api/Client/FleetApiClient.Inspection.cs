@@ -23,7 +23,7 @@ public sealed partial class FleetApiClient : IInspectionApi
 
     public async Task<ExecChannel> OpenExecAsync(string name, string machineId, CancellationToken cancel)
     {
-        string path = $"x-units/{Uri.EscapeDataString(name)}/exec?machineID={Uri.EscapeDataString(machineId)}";
+        string path = PathOnMachine(name, "exec", machineId);
         var reply = await SendAsync(HttpMethod.Post, path, null, cancel, ExecChannel.Protocol);
         if (reply.StatusCode == HttpStatusCode.SwitchingProtocols)
         {

@@ -120,7 +120,7 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
 
     public async Task<(string Text, int ExitCode)?> ReadStatusAsync(string name, string machineId, CancellationToken cancel)
     {
-        using var reply = await SendAsync(HttpMethod.Get, $"x-units/{Uri.EscapeDataString(name)}/status?machineID={machineId}", null, cancel);
+        using var reply = await SendAsync(HttpMethod.Get, PathOnMachine(name, "status", machineId), null, cancel);
         if (!await IsOfferedAsync(reply, cancel))
         {
             return null;
@@ -133,9 +133,9 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
 
     public async Task<IAsyncEnumerable<string>?> OpenJournalAsync(string name, string machineId, JournalQuery query, CancellationToken cancel)
     {
-        string path = string.Create(
+        string path = PathOnMachine(name, "journal", machineId) + string.Create(
             CultureInfo.InvariantCulture,
-            $"x-units/{Uri.EscapeDataString(name)}/journal?machineID={machineId}&lines={query.Lines}&follow={(query.IsFollowing ? "true" : "false")}&since={query.Since?.ToUnixTimeSeconds()}");
+            $"&lines={query.Lines}&follow={(query.IsFollowing ? "true" : "false")}&since={query.Since?.ToUnixTimeSeconds()}");
         var reply = await SendAsync(HttpMethod.Get, query.IsJson ? $"{path}&output=json" : path, null, cancel);
         try
         {
@@ -168,7 +168,7 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
 
     public async Task<bool> RestartOnAsync(string name, string machineId, CancellationToken cancel)
     {
-        using var reply = await SendAsync(HttpMethod.Post, $"x-units/{Uri.EscapeDataString(name)}/restart?machineID={machineId}", null, cancel);
+        using var reply = await SendAsync(HttpMethod.Post, PathOnMachine(name, "restart", machineId), null, cancel);
         return await IsOfferedAsync(reply, cancel);
     }
 
@@ -277,6 +277,9 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
         while (token is not null);
         return all.ToImmutable();
     }
+
+    private static string PathOnMachine(string unit, string action, string machineId) =>
+        $"x-units/{Uri.EscapeDataString(unit)}/{action}?machineID={Uri.EscapeDataString(machineId)}";
 
     private async Task<HttpResponseMessage> SendAsync(
         HttpMethod method, string path, HttpContent? content, CancellationToken cancel, string? upgrade = null)

@@ -28,7 +28,7 @@ internal sealed record Answer(int Status, IHeaderDictionary Headers, string Body
         var context = new DefaultHttpContext();
         context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget = target;
         context.Request.Method = method;
-        string path = RequestTarget.PathAndQuery(target).Split('?')[0];
+        string path = ReceivedTarget.PathAndQuery(target).Split('?')[0];
         context.Request.Path = path.StartsWith('/') ? Uri.UnescapeDataString(path) : "";
         (context.Request.Scheme, context.Request.Host) = ("http", new HostString("m1", 2379));
         (context.Request.Body, context.Request.ContentLength) = (new MemoryStream(body), body.Length);

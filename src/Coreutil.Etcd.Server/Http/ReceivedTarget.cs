@@ -3,10 +3,10 @@ using System.Text;
 namespace Coreutil.Etcd.Server.Http;
 
 /// <summary>The target of the request line. The path is decoded once, and the query is as the client sent it.</summary>
-internal sealed record RequestTarget(string Path, ReadOnlyMemory<byte> Query, string QueryWithMark)
+internal sealed record ReceivedTarget(string Path, ReadOnlyMemory<byte> Query, string QueryWithMark)
 {
     /// <summary>Null if the path contains an invalid escape.</summary>
-    public static RequestTarget? Of(string raw)
+    public static ReceivedTarget? Of(string raw)
     {
         string target = PathAndQuery(raw);
         int mark = target.IndexOf('?', StringComparison.Ordinal);
@@ -14,11 +14,11 @@ internal sealed record RequestTarget(string Path, ReadOnlyMemory<byte> Query, st
         string query = mark < 0 ? "" : target[mark..];
         if (!escapedPath.Contains('%', StringComparison.Ordinal))
         {
-            return new RequestTarget(escapedPath, Encoding.UTF8.GetBytes(query.Length > 0 ? query[1..] : ""), query);
+            return new ReceivedTarget(escapedPath, Encoding.UTF8.GetBytes(query.Length > 0 ? query[1..] : ""), query);
         }
 
         return GoUrl.TryUnescape(Encoding.UTF8.GetBytes(escapedPath), plusIsSpace: false, out var path, out _)
-            ? new RequestTarget(path.ToString(), Encoding.UTF8.GetBytes(query.Length > 0 ? query[1..] : ""), query)
+            ? new ReceivedTarget(path.ToString(), Encoding.UTF8.GetBytes(query.Length > 0 ? query[1..] : ""), query)
             : null;
     }
 
