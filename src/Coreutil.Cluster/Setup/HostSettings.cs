@@ -87,6 +87,21 @@ internal sealed record HostSettings(string StoreVariables, string FleetVariables
         return [.. differing.Select(setting => setting.Key).Except(applied)];
     }
 
+    /// <summary>Returns a warning about the ACME contact that fleetd will have with these flags, or null.</summary>
+    public string? FindRefusedContact(IReadOnlyDictionary<string, string> flags)
+    {
+        try
+        {
+            return FleetConfigReader.Read(FleetFile, FleetConfig.DefaultFile, Find, flags).Ingress.FindRefusedContact();
+        }
+        catch (FleetStartException invalid)
+        {
+            return invalid.Message;
+        }
+
+        string? Find(string name) => name is "FLEET_ACME_EMAIL" or "FLEET_ACME_URL" ? VariableLines.Get(FleetVariables, name) : null;
+    }
+
     private static async Task<string> ReadUnitAsync(string service, CancellationToken cancel) =>
         string.Join('\n', await HostPrograms.ReadWordsAsync("systemctl", ["show", "--property=Environment", "--value", service], cancel));
 

@@ -146,6 +146,11 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
             report($"warning: {unused}");
         }
 
+        if (settings.FindRefusedContact(choices.Ingress) is { } refused)
+        {
+            report($"warning: {refused}");
+        }
+
         var fleet = settings.Fleet;
         var kept = fleet with
         {

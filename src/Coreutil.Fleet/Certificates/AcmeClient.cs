@@ -1,69 +1,74 @@
 using System.Buffers.Text;
-using System.Net.Http.Headers;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
-using System.Text.Json;
 using System.Text.Json.Nodes;
-using Coreutil.Core.CommandLine;
 
 namespace Coreutil.Fleet.Certificates;
 
-/// <summary>The CA has refused, or its answer is not one of ACME.</summary>
-internal sealed class AcmeException(string message, TimeSpan? retryAfter = null) : IOException(message)
+/// <summary>
+/// The steps of an order with the challenge http-01 (RFC 8555, 7.1), which the ingresses answer by themselves. Each step throws an
+/// <see cref="AcmeException"/> if it fails.
+/// </summary>
+internal sealed class AcmeClient(AcmeTransport transport, AcmeAccount account, TimeProvider time)
 {
-    public TimeSpan? RetryAfter => retryAfter;
-}
+    private const string NeedsBinding =
+        "the CA needs external account binding, which fleet does not support: give --acme-url another CA, or the unit RouteCertificate=";
 
-/// <summary>Makes one order with the challenge http-01 (RFC 8555, 7.1). The ingresses answer that challenge by themselves.</summary>
-internal sealed class AcmeClient(Uri directory, string? email, AcmeAccount account, TimeProvider time) : IDisposable
-{
-    private const int NonceAttempts = 20;
-    private static readonly TimeSpan _poll = TimeSpan.FromSeconds(1);
+    private const int LongestPollSeconds = 10;
+    private static readonly TimeSpan _pollTimeout = TimeSpan.FromMinutes(10);
 
-    /// <summary>The longest period of a limit of Let's Encrypt.</summary>
-    private static readonly TimeSpan _longestPause = TimeSpan.FromDays(7);
-
-    private readonly HttpClient _http = new()
-    {
-        MaxResponseContentBufferSize = 1 << 20,
-        DefaultRequestHeaders = { UserAgent = { new("coreutil", ProgramVersion.Current) } },
-    };
-
-    private JsonObject _urls = [];
     private string? _accountUrl;
-    private string? _nonce;
 
-    /// <summary>Returns the chain and its new key, as PEM.</summary>
-    /// <exception cref="AcmeException">The order has failed.</exception>
-    /// <exception cref="HttpRequestException">The CA cannot be reached.</exception>
-    public async Task<string> OrderAsync(string host, CancellationToken cancel)
+    /// <summary>Finds or creates the account. Even a CA that demands a binding is asked, because it may know the key already.</summary>
+    public async Task RegisterAsync(string? email, CancellationToken cancel)
     {
-        _urls = (await SendAsync(HttpMethod.Get, directory.AbsoluteUri, body: null, cancel)).Demand().Json;
+        await transport.ReadDirectoryAsync(cancel);
+        bool demandsBinding = transport.Directory["meta"] is JsonObject meta && $"{meta["externalAccountRequired"]}" == "true";
         JsonArray contacts = email is null ? new() : new((JsonNode)$"mailto:{email}");
         var registration = new JsonObject { ["termsOfServiceAgreed"] = true, ["contact"] = contacts };
-        _accountUrl = (await PostAsync($"{_urls["newAccount"]}", registration, cancel)).Location;
+        try
+        {
+            _accountUrl = (await PostAsync($"{transport.Directory["newAccount"]}", registration, cancel)).Location;
+        }
+        catch (AcmeException error) when (error.Problem == "externalAccountRequired" || (demandsBinding && !error.IsTemporary))
+        {
+            throw new AcmeException($"{NeedsBinding} ({error.Message})", error);
+        }
+        catch (AcmeException error) when (error.Problem is "invalidContact" or "unsupportedContact")
+        {
+            throw new AcmeException($"{error.Message}: correct --acme-email", error);
+        }
+    }
 
-        var names = new JsonArray(new JsonObject { ["type"] = "dns", ["value"] = host });
-        var order = await PostAsync($"{_urls["newOrder"]}", new() { ["identifiers"] = names }, cancel);
+    /// <summary>Creates an order, lets the CA validate the host, and returns the order's URL. The CA issues nothing yet.</summary>
+    /// <param name="replaced">The ID of the certificate that this order renews, or null.</param>
+    public async Task<string> PrepareAsync(string host, string? replaced, CancellationToken cancel)
+    {
+        var order = await CreateOrderAsync(host, transport.Directory["renewalInfo"] is null ? null : replaced, cancel);
         foreach (var authorization in order.Json["authorizations"] as JsonArray ?? [])
         {
-            await AuthorizeAsync($"{authorization}", cancel);
+            await transport.RepeatAsync(() => AcceptChallengeAsync($"{authorization}", cancel), cancel);
+            await PollAsync($"{authorization}", "valid", cancel);
         }
 
         await PollAsync(order.Location, "ready", cancel);
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        await PostAsync($"{order.Json["finalize"]}", new() { ["csr"] = SigningRequestOf(host, key) }, cancel);
-        var finished = await PollAsync(order.Location, "valid", cancel);
-        var chain = await PostAsync($"{finished["certificate"]}", payload: null, cancel);
-        return $"{chain.Text.Trim()}\n{key.ExportPkcs8PrivateKeyPem()}\n";
+        return order.Location;
     }
 
-    public void Dispose() => _http.Dispose();
+    /// <summary>Returns the chain of a prepared order, and the key, as PEM. A second call returns the same certificate.</summary>
+    public async Task<string> FinishAsync(string orderUrl, string host, string key, CancellationToken cancel)
+    {
+        await transport.RepeatAsync(() => FinalizeAsync(orderUrl, SigningRequestOf(host, key), cancel), cancel);
+        var finished = await PollAsync(orderUrl, "valid", cancel);
+        var chain = await PostAsync($"{finished["certificate"]}", payload: null, cancel);
+        return $"{chain.Text.Trim()}\n{key}\n";
+    }
 
     /// <summary>The subject is empty, because a common name has at most 64 characters.</summary>
-    private static string SigningRequestOf(string host, ECDsa key)
+    private static string SigningRequestOf(string host, string pem)
     {
+        using var key = ECDsa.Create();
+        key.ImportFromPem(pem);
         var names = new SubjectAlternativeNameBuilder();
         names.AddDnsName(host);
         var request = new CertificateRequest("", key, HashAlgorithmName.SHA256) { CertificateExtensions = { names.Build(critical: true) } };
@@ -73,98 +78,81 @@ internal sealed class AcmeClient(Uri directory, string? email, AcmeAccount accou
     private static JsonObject? ChallengeOf(JsonObject authorization) =>
         (authorization["challenges"] as JsonArray)?.OfType<JsonObject>().FirstOrDefault(one => $"{one["type"]}" == "http-01");
 
-    private static string? Describe(JsonNode? problem) =>
-        problem is JsonObject && problem["detail"] is { } detail ? $"{$"{problem["type"]}".Split(':')[^1]}: {detail}" : null;
-
-    private async Task AuthorizeAsync(string url, CancellationToken cancel)
+    private async Task<AcmeReply> CreateOrderAsync(string host, string? replaced, CancellationToken cancel)
     {
-        var authorization = (await PostAsync(url, payload: null, cancel)).Json;
-        if ($"{authorization["status"]}" == "valid")
+        var order = new JsonObject { ["identifiers"] = new JsonArray(new JsonObject { ["type"] = "dns", ["value"] = host }) };
+        if (replaced is not null)
         {
-            return;
+            order["replaces"] = replaced;
         }
 
-        var challenge = ChallengeOf(authorization) ?? throw new AcmeException("the CA offers no challenge http-01 for this host");
-        if ($"{challenge["status"]}" == "pending")
+        try
         {
-            await PostAsync($"{challenge["url"]}", [], cancel);
+            return await PostAsync($"{transport.Directory["newOrder"]}", order, cancel);
+        }
+        catch (AcmeException error) when (replaced is not null && error is { Status: not (null or 429 or 503) })
+        {
+            // RFC 9773, 5 names only alreadyReplaced. For the certificate of an earlier account, each CA chooses its own error.
+            return await CreateOrderAsync(host, replaced: null, cancel);
+        }
+    }
+
+    /// <summary>Reads the authorization first, because an earlier request may have arrived although its response was lost.</summary>
+    private async Task<AcmeReply> AcceptChallengeAsync(string url, CancellationToken cancel)
+    {
+        var authorization = await PostOnceAsync(url, payload: null, cancel);
+        if (authorization.State != "pending")
+        {
+            return authorization;
         }
 
-        await PollAsync(url, "valid", cancel);
+        var challenge = ChallengeOf(authorization.Json) ?? throw new AcmeException("the CA offers no challenge http-01 for this host");
+        return $"{challenge["status"]}" == "pending" ? await PostOnceAsync($"{challenge["url"]}", [], cancel) : authorization;
+    }
+
+    /// <summary>Reads the order first, so that it is finalized once. It has been ready, so "pending" is a stale answer.</summary>
+    private async Task<AcmeReply> FinalizeAsync(string url, string signingRequest, CancellationToken cancel)
+    {
+        var order = await PostOnceAsync(url, payload: null, cancel);
+        if (order.State is not ("ready" or "pending"))
+        {
+            return order;
+        }
+
+        return await PostOnceAsync($"{order.Json["finalize"]}", new() { ["csr"] = signingRequest }, cancel);
     }
 
     private async Task<JsonObject> PollAsync(string url, string wanted, CancellationToken cancel)
     {
-        while (true)
+        long started = time.GetTimestamp();
+        for (int polls = 1; ; polls++)
         {
             var reply = await PostAsync(url, payload: null, cancel);
-            string status = $"{reply.Json["status"]}";
-            if (status == wanted)
+            if (reply.State == wanted)
             {
                 return reply.Json;
             }
 
-            if (status is not ("pending" or "ready" or "processing"))
+            if (reply.State is not ("pending" or "ready" or "processing"))
             {
-                throw new AcmeException(Describe(reply.Json["error"] ?? ChallengeOf(reply.Json)?["error"]) ?? $"{url} is {status}");
+                var problem = reply.Json["error"] ?? ChallengeOf(reply.Json)?["error"];
+                throw new AcmeException(AcmeReply.Describe(problem) ?? $"{url} is {reply.State}");
             }
 
-            await Task.Delay(reply.RetryAfter > _poll ? reply.RetryAfter.Value : _poll, time, cancel);
+            var backoff = TimeSpan.FromSeconds(Math.Min(polls, LongestPollSeconds));
+            var pause = reply.RetryAfter > backoff ? reply.RetryAfter.Value : backoff;
+            if (time.GetElapsedTime(started) + pause > _pollTimeout)
+            {
+                throw new AcmeException($"the CA has not finished {url} in time") { IsTemporary = true, RetryAfter = reply.RetryAfter };
+            }
+
+            await Task.Delay(pause, time, cancel);
         }
     }
 
-    private async Task<Reply> PostAsync(string url, JsonObject? payload, CancellationToken cancel)
-    {
-        for (int attempt = 1; ; attempt++)
-        {
-            if (_nonce is null)
-            {
-                (await SendAsync(HttpMethod.Head, $"{_urls["newNonce"]}", body: null, cancel)).Demand();
-            }
+    private Task<AcmeReply> PostAsync(string url, JsonObject? payload, CancellationToken cancel) =>
+        transport.RepeatAsync(() => PostOnceAsync(url, payload, cancel), cancel);
 
-            var reply = await SendAsync(HttpMethod.Post, url, account.Sign(url, _nonce ?? "", _accountUrl, payload), cancel);
-            if ($"{reply.Json["type"]}" != "urn:ietf:params:acme:error:badNonce" || attempt == NonceAttempts)
-            {
-                return reply.Demand();
-            }
-        }
-    }
-
-    private async Task<Reply> SendAsync(HttpMethod method, string url, string? body, CancellationToken cancel)
-    {
-        if (!Uri.TryCreate(url, UriKind.Absolute, out var address) || address.Scheme != directory.Scheme)
-        {
-            throw new AcmeException($"{directory} does not answer like an ACME directory: check acme_url");
-        }
-
-        using var request = new HttpRequestMessage(method, address);
-        request.Content = body is null ? null : new StringContent(body, new MediaTypeHeaderValue("application/jose+json"));
-        using var response = await _http.SendAsync(request, cancel);
-        var headers = response.Headers;
-        _nonce = headers.TryGetValues("Replay-Nonce", out var nonces) ? nonces.First() : null;
-        var pause = headers.RetryAfter?.Delta ?? headers.RetryAfter?.Date - time.GetUtcNow();
-        string text = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(cancel));
-        return new((int)response.StatusCode, text, headers.Location?.OriginalString ?? "", pause > _longestPause ? _longestPause : pause);
-    }
-
-    private sealed record Reply(int Status, string Text, string Location, TimeSpan? RetryAfter)
-    {
-        /// <summary>Empty for a text that is no JSON object.</summary>
-        public JsonObject Json { get; } = Parse(Text);
-
-        public Reply Demand() =>
-            Status < 300 ? this : throw new AcmeException(Describe(Json) ?? $"the CA answers with status {Status}", RetryAfter);
-
-        private static JsonObject Parse(string text)
-        {
-            try
-            {
-                return JsonNode.Parse(text, documentOptions: new() { AllowDuplicateProperties = false }) as JsonObject ?? [];
-            }
-            catch (JsonException)
-            {
-                return [];
-            }
-        }
-    }
+    private Task<AcmeReply> PostOnceAsync(string url, JsonObject? payload, CancellationToken cancel) =>
+        transport.PostAsync(url, nonce => account.Sign(url, nonce, _accountUrl, payload), cancel);
 }

@@ -1,4 +1,4 @@
-using Coreutil.Core.Terminals;
+using System.Net;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Routes;
@@ -10,69 +10,136 @@ namespace Coreutil.Fleet.Certificates;
 
 /// <summary>
 /// Keeps the records of all certificates up to date. One ingress does that for the cluster, and not the engine's leader, because only a
-/// machine whose operator has asked for it may call a CA. Each order begins with a swap of its record, which also sets the next pause.
+/// machine whose operator has asked for it may call a CA. The calls for each host run beside the loop, so no host delays another.
 /// </summary>
-internal sealed partial class CertificateLoop(
+internal sealed class CertificateLoop(
     IngressConfig config, string machineId, IRegistry registry, CertificateStore store, TimeProvider time, ILogger log)
 {
-    private const int LongestError = 500;
-    private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
+    private const string IsAddress =
+        "fleet orders no certificate for an IP address: give the route a host name or http://, or the unit RouteCertificate=";
 
-    /// <summary>The time in which the other ingresses learn of a new route and a new account.</summary>
-    private static readonly TimeSpan _spread = TimeSpan.FromSeconds(3);
+    private const int MostCalls = 10;
+
+    /// <summary>Each order asks for the account, which Let's Encrypt allows five times in a second.</summary>
+    private const int MostStartsPerPass = 4;
+
+    private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
 
     /// <summary>A corrected deployment soon brings its route back, and must then find the pause.</summary>
     private static readonly TimeSpan _memory = TimeSpan.FromHours(1);
 
     private readonly Dictionary<string, (SecretVersion? Version, CertificateRecord Result)> _judged = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Task> _calls = new(StringComparer.Ordinal);
+    private readonly AcmeSource? _source = config.AcmeDirectory is { } directory ? new(directory, config.AcmeEmail) : null;
+
+    /// <summary>The number of hosts with an order or a check under way.</summary>
+    public int RunningCalls => _calls.Values.Count(call => !call.IsCompleted);
 
     public async Task RunAsync(CancellationToken cancel)
     {
-        for (; ; await Task.Delay(_pause, time, cancel))
+        if (config.FindRefusedContact() is { } warning)
         {
-            try
+            CertificateLog.BadContact(log, warning);
+        }
+
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        try
+        {
+            for (; ; await Task.Delay(_pause, time, cancel))
             {
-                if (registry.IsLive && registry.Snapshot is var snapshot && FindKeeper(snapshot) == machineId)
-                {
-                    await PassAsync(snapshot, cancel);
-                }
+                await PassAsync(stop.Token);
             }
-            catch (Exception failure) when (ExpectedFailure.Is(failure))
-            {
-                // The heartbeats log the failures of etcd, and the next pass finds the same work.
-            }
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await Task.WhenAll(_calls.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <param name="cancel">Also ends the calls that this pass starts.</param>
+    public async Task PassAsync(CancellationToken cancel)
+    {
+        foreach (var (host, call) in _calls.Where(one => one.Value.IsCompleted).ToArray())
+        {
+            _calls.Remove(host);
+            await IgnoreExpectedFailureAsync(call);
+        }
+
+        if (registry.IsLive && registry.Snapshot is var snapshot && FindKeeper(snapshot) == machineId)
+        {
+            await IgnoreExpectedFailureAsync(KeepAsync(snapshot, cancel));
         }
     }
 
     private static string? FindKeeper(RegistrySnapshot snapshot) => snapshot.Machines.Values
         .Where(machine => machine is { Ingress: not null, LeavesWith: null }).MaxBy(machine => machine.Ingress!.HasAcme)?.Id;
 
-    [LoggerMessage(121, LogLevel.Warning, "No new certificate for {Host}: {Reason}")]
-    private static partial void LogError(ILogger log, string host, string reason);
+    private static async Task IgnoreExpectedFailureAsync(Task work)
+    {
+        try
+        {
+            await work;
+        }
+        catch (Exception failure) when (ExpectedFailure.Is(failure))
+        {
+            // The heartbeats log the failures of etcd, and the next pass finds the same work.
+        }
+    }
 
-    [LoggerMessage(122, LogLevel.Information, "The new certificate for {Host} expires at {Expires:u}")]
-    private static partial void LogIssued(ILogger log, string host, DateTimeOffset? expires);
-
-    private async Task PassAsync(RegistrySnapshot snapshot, CancellationToken cancel)
+    private async Task KeepAsync(RegistrySnapshot snapshot, CancellationToken cancel)
     {
         var hosts = new RoutingTable(snapshot).FindSecureHosts();
-        foreach (var (host, secret) in hosts)
+        int mostCalls = Math.Min(MostCalls, _calls.Count + MostStartsPerPass);
+
+        // Hosts that keep failing come last. Among the others, those without a certificate come first.
+        foreach (var (host, secret) in hosts.OrderBy(one => (RecordOf(one.Key).Attempts, RecordOf(one.Key).Expires)))
         {
-            var record = snapshot.Certificates.GetValueOrDefault(host, CertificateRecord.None);
-            bool isStored = snapshot.CurrentSecret(CertificateRules.SecretOf(host)) is not null;
             if (secret is not null)
             {
-                await AcceptAsync(host, record, secret, snapshot.CurrentSecret(secret), cancel);
+                await AcceptAsync(host, RecordOf(host), secret, snapshot.CurrentSecret(secret), cancel);
             }
-            else if (config.AcmeDirectory is { } ca && CertificateRules.IsDue(record, isStored, ca.AbsoluteUri, time.GetUtcNow()))
+            else if (IPAddress.IsValid(host))
             {
-                await OrderAsync(host, record, ca, cancel);
+                await RefuseAddressAsync(host, RecordOf(host), cancel);
+            }
+            else if (_source is not null && _calls.Count < mostCalls && !_calls.ContainsKey(host))
+            {
+                StartDueCall(host, RecordOf(host), _source, snapshot, cancel);
             }
         }
 
-        foreach (var (host, record) in snapshot.Certificates.ExceptBy(hosts.Keys, one => one.Key))
+        foreach (var (host, record) in snapshot.Certificates.ExceptBy(hosts.Keys.Concat(_calls.Keys), one => one.Key))
         {
             await ForgetAsync(host, record, cancel);
+        }
+
+        CertificateRecord RecordOf(string host) => snapshot.Certificates.GetValueOrDefault(host, CertificateRecord.None);
+    }
+
+    private void StartDueCall(string host, CertificateRecord record, AcmeSource source, RegistrySnapshot snapshot, CancellationToken cancel)
+    {
+        string secret = CertificateRules.SecretOf(host);
+        if (record.Order is not null && !snapshot.Secrets.ContainsKey(secret))
+        {
+            // The operator has removed the secret with the order's private key, and so asks for a new order at once.
+            _calls[host] = store.SwapAsync(host, record, record with { Order = null, RetryAt = null }, cancel);
+        }
+        else if (CertificateRules.IsDue(record, isStored: snapshot.CurrentSecret(secret) is not null, source, time.GetUtcNow()))
+        {
+            _calls[host] = new OrderAttempt(host, source, store, time, log).RunAsync(record, cancel);
+        }
+        else if (RenewalRules.IsCheckDue(record, source, time.GetUtcNow()))
+        {
+            _calls[host] = new RenewalCheck(host, source, store, time, log).RunAsync(record, cancel);
+        }
+    }
+
+    private async Task RefuseAddressAsync(string host, CertificateRecord record, CancellationToken cancel)
+    {
+        if (record.Error != IsAddress)
+        {
+            await store.SwapAsync(host, record, CertificateLog.Fail(log, host, record with { RetryAt = null }, IsAddress), cancel);
         }
     }
 
@@ -81,7 +148,8 @@ internal sealed partial class CertificateLoop(
     {
         _judged.Remove(host);
         var now = time.GetUtcNow();
-        if ((record.Issuer is not null && now < record.Expires) || now < record.RetryAt + _memory)
+        bool isValid = record.Issuer is not null && now < record.Expires;
+        if (isValid || CertificateRules.HasRecentOrder(record, now) || now < record.RetryAt + _memory)
         {
             return;
         }
@@ -107,58 +175,10 @@ internal sealed partial class CertificateLoop(
         }
         catch (InvalidDataException unusable)
         {
-            next = Fail(host, record with { RetryAt = null }, unusable.Message);
+            next = CertificateLog.Fail(log, host, record with { RetryAt = null }, unusable.Message);
         }
 
         await store.SwapAsync(host, record, next, cancel);
         _judged[host] = (version, next);
-    }
-
-    private async Task OrderAsync(string host, CertificateRecord record, Uri ca, CancellationToken cancel)
-    {
-        var begun = CertificateRules.BeginOrder(record, ca.AbsoluteUri, time.GetUtcNow());
-        if (!await store.SwapAsync(host, record, begun, cancel))
-        {
-            return;
-        }
-
-        using var timeout = new CancellationTokenSource(CertificateRules.OrderTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, timeout.Token);
-        CertificateRecord next;
-        try
-        {
-            next = await IssueAsync(host, begun, ca, either.Token);
-            LogIssued(log, host, next.Expires);
-        }
-        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
-        {
-            next = Fail(host, begun, $"{ca.Host} has not finished the order in time");
-        }
-        catch (Exception failure) when (ExpectedFailure.Is(failure))
-        {
-            var asked = time.GetUtcNow() + (failure as AcmeException)?.RetryAfter;
-            string reason = failure is HttpRequestException ? $"{ca.Host}: {failure.GetBaseException().Message}" : failure.Message;
-            next = Fail(host, asked > begun.RetryAt ? begun with { RetryAt = asked } : begun, reason);
-        }
-
-        await store.SwapAsync(host, begun, next, cancel);
-    }
-
-    private async Task<CertificateRecord> IssueAsync(string host, CertificateRecord record, Uri ca, CancellationToken cancel)
-    {
-        using var account = new AcmeAccount(await store.ReadAccountAsync(cancel));
-        await Task.Delay(_spread, time, cancel);
-        using var client = new AcmeClient(ca, config.AcmeEmail, account, time);
-        string pem = await client.OrderAsync(host, cancel);
-        var issued = CertificateRules.Judge(pem, host, "the CA's answer", time.GetUtcNow());
-        var version = await store.WriteAsync(CertificateRules.SecretOf(host), pem, record, cancel);
-        return issued with { Secret = $"{version}", Issuer = ca.AbsoluteUri };
-    }
-
-    private CertificateRecord Fail(string host, CertificateRecord record, string reason)
-    {
-        string error = PlainText.Of(string.Concat(reason.EnumerateRunes().Take(LongestError)));
-        LogError(log, host, error);
-        return record with { Error = error };
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
+using System.Text;
 using Setting = Coreutil.Fleet.Settings.FleetConfigReader.Setting;
 
 namespace Coreutil.Fleet.Settings;
@@ -44,6 +45,18 @@ public sealed record IngressConfig
     public static string? FindUnused(IReadOnlyDictionary<string, string> flags) =>
         flags.Keys.Where(name => name != "ingress").Select(name => $"--{name.Replace('_', '-')} needs --ingress").FirstOrDefault();
 
+    /// <summary>Returns a warning if the CA is Let's Encrypt and will refuse the contact, or null. Other CAs have other rules.</summary>
+    public string? FindRefusedContact()
+    {
+        bool isLetsEncrypt = AcmeDirectory?.Host.EndsWith(".api.letsencrypt.org", StringComparison.Ordinal) == true;
+        if (!isLetsEncrypt || AcmeEmail is null || WhyRefused(AcmeEmail) is not { } reason)
+        {
+            return null;
+        }
+
+        return $"Let's Encrypt refuses the contact {AcmeEmail}, because {reason}: give --acme-email your own address";
+    }
+
     /// <summary>Returns this same configuration for an option that is none of <see cref="Options"/>.</summary>
     internal IngressConfig With(Setting setting) => setting.Option switch
     {
@@ -55,6 +68,26 @@ public sealed record IngressConfig
         "acme_url" => this with { AcmeUrl = setting.Value == "" ? null : ReadUrl(setting) },
         _ => this,
     };
+
+    /// <summary>Follows ValidEmail of letsencrypt/boulder. Its list of public suffixes is replaced by usual private ones.</summary>
+    private static string? WhyRefused(string email)
+    {
+        if (!Ascii.IsValid(email))
+        {
+            return "it has characters outside ASCII";
+        }
+
+        string domain = email.Split('@')[^1].ToLowerInvariant();
+        if (domain is "example.com" or "example.net" or "example.org")
+        {
+            return $"{domain} is reserved for examples";
+        }
+
+        string[] labels = domain.Split('.');
+        bool isName = labels.Length > 1 && !labels.Contains("") && Uri.CheckHostName(domain) == UriHostNameType.Dns;
+        bool isPrivate = labels[^1] is "example" or "test" or "invalid" or "localhost" or "local" or "localdomain" or "internal" or "lan";
+        return isName && !isPrivate ? null : $"{domain} is no public domain";
+    }
 
     private static (int Http, int Https) ReadPorts(Setting setting)
     {

@@ -55,6 +55,19 @@ public sealed class RouteTests : IAsyncDisposable
         Assert.Equal(process, await _site.RunAsync("fleetctl status web | grep 'Main PID'"));
     }
 
+    [Fact]
+    public async Task Many_hosts_get_one_certificate_each_and_an_address_gets_none()
+    {
+        await _site.StartAsync(StoreKind.BuiltIn, TimeSpan.FromDays(90));
+        string[] urls = [.. Enumerable.Range(0, 12).Select(number => $"https://h{number}.good.test")];
+
+        string output = await DeployAsync("site", $"Route=https://127.0.0.1 {string.Join(' ', urls)}");
+
+        Assert.Contains("fleet orders no certificate for an IP address", output, StringComparison.Ordinal);
+        await _site.UntilAsync(string.Join(" && ", urls.Select(url => $"{_site.Curl(1)} {url}/status")));
+        Assert.Equal(urls.Length, CountOf("Issued certificate"));
+    }
+
     private static string Unit(string settings) =>
         $"[Service]\nExecStart={Published.Binary} paas-monitor\n[X-Fleet]\nPort=auto\nCheck=/status\nMachineID=m2\n{settings}\n";
 

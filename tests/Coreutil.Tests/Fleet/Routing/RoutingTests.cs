@@ -101,20 +101,21 @@ public sealed class RoutingTests
     public void Failing_orders_stay_within_the_limits_of_Lets_Encrypt()
     {
         var record = CertificateRecord.None;
+        var source = new AcmeSource(new("https://ca.test"), Email: null);
         var orders = new List<int>();
         for (int minute = 0; minute < 30 * 24 * 60; minute++)
         {
             var now = DateTimeOffset.UnixEpoch.AddMinutes(minute);
-            if (CertificateRules.IsDue(record, isStored: false, "ca", now))
+            if (CertificateRules.IsDue(record, isStored: false, source, now))
             {
-                record = CertificateRules.BeginOrder(record, "ca", now);
+                record = CertificateRules.BeginOrder(record, source, now);
                 orders.Add(minute);
             }
         }
 
         Assert.All(orders.Zip(orders.Skip(5)), pair => Assert.True(pair.Second - pair.First > 60));
         Assert.Equal(24 * 60, orders[^1] - orders[^2]);
-        Assert.True(CertificateRules.IsDue(record, isStored: false, "another ca", DateTimeOffset.UnixEpoch));
+        Assert.True(CertificateRules.IsDue(record, isStored: false, new(new("https://other.test"), null), DateTimeOffset.UnixEpoch));
     }
 
     [Fact]

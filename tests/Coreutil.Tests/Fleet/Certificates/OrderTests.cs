@@ -1,0 +1,240 @@
+using Coreutil.Fleet.Overview;
+using static Coreutil.Tests.Fleet.Certificates.CertificateBench;
+
+namespace Coreutil.Tests.Fleet.Certificates;
+
+// docs/reference/certificates.md
+public sealed class OrderTests : IAsyncDisposable
+{
+    private readonly CertificateBench _bench = new();
+
+    public static MatrixTheoryData<string, int> Faults { get; } = new(
+        ["nonce", "account", "new", "authorization", "challenge", "order", "finalize", "certificate"], [503, 404, FakeCa.LostAnswer]);
+
+    private FakeCa Ca => _bench.Ca;
+
+    public ValueTask DisposeAsync() => _bench.DisposeAsync();
+
+    [Theory]
+    [MemberData(nameof(Faults))]
+    [InlineData("directory", 500)]
+    public async Task A_failed_request_is_repeated_within_its_order(string step, int status)
+    {
+        await _bench.StartAsync();
+        Ca.Fail(step, status, times: 2);
+
+        await _bench.UntilIssuedAsync();
+
+        Assert.Equal(step == "new" ? 3 : 1, Ca.Count("new"));
+        Assert.Equal(step == "finalize" && status != FakeCa.LostAnswer ? 3 : 1, Ca.Count("finalize"));
+        Assert.Single(_bench.Registry.Snapshot.Secrets[Secret].Times);
+    }
+
+    [Theory]
+    [InlineData(503, 20)]
+    [InlineData(429, 20)]
+    [InlineData(429, 400)]
+    public async Task A_request_waits_for_Retry_After(int status, int seconds)
+    {
+        await _bench.StartAsync();
+        Ca.Fail("finalize", status, times: 1, retryAfter: seconds);
+
+        await _bench.UntilIssuedAsync(seconds + 60);
+
+        var sent = Ca.Requests.FindAll(request => request.Step == "finalize");
+        Assert.Equal((seconds, 1), ((sent[1].Time - sent[0].Time).TotalSeconds, Ca.Count("new")));
+    }
+
+    [Theory]
+    [InlineData(110)]
+    [InlineData(1500)]
+    public async Task A_slow_CA_gets_one_order(int seconds)
+    {
+        await _bench.StartAsync();
+        Ca.IssuingTime = TimeSpan.FromSeconds(seconds);
+
+        await _bench.UntilIssuedAsync(seconds + 30);
+
+        AssertOneCertificate();
+    }
+
+    [Theory]
+    [InlineData(500)]
+    [InlineData(404)]
+    [InlineData(200)]
+    public async Task A_failed_download_is_made_up_for(int status)
+    {
+        await _bench.StartAsync();
+        Ca.Fail("certificate", status);
+        await _bench.UntilFailedAsync();
+
+        Ca.Recover();
+        await _bench.UntilIssuedAsync(seconds: 130);
+
+        AssertOneCertificate();
+    }
+
+    [Theory]
+    [InlineData("all")]
+    [InlineData("secret")]
+    [InlineData("record")]
+    public async Task A_failed_write_loses_no_certificate(string failing)
+    {
+        await StartUntilFinalizedAsync();
+        var failure = new IOException("the store is full");
+        _bench.Keys.WriteFailure = failing == "all" ? failure : null;
+        _bench.Keys.FailingKey = (failing == "secret" ? _bench.Paths.CurrentSecret(Secret) : _bench.Paths.Certificate(Host), failure);
+        await _bench.UntilAsync(() => Ca.Count("certificate") == 1);
+        await _bench.PassAsync(TimeSpan.FromMinutes(5));
+        Assert.Null(_bench.Record.Secret);
+
+        (_bench.Keys.WriteFailure, _bench.Keys.FailingKey) = (null, null);
+        await _bench.UntilIssuedAsync(seconds: 130);
+
+        AssertOneCertificate();
+        Assert.Single(_bench.Registry.Snapshot.Secrets[Secret].Times);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_successor_fetches_the_certificate_without_a_pause(bool isRestart)
+    {
+        await StartUntilFinalizedAsync();
+
+        await (isRestart ? _bench.RestartAsync() : _bench.AddIngressAsync("m1"));
+        await _bench.UntilIssuedAsync();
+        await _bench.PassAsync(TimeSpan.FromHours(1));
+        await _bench.PassAsync(TimeSpan.FromHours(1));
+
+        AssertOneCertificate();
+    }
+
+    [Fact]
+    public async Task A_machine_that_was_replaced_does_not_finalize_its_order()
+    {
+        await _bench.StartAsync();
+        Ca.Fail("challenge", 503, times: 1, retryAfter: 200);
+        await _bench.UntilAsync(() => Ca.Count("challenge") == 1);
+
+        await _bench.AddIngressAsync("m1");
+        await _bench.UntilIssuedAsync(seconds: 130);
+        await _bench.PassAsync(TimeSpan.FromMinutes(2));
+
+        Assert.Equal((3, 1), (Ca.Count("challenge"), Ca.Count("finalize")));
+    }
+
+    [Theory]
+    [InlineData(403, 1, 2)]
+    [InlineData(500, 23, 1)]
+    [InlineData(500, 25, 2)]
+    public async Task Only_a_refused_order_or_one_that_is_stuck_for_a_day_is_replaced(int status, int hours, int orders)
+    {
+        await _bench.StartAsync();
+        Ca.Fail("certificate", status);
+        await _bench.UntilFailedAsync();
+
+        await _bench.PassAsync(TimeSpan.FromHours(hours));
+        await _bench.UntilAsync(() => _bench.Time.Awaited.Length == 0, seconds: 100);
+
+        Assert.Equal(orders, Ca.Count("new"));
+        Assert.Single(_bench.Registry.Snapshot.Secrets[Secret].Times);
+    }
+
+    [Fact]
+    public async Task A_refused_order_does_not_shorten_the_pauses_of_later_ones()
+    {
+        await _bench.StartAsync();
+        Ca.Fail("finalize", 403, "caa");
+        await _bench.UntilFailedAsync();
+
+        Ca.Fail("new", 429, "rateLimited");
+        await _bench.UntilAsync(() => Ca.Count("new") == 2, seconds: 130);
+
+        Assert.Equal(_bench.Now.AddMinutes(4), _bench.Record.RetryAt);
+    }
+
+    [Fact]
+    public async Task Removing_the_secret_ends_the_pause_of_a_stored_order()
+    {
+        await _bench.StartAsync();
+        Ca.Fail("finalize", 403, "caa", times: 1);
+        await _bench.UntilFailedAsync();
+
+        await _bench.Registry.RemoveSecretAsync(Secret, CancellationToken.None);
+        await _bench.UntilIssuedAsync();
+
+        Assert.Equal(2, Ca.Count("new"));
+    }
+
+    [Fact]
+    public async Task Ten_hosts_at_a_time_share_one_account()
+    {
+        await _bench.StartAsync(string.Join(' ', Enumerable.Range(0, 25).Select(number => $"https://h{number}.test")));
+        _bench.Keys.Writing = (_, cancel) => Task.Delay(1, cancel);
+        Ca.IssuingTime = TimeSpan.FromSeconds(20);
+
+        await _bench.UntilAsync(() => Ca.Count("certificate") > 0);
+        Assert.Equal(10, Ca.Count("new"));
+        await _bench.UntilAsync(() => _bench.Registry.Snapshot.Certificates.Values.Count(one => one.Secret is not null) == 25);
+
+        Assert.Equal((25, 1), (Ca.Count("new"), Ca.AccountKeys.Count));
+        Assert.Equal(4, Ca.Requests.Where(one => one.Step == "account").CountBy(one => one.Time).Max(second => second.Value));
+    }
+
+    [Theory]
+    [InlineData("me@b.test", "directory")]
+    [InlineData(null, "directory/other")]
+    public async Task A_corrected_setting_ends_the_pause_and_a_restart_does_not(string? email, string path)
+    {
+        await _bench.StartAsync();
+        Ca.Fail("account", 400, "invalidContact", times: 1);
+        await _bench.UntilFailedAsync();
+        await _bench.RestartAsync();
+        await _bench.PassAsync(TimeSpan.FromSeconds(30));
+        Assert.Equal((1, "invalidContact: planted: correct --acme-email"), (Ca.Count("account"), _bench.Record.Error));
+
+        await _bench.RestartAsync(email, path);
+
+        await _bench.UntilIssuedAsync(seconds: 10);
+    }
+
+    [Theory]
+    [InlineData(false, "externalAccountRequired")]
+    [InlineData(true, "unauthorized")]
+    public async Task A_CA_that_needs_a_binding_is_explained_and_works_once_it_knows_the_key(bool isAnnounced, string problem)
+    {
+        await _bench.StartAsync();
+        Ca.DemandsBinding = isAnnounced;
+        Ca.Fail("account", 403, problem, times: 1);
+
+        await _bench.UntilFailedAsync();
+
+        Assert.StartsWith("the CA needs external account binding", _bench.Record.Error, StringComparison.Ordinal);
+        await _bench.UntilIssuedAsync(seconds: 130);
+    }
+
+    [Fact]
+    public async Task An_IP_address_is_not_ordered_and_the_status_says_why()
+    {
+        await _bench.StartAsync("https://127.0.0.1");
+
+        await _bench.PassAsync(TimeSpan.Zero);
+
+        Assert.Empty(Ca.Requests);
+        Assert.Matches("^fleet orders no .* IP address.*=$", Assert.Single(RouteRows.Of(_bench.Registry.Snapshot)).Error);
+    }
+
+    private async Task StartUntilFinalizedAsync()
+    {
+        await _bench.StartAsync();
+        Ca.IssuingTime = TimeSpan.FromSeconds(10);
+        await _bench.UntilAsync(() => Ca.Count("finalize") == 1);
+    }
+
+    private void AssertOneCertificate()
+    {
+        Assert.Equal((1, 1), (Ca.Count("new"), Ca.Count("finalize")));
+        Assert.True(_bench.Record is { Error: null, Order: null, Attempts: 0 }, $"{_bench.Record}");
+    }
+}

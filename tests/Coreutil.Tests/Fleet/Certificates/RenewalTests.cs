@@ -1,0 +1,121 @@
+using System.Text.Json.Nodes;
+using Coreutil.Fleet.Certificates;
+
+namespace Coreutil.Tests.Fleet.Certificates;
+
+// RFC 9773
+public sealed class RenewalTests : IAsyncLifetime
+{
+    private readonly CertificateBench _bench = new();
+
+    private FakeCa Ca => _bench.Ca;
+
+    private IEnumerable<string> Replaced => Ca.Requests.Where(one => one.Step == "new").Select(one => $"{one.Payload!["replaces"]}");
+
+    public ValueTask InitializeAsync() => new(_bench.StartAsync());
+
+    public ValueTask DisposeAsync() => _bench.DisposeAsync();
+
+    [Fact]
+    public async Task The_time_is_chosen_once_in_the_window_and_the_CA_is_asked_as_often_as_it_wants()
+    {
+        Suggest(70, 72);
+        await _bench.UntilAsync(() => _bench.Record.Window is not null);
+        var chosen = _bench.Record.RenewAt!.Value;
+        Assert.InRange(chosen, Ca.Window!.Value.Start, Ca.Window.Value.End);
+
+        await _bench.PassAsync(TimeSpan.FromMinutes(119));
+        Assert.Equal(1, Ca.Count("renewal"));
+        await _bench.PassAsync(TimeSpan.FromMinutes(1));
+        Assert.Equal(2, Ca.Count("renewal"));
+        await _bench.PassAsync(chosen.AddSeconds(-10) - _bench.Now);
+        Assert.Equal((chosen, 1), (_bench.Record.RenewAt, Ca.Count("account")));
+
+        await _bench.UntilIssuedAsync();
+        Assert.Equal(["", FakeCa.CertificateId], Replaced);
+    }
+
+    [Fact]
+    public async Task A_revoked_certificate_of_0_4_0_is_replaced_at_once()
+    {
+        await _bench.UntilIssuedAsync();
+        var record = _bench.Record;
+        var old = new JsonObject
+        {
+            ["secret"] = record.Secret,
+            ["expires"] = record.Expires,
+            ["issuer"] = record.Issuer,
+            ["renewAt"] = record.RenewAt,
+            ["attempts"] = 0,
+        };
+        await _bench.Keys.SetAsync(_bench.Paths.Certificate(CertificateBench.Host), $"{old}", new(), CancellationToken.None);
+        Suggest(-2, -1);
+
+        await _bench.UntilIssuedAsync();
+
+        Assert.Equal(["", FakeCa.CertificateId], Replaced);
+    }
+
+    [Theory]
+    [InlineData(409, "alreadyReplaced")]
+    [InlineData(403, "unauthorized")]
+    public async Task A_refused_replacement_becomes_a_plain_order(int status, string problem)
+    {
+        Suggest(1, 2);
+        await _bench.UntilIssuedAsync();
+        Ca.Fail("new", status, problem, times: 1);
+
+        await _bench.PassAsync(TimeSpan.FromDays(2));
+        await _bench.UntilIssuedAsync();
+
+        Assert.Equal(["", FakeCa.CertificateId, ""], Replaced);
+    }
+
+    [Fact]
+    public async Task Windows_in_the_past_cause_no_loop_of_orders()
+    {
+        Suggest(-2, -1);
+        for (int round = 0; round < 3; round++)
+        {
+            await _bench.UntilIssuedAsync();
+            Assert.Equal(_bench.Now.AddHours(1), _bench.Record.RenewAt);
+            await _bench.PassAsync(TimeSpan.FromHours(1));
+        }
+
+        Assert.Equal(2, _bench.Registry.Snapshot.Secrets[CertificateBench.Secret].Times.Count);
+    }
+
+    [Theory]
+    [InlineData(5, 5, 0, 6)]
+    [InlineData(5, 6, 1, 6)]
+    [InlineData(89, 99, 0, 2)]
+    public async Task Without_a_usable_window_the_renewal_stays_at_two_thirds(int start, int end, int errors, int hoursToCheck)
+    {
+        Suggest(start, end);
+        Ca.Fail("renewal", 404, times: errors);
+
+        await _bench.UntilIssuedAsync();
+
+        var record = _bench.Record;
+        Assert.Equal((_bench.Now.AddDays(60), _bench.Now.AddHours(hoursToCheck), null), (record.RenewAt, record.CheckAt, record.Error));
+    }
+
+    [Fact]
+    public async Task A_CA_without_renewal_information_is_told_of_no_replacement()
+    {
+        await _bench.UntilIssuedAsync();
+
+        await _bench.PassAsync(TimeSpan.FromDays(60));
+        await _bench.UntilIssuedAsync();
+
+        Assert.Equal(["", ""], Replaced);
+    }
+
+    [Theory]
+    [InlineData(-5, 1)]
+    [InlineData(9999, 24 * 60)]
+    public void The_pause_between_checks_is_a_minute_to_a_day(int asked, int minutes) =>
+        Assert.Equal(_bench.Now.AddMinutes(minutes), RenewalRules.NextCheck(TimeSpan.FromMinutes(asked), _bench.Now));
+
+    private void Suggest(int startDay, int endDay) => Ca.Window = (_bench.Now.AddDays(startDay), _bench.Now.AddDays(endDay));
+}
