@@ -14,10 +14,13 @@ namespace Coreutil.Fleet.Proxies;
 /// </summary>
 internal sealed class ProxyProcess
 {
+    public const string IngressRole = "ingress";
+
     private const UnixFileMode OnlyOwner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
     private static readonly TimeSpan _startPause = TimeSpan.FromSeconds(10);
     private readonly IUnitManager _manager;
     private readonly TimeProvider _time;
+    private readonly string _role;
     private readonly string _prefix;
     private readonly string _socket;
     private readonly string _command;
@@ -25,12 +28,12 @@ internal sealed class ProxyProcess
     private (int Process, ProxyTable? Table, string Json) _sent;
     private long? _startedAt;
 
-    // The loaded units of this role. Null until they have been read.
-    private HashSet<string>? _units;
+    // The texts of the loaded units of this role. Null until they have been read.
+    private Dictionary<string, string>? _units;
 
     public ProxyProcess(string role, string arguments, string stateDirectory, IUnitManager manager, TimeProvider time)
     {
-        (_manager, _time) = (manager, time);
+        (_role, _manager, _time) = (role, manager, time);
         _prefix = $"fleet-{role}-";
         _socket = Path.GetFullPath(Path.Combine(stateDirectory, "proxy", role));
         string program = Environment.ProcessPath ?? "coreutil";
@@ -41,6 +44,9 @@ internal sealed class ProxyProcess
     /// <summary>Why the wanted proxy has not started at the last attempt, or null. An earlier one may still serve.</summary>
     public string? Error { get; private set; } = IngressState.Starting;
 
+    /// <summary>An earlier proxy still finishes its connections.</summary>
+    public bool HasPredecessor => _units?.Keys.Any(name => name != _name) == true;
+
     /// <summary>Starts the proxy if it does not run, and gives it the table. Returns null if no proxy answers.</summary>
     /// <param name="table">Null: the proxy keeps what it has.</param>
     public async Task<ProxyStatus?> KeepAsync(ProxyTable? table, CancellationToken cancel)
@@ -48,8 +54,9 @@ internal sealed class ProxyProcess
         var status = await AskAsync(new(), cancel);
         if (status?.Name == _name)
         {
-            (Error, _startedAt) = (null, null);
             await UnloadEndedAsync(cancel);
+            bool isAlone = !await StopUnsafeAsync(cancel);
+            (Error, _startedAt) = (isAlone ? null : IngressState.Starting, null);
         }
         else
         {
@@ -79,33 +86,45 @@ internal sealed class ProxyProcess
     public async Task StopAsync(CancellationToken cancel)
     {
         Error = IngressState.Starting;
-        foreach (string name in (await ListAsync(cancel)).ToArray())
+        foreach (string name in (await ListAsync(cancel)).Keys.ToArray())
         {
             await UnloadAsync(name, cancel);
         }
     }
 
-    private async Task<HashSet<string>> ListAsync(CancellationToken cancel)
+    private async Task<Dictionary<string, string>> ListAsync(CancellationToken cancel)
     {
         // A machine that never had a proxy need not ask its manager.
         _units ??= Directory.Exists(Path.GetDirectoryName(_socket)) ? null : [];
-        return _units ??=
-        [
-            .. from unit in await _manager.ReadLoadedUnitsAsync(cancel)
-               where unit.Key.StartsWith(_prefix, StringComparison.Ordinal) && ProxyUnit.Is(unit.Value)
-               select unit.Key,
-        ];
+        return _units ??= (await _manager.ReadLoadedUnitsAsync(cancel))
+            .Where(unit => unit.Key.StartsWith(_prefix, StringComparison.Ordinal) && ProxyUnit.Is(unit.Value)).ToDictionary();
     }
 
     private async Task UnloadEndedAsync(CancellationToken cancel)
     {
-        foreach (string name in (await ListAsync(cancel)).Where(name => name != _name).ToArray())
+        foreach (string name in (await ListAsync(cancel)).Keys.Where(name => name != _name).ToArray())
         {
-            if ((await ReadStateAsync(name, cancel)).Activity != Activity.Active)
+            if ((await ReadStateAsync(name, cancel)).Activity.IsDown())
             {
                 await UnloadAsync(name, cancel);
             }
         }
+    }
+
+    /// <summary>
+    /// Stops each ingress of 0.4.0, which then has ten seconds for its requests. It can give a visitor the session of another, and would
+    /// take requests on its open connections for an hour. Returns true while there is one.
+    /// </summary>
+    private async Task<bool> StopUnsafeAsync(CancellationToken cancel)
+    {
+        var older = (await ListAsync(cancel)).Where(unit => !unit.Value.Contains(ProxyUnit.RevisionLine, StringComparison.Ordinal));
+        string[] names = _role == IngressRole ? [.. older.Select(unit => unit.Key).Except([_name])] : [];
+        foreach (string name in names)
+        {
+            await _manager.StopAsync(name, cancel);
+        }
+
+        return names.Length > 0;
     }
 
     private async Task UnloadAsync(string name, CancellationToken cancel)
@@ -123,6 +142,7 @@ internal sealed class ProxyProcess
             var lines = await _manager.ReadJournalAsync(_name, new(Lines: 10), cancel).ToListAsync(cancel);
             string? cause = lines.Select(line => line.Split(ProxyServer.ErrorMark)).LastOrDefault(parts => parts.Length > 1)?[^1];
             Error = cause ?? $"the proxy has ended: see the journal of {_name}";
+            await StopUnsafeAsync(cancel);
         }
 
         if (_startedAt is { } started && _time.GetElapsedTime(started) < _startPause)
@@ -140,13 +160,14 @@ internal sealed class ProxyProcess
 
     private async Task LoadAsync(UnitState state, CancellationToken cancel)
     {
-        bool isNew = (await ListAsync(cancel)).Add(_name);
+        var units = await ListAsync(cancel);
         Directory.CreateDirectory(Path.GetDirectoryName(_socket)!).UnixFileMode = OnlyOwner;
-        if (isNew || state.Loading != LoadStatus.Loaded)
+        if (!units.ContainsKey(_name) || state.Loading != LoadStatus.Loaded)
         {
             // Without Restart=, because only fleetd can give a new process its table.
             string text = $"""
-                {ProxyUnit.Heading}[Unit]
+                {ProxyUnit.Heading}{ProxyUnit.RevisionLine}{RevisionMark.Current}
+                [Unit]
                 Description=A proxy of fleet
                 StartLimitIntervalSec=0
 
@@ -155,6 +176,7 @@ internal sealed class ProxyProcess
                 NoNewPrivileges=yes
 
                 """;
+            units[_name] = text;
             await _manager.LoadAsync(_name, text, cancel);
             await _manager.ReloadAsync(cancel);
         }
