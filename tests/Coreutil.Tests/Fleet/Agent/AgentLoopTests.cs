@@ -113,11 +113,17 @@ public sealed class AgentLoopTests : IAsyncDisposable
             Assert.Equal(failure, _machine.Log.Count("Failed task for Start Unit(a.service)"));
 
             _machine.Manager.Failures.Clear();
-            await _machine.Time.PassAsync(_interval);
-            await UntilActiveAsync("a.service", "the start is not tried again");
+            await Eventually.IsTrueAsync(IsActiveLater, "the start is not tried again");
             await Eventually.IsTrueAsync(() => agent.LastFailureOf("a.service") is null, "the failure is not forgotten");
             await _machine.AssignAsync(("a.service", TargetState.Loaded));
             await Eventually.IsTrueAsync(() => !_machine.Manager.IsActive("a.service"), "the unit is not stopped");
+        }
+
+        // The watch has a timer of the agent's interval too, so a step of the clock does not prove that the agent has had its pass.
+        bool IsActiveLater()
+        {
+            _machine.Time.Advance(TimeSpan.FromSeconds(1));
+            return _machine.Manager.IsActive("a.service");
         }
     }
 
