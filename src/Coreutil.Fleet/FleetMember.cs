@@ -116,7 +116,8 @@ internal sealed class FleetMember
         Units = new(ground.Manager, new(Path.Combine(config.StateDirectory, "launched"), boot), specifiers);
         var data = new DataRecord(Path.Combine(config.StateDirectory, "data-of"), _time);
         Presence = new(Registry, Watch, Describe, config.AgentTtl, _time, _log) { Beats = beats };
-        _checks = new(_time, ground.Check);
+        var inspector = ground.Check is null ? new PortInspector(ground.Manager, ground.Containers) : null;
+        _checks = new(_time, inspector, ground.Check);
         var announcements = new Announcements(ground.Keys, paths, _id, config.AgentTtl, _time);
         var health = new UnitHealth(_checks, announcements, _id, () => Presence.PublicIp, _time, _log)
         {
@@ -171,7 +172,8 @@ internal sealed class FleetMember
             IsStoreFull = () => Presence.IsStoreFull,
             Instance = readMachine().Instance,
         };
-        var stops = new UnitStops(Watch, ground.Manager, Units, health, _publisher, runs, _time, _log);
+        var drains = new RequestDrains(Registry, health, inspector, _id, _time, _log);
+        var stops = new UnitStops(Watch, ground.Manager, Units, health, _publisher, runs, drains, _time, _log);
         var userStops = new UserStops(ground.Manager, Units, Path.Combine(config.StateDirectory, "stopped"));
         Agent = new(
             Registry, Watch, ground.Manager, Units, _publisher, new(Registry, _publisher, _promise, _id), stops, files, runs, repairs,

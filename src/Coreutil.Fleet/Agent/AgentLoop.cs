@@ -33,6 +33,7 @@ public sealed class AgentLoop(
     private bool _isReloadDue;
     private bool _hasFailedStop;
     private bool _isFenced;
+    private bool _isPurging;
     private bool _isDistrusting;
 
     public TimeSpan? Fence => settings.Fence;
@@ -95,7 +96,8 @@ public sealed class AgentLoop(
     public async Task PurgeAsync(CancellationToken cancel)
     {
         var nothing = new Assignment(IsStandby: false, []);
-        await CarryOutAsync(nothing, isPurge: true, cancel);
+        _isPurging = true;
+        await CarryOutAsync(nothing, cancel);
         await Task.WhenAll(Stopping.Values).WaitAsync(cancel);
         await TidyAsync(nothing, cancel);
         await ReloadIfDueAsync(cancel);
@@ -107,7 +109,7 @@ public sealed class AgentLoop(
     {
         try
         {
-            return await stops.RestartAsync(name, cancel);
+            return await stops.RestartAsync(name, isRepair: false, cancel);
         }
         finally
         {
@@ -153,7 +155,7 @@ public sealed class AgentLoop(
             Orders.FromRegistry when await registry.WaitUntilLiveAsync(_interval, cancel) => AgentState.ReadOrders(registry.Snapshot, settings.MachineId),
             _ => null,
         };
-        if (assignment is not null && await CarryOutAsync(assignment, isPurge: false, cancel))
+        if (assignment is not null && await CarryOutAsync(assignment, cancel))
         {
             await publisher.PublishAsync(cancel);
         }
@@ -185,7 +187,7 @@ public sealed class AgentLoop(
     }
 
     /// <summary>Returns true if there was anything to do.</summary>
-    private async Task<bool> CarryOutAsync(Assignment orders, bool isPurge, CancellationToken cancel)
+    private async Task<bool> CarryOutAsync(Assignment orders, CancellationToken cancel)
     {
         var busy = Stopping;
         ImmutableSortedDictionary<string, LocalUnit> local;
@@ -199,7 +201,7 @@ public sealed class AgentLoop(
             return false;
         }
 
-        if (!isPurge && !await IsKnownAsync(orders.Epoch, hasUnits: local.Count > 0, cancel))
+        if (!_isPurging && !await IsKnownAsync(orders.Epoch, hasUnits: local.Count > 0, cancel))
         {
             return false;
         }
@@ -432,7 +434,7 @@ public sealed class AgentLoop(
         switch (task)
         {
             case AgentTask.Unload unload:
-                await stops.UnloadAsync(name, unload.IsReplacing, IsCutOff, cancel);
+                await stops.UnloadAsync(name, unload.IsReplacing, IsCutOff, _isPurging, cancel);
                 repairs.Forget(name);
                 retries.Forget(name);
                 return true;
@@ -445,7 +447,7 @@ public sealed class AgentLoop(
                 retries.Forget(name);
                 return hasStopped;
             case AgentTask.Repair:
-                await stops.RestartAsync(name, cancel);
+                await stops.RestartAsync(name, isRepair: true, cancel);
                 return true;
             case AgentTask.Bar bar:
                 await userStops.SetBarAsync(bar, cancel);

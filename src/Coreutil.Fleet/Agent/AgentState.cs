@@ -16,7 +16,10 @@ public sealed record LocalUnit(string Hash, bool IsLaunched, ContainerReference?
     /// <summary>A global unit runs on every machine that fits. Its start therefore does not wait for a stop on another machine.</summary>
     public bool IsGlobal { get; init; }
 
-    /// <summary>The longest time that a stop of this unit can take.</summary>
+    /// <summary>The unit is the extra instance of a surge.</summary>
+    public bool IsExtra { get; init; }
+
+    /// <summary>The longest time that a stop of this unit can take if it waits for no requests.</summary>
     public TimeSpan LongestStop { get; init; }
 
     /// <summary>The main command uses Docker or Podman. Otherwise the container may be a preparation that has ended.</summary>

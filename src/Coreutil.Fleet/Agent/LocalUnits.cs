@@ -83,6 +83,7 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
         {
             Text = text,
             IsGlobal = requirements.IsGlobal,
+            IsExtra = requirements.ExtraOf is not null,
             IsInContainer = UnitContainer.IsMain(commands),
             Service = service.EndpointPort is not null && LoadedText.PortOf(loaded) is { } port ? service.WithPort(port) : service,
             Application = requirements.Application,

@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
-using System.Net;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Health;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Routes;
 using Coreutil.Units;
 using Microsoft.Extensions.Logging;
 
@@ -24,6 +24,7 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
 
     // Whether a unit was down when it was last seen. It then serves no requests, so its stop needs no delay.
     private readonly ConcurrentDictionary<string, bool> _isDown = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, UnitEndpoint> _endpoints = new(StringComparer.Ordinal);
     private readonly long _begun = time.GetTimestamp();
 
     public Func<bool> HasLostAddress { get; init; } = () => false;
@@ -31,44 +32,46 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
     /// <summary>False while a key may have to come or go although its unit stays as it is.</summary>
     public bool IsCalm => _stopping.IsEmpty && !HasLostAddress();
 
-    /// <summary>Brings the unit's check and key up to date. Returns why the unit is active but not healthy, or null.</summary>
-    public async Task<UnitTrouble?> ObserveAsync(LocalUnit unit, PublishedState state, CancellationToken cancel)
+    /// <summary>Brings the unit's check and key up to date. The verdict has a trouble only if the unit is active.</summary>
+    public async Task<HealthVerdict> ObserveAsync(LocalUnit unit, PublishedState state, CancellationToken cancel)
     {
         bool isUp = state.State.Activity.IsUp();
         state = unit.Service.Check is null ? state : WithLastContainer(state);
         var trouble = isUp ? FindAddressTrouble(unit) ?? FindContainerTrouble(unit, state) ?? FindScheduleTrouble(unit) : null;
         if (unit.Service is { Check: null, Key: null })
         {
-            return trouble;
+            return new(trouble);
         }
 
         using var turn = await _turns.TakeAsync(cancel);
         _isDown[state.UnitName] = state.State.Activity.IsDown();
+        NoteEndpoint(unit, state, isReachable: isUp && trouble is null);
         if (IsStopping(state.UnitName, unit, isUp))
         {
-            return isUp ? new(TroubleCode.Stopping, "is about to stop") : null;
+            return new(isUp ? new(TroubleCode.Stopping, "is about to stop") : null, WithdrawalReason.Stopping);
         }
 
         // A new fleetd leaves the key of its predecessor until it knows that the unit is down or fails its check.
         bool isKnownUnhealthy = !isUp || HasLostAddress();
+        var verdict = new HealthVerdict(trouble, state.State.Activity == Activity.Deactivating ? WithdrawalReason.Stopping : null);
         if (!isUp || trouble is not null)
         {
             checks.Forget(state.UnitName);
         }
         else
         {
-            trouble = Check(unit, state);
-            if (trouble is null)
+            verdict = Check(unit, state);
+            if (verdict.Trouble is null)
             {
                 string? refusal = await AnnounceAsync(unit, state, cancel);
-                return refusal is null ? null : new(TroubleCode.NotAnnounced, $"cannot be announced: {refusal}");
+                return refusal is null ? verdict : new(new UnitTrouble(TroubleCode.NotAnnounced, $"cannot be announced: {refusal}"));
             }
 
-            isKnownUnhealthy = trouble.Code != TroubleCode.CheckPending;
+            isKnownUnhealthy = verdict.Trouble.Code != TroubleCode.CheckPending;
         }
 
         await announcements.RemoveAsync(state.UnitName, isKnownUnhealthy ? KeyOf(unit) : null, cancel);
-        return trouble;
+        return verdict;
     }
 
     /// <summary>Renews the keys of the units that <see cref="ObserveAsync"/> has found healthy.</summary>
@@ -83,7 +86,8 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
     /// Removes the keys of the units, and gives the load balancers time to notice it. The caller then stops the units, and disposes of the
     /// result. Units that keep running are announced again after that.
     /// </summary>
-    public async Task<IDisposable> RetireAsync(KeyValuePair<string, LocalUnit>[] units, CancellationToken cancel)
+    /// <param name="requests">Completes when the stop need not wait for the units' requests any more.</param>
+    public async Task<IDisposable> RetireAsync(KeyValuePair<string, LocalUnit>[] units, Task requests, CancellationToken cancel)
     {
         CountStops(units, +1);
         var retirement = new Retirement(this, units);
@@ -101,6 +105,7 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
 
                 await delay;
             }));
+            await requests;
             return retirement;
         }
         catch (OperationCanceledException)
@@ -110,17 +115,23 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         }
     }
 
-    /// <summary>Returns where proxies reach a healthy unit with <c>Port=</c>, or null.</summary>
-    public string? FindEndpoint(LocalUnit unit, PublishedState state)
+    /// <summary>Returns null unless the unit has <c>Port=</c>, and runs or is stopping.</summary>
+    public UnitEndpoint? FindEndpoint(string name) => _endpoints.GetValueOrDefault(name);
+
+    /// <summary>Adds to the state of a unit with <c>Port=</c> what proxies must know.</summary>
+    public PublishedState WithEndpoint(LocalUnit unit, PublishedState state, HealthVerdict verdict)
     {
-        if (unit.Service.EndpointPort is not { } port || !state.State.Activity.IsUp() || state.Trouble is not null)
+        if (unit.Service.EndpointPort is null || FindEndpoint(state.UnitName) is not { Address: var endpoint })
         {
-            return null;
+            return state;
         }
 
-        string host = readHost();
-        int published = ServiceAddress.Find(port, _last.GetValueOrDefault(state.UnitName)?.Container, host)?.Port ?? port;
-        return IPAddress.TryParse(host, out var address) ? $"{new IPEndPoint(address, published)}" : $"{host}:{published}";
+        if (state.State.Activity.IsUp() && state.Trouble is null)
+        {
+            return state with { Endpoint = endpoint, CheckWarning = verdict.Warning };
+        }
+
+        return verdict.Withdrawal is { } reason ? state with { Withdrawal = new(endpoint, reason, unit.Service.Delay) } : state;
     }
 
     /// <summary>Ends the check and removes the key of a unit that is no longer on this machine.</summary>
@@ -131,6 +142,7 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         _stopping.TryRemove(name, out _);
         _last.TryRemove(name, out _);
         _isDown.TryRemove(name, out _);
+        _endpoints.TryRemove(name, out _);
         await announcements.RemoveAsync(name, key: null, cancel);
         announcements.Forget(name);
     }
@@ -138,6 +150,19 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
     /// <summary>A silent Docker must not take all containers out of service. The check goes on with the known port while the unit's state stays the same.</summary>
     private PublishedState WithLastContainer(PublishedState state) =>
         _last.TryGetValue(state.UnitName, out var last) && last with { Container = null } == state ? last : _last[state.UnitName] = state;
+
+    /// <summary>The endpoint lasts until the unit is down, because a container that stops no longer shows its ports.</summary>
+    private void NoteEndpoint(LocalUnit unit, PublishedState state, bool isReachable)
+    {
+        if (unit.Service.EndpointPort is not { } port || state.State.Activity.IsDown())
+        {
+            _endpoints.TryRemove(state.UnitName, out _);
+        }
+        else if (isReachable)
+        {
+            _endpoints[state.UnitName] = UnitEndpoint.Of(unit, state, readHost(), port);
+        }
+    }
 
     /// <summary>A unit stays active while its stop waits for other units. It must not be announced again in this time.</summary>
     private bool IsStopping(string name, LocalUnit unit, bool isUp)
@@ -188,18 +213,19 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
             $"ignores {line}, because its machine cannot compute these times: install tzdata there, and restart fleetd")
         : null;
 
-    private UnitTrouble? Check(LocalUnit unit, PublishedState state)
+    private HealthVerdict Check(LocalUnit unit, PublishedState state)
     {
         if (unit.Service.Check is not { } url || ServiceAddress.Find(url.Port, state.Container, readHost()) is not { } address)
         {
-            return null;
+            return new(Trouble: null);
         }
 
         // A container that is published only on another address must fail its check, because no proxy would reach it.
         address = unit.Service.EndpointPort == url.Port ? address with { Host = readHost() } : address;
         string host = Uri.CheckHostName(address.Host) == UriHostNameType.Unknown ? "127.0.0.1" : address.Host;
+        var port = url.Host == ServiceSettings.OwnHost ? UnitEndpoint.FindProgramPort(unit, state, address.Port) : null;
         url = url.Host == ServiceSettings.OwnHost ? new UriBuilder(url) { Host = host, Port = address.Port }.Uri : url;
-        return checks.Follow(state.UnitName, url, state.State.Restarts + (state.Container?.Restarts ?? 0));
+        return checks.Follow(state.UnitName, new(url, unit.Service, port, state.State.Restarts + (state.Container?.Restarts ?? 0)));
     }
 
     private async Task<string?> AnnounceAsync(LocalUnit unit, PublishedState state, CancellationToken cancel) =>

@@ -254,8 +254,8 @@ public sealed class UnitStatePublisher(
         string name, LocalUnit unit, UnitState read, Container? container, CancellationToken cancel)
     {
         var state = StateOf(name, unit, read, container);
-        var trouble = await health.ObserveAsync(unit, state, cancel);
-        trouble = await retries.ObserveAsync(name, unit, read, cancel) ?? trouble;
+        var verdict = await health.ObserveAsync(unit, state, cancel);
+        var trouble = await retries.ObserveAsync(name, unit, read, cancel) ?? verdict.Trouble;
         if (unit.IsWaiting && !read.Activity.IsUp())
         {
             string needs = string.Join(" and ", unit.Interruption!.WaitsFor);
@@ -263,7 +263,7 @@ public sealed class UnitStatePublisher(
         }
 
         state = repairs.Observe(unit, state with { Trouble = trouble?.Text, TroubleCode = trouble?.Code });
-        state = state with { Endpoint = health.FindEndpoint(unit, state) };
+        state = health.WithEndpoint(unit, state, verdict);
         await runs.ObserveAsync(name, unit, cancel);
         NoteRun(unit, state);
         return state with { IsInCrashLoop = _crashLoops.Observe(name, state.State.Restarts) };

@@ -10,14 +10,15 @@ namespace Coreutil.Fleet.Agent;
 /// <summary>
 /// Stops, unloads and restarts the units of this machine. The unit manager also stops a unit's dependents, so a stop has three steps:
 /// <list type="number">
-/// <item>The keys of the unit and its dependents are withdrawn, and their <c>AnnounceDelaySec=</c> passes.</item>
+/// <item>The keys of the unit and its dependents are withdrawn, and their <c>AnnounceDelaySec=</c> passes. In a voluntary stop
+/// their requests end too.</item>
 /// <item>They are recorded as interrupted, so their end counts as no result of a start, and no crash loses their next start.</item>
 /// <item>The unit manager is asked.</item>
 /// </list>
 /// </summary>
 public sealed class UnitStops(
     AssignmentWatch watch, IUnitManager manager, LocalUnits units, UnitHealth health, UnitStatePublisher publisher, UnitRuns runs,
-    TimeProvider time, ILogger log)
+    RequestDrains drains, TimeProvider time, ILogger log)
 {
     private static readonly TimeSpan _longestRestart = TimeSpan.FromSeconds(100);
     private static readonly TimeSpan _poll = TimeSpan.FromMilliseconds(100);
@@ -46,7 +47,7 @@ public sealed class UnitStops(
     /// <summary>Returns false if the stop was called off during the delay. The unit then keeps running, and is announced again.</summary>
     public async Task<bool> StopAsync(string name, Func<bool> isCalledOff, CancellationToken cancel)
     {
-        using var retirement = await health.RetireAsync(GroupOf(name), cancel);
+        using var retirement = await RetireAsync(GroupOf(name), isUrgent: false, cancel);
         if (isCalledOff())
         {
             log.StopCalledOff(name);
@@ -69,10 +70,11 @@ public sealed class UnitStops(
     /// <param name="name">The name of the unit.</param>
     /// <param name="isReplacing">Another file of the unit is loaded next, so its dependents start again at once.</param>
     /// <param name="isCutOff">The unit may soon start on another machine, so its stop does not wait for the store or for a delay.</param>
+    /// <param name="isPurge">The machine leaves the cluster, so the stop waits for no requests.</param>
     /// <param name="cancel">Cancels the wait. A stop that was requested continues.</param>
-    public async Task UnloadAsync(string name, bool isReplacing, bool isCutOff, CancellationToken cancel)
+    public async Task UnloadAsync(string name, bool isReplacing, bool isCutOff, bool isPurge, CancellationToken cancel)
     {
-        using var retirement = await health.RetireAsync(isCutOff ? [] : GroupOf(name), cancel);
+        using var retirement = await RetireAsync(isCutOff ? [] : GroupOf(name), isUrgent: isPurge, cancel);
         if (watch.IsLive && units.Current.GetValueOrDefault(name) is { IsLaunched: true })
         {
             await TryClearLaunchedAsync(name, cancel);
@@ -110,12 +112,13 @@ public sealed class UnitStops(
     /// Stops a launched unit, and starts it when it is down. Returns false if the stop takes too long, or if the agent has other plans for
     /// the unit. The agent's loop then starts it if it is still wanted. The loop also starts the dependents.
     /// </summary>
-    public async Task<bool> RestartAsync(string name, CancellationToken cancel)
+    /// <param name="isRepair">The unit fails its check, so the stop waits for no requests.</param>
+    public async Task<bool> RestartAsync(string name, bool isRepair, CancellationToken cancel)
     {
         ImmutableInterlocked.Update(ref _restarting, all => all.Add(name));
         try
         {
-            if (await InterruptAsync(name, cancel) is not { } interrupted)
+            if (await InterruptAsync(name, isRepair, cancel) is not { } interrupted)
             {
                 return false;
             }
@@ -165,6 +168,9 @@ public sealed class UnitStops(
             states.TryGetValue(name, out var state) && state.Activity.IsDown() && state.LastStart != StartResult.Pending;
     }
 
+    private Task<IDisposable> RetireAsync(KeyValuePair<string, LocalUnit>[] group, bool isUrgent, CancellationToken cancel) =>
+        health.RetireAsync(group, isUrgent ? Task.CompletedTask : drains.WaitAsync(group, cancel), cancel);
+
     private async Task FenceUnitsAsync(string[] names, TaskFailures failures, CancellationToken cancel)
     {
         await failures.TryAsync(new("record the fence"), () => units.Interrupt(names));
@@ -176,9 +182,9 @@ public sealed class UnitStops(
     }
 
     /// <summary>Stops the unit for a restart. Returns its record when it is down, or null if it must not start or does not stop.</summary>
-    private async Task<LocalUnit?> InterruptAsync(string name, CancellationToken cancel)
+    private async Task<LocalUnit?> InterruptAsync(string name, bool isRepair, CancellationToken cancel)
     {
-        using var retirement = await health.RetireAsync(GroupOf(name), cancel);
+        using var retirement = await RetireAsync(GroupOf(name), isUrgent: isRepair, cancel);
         LocalUnit interrupted;
         using (await _turns.TakeAsync(cancel))
         {

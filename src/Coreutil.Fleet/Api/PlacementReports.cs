@@ -4,6 +4,7 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Moves;
 using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Routing;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Api;
@@ -22,6 +23,7 @@ internal static class PlacementReports
             wait,
             job.Requirements.Resources.Reserved is > 0 and var bytes ? $"it reserves {Resources.Size(bytes)}" : null,
             state.StateOf(job, job.TargetMachine)?.Trouble is { } trouble ? $"it {trouble}" : null,
+            .. new InstanceWarnings(snapshot).Of(job.Name).Select(warning => $"it {warning}"),
             ExplainRuns(state, job),
             Repairs.Explain(state, job),
             state.Deployment is { } deployment ? new Rollout(deployment, state).Explain(job.Name) : null,

@@ -3,6 +3,7 @@ using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Moves;
 using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Routing;
 using Coreutil.Fleet.Runners;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Fleet.Uploads;
@@ -66,19 +67,13 @@ internal sealed partial class RegistryOperations
     public async Task<OperationStatus> ReadAsync(string id, CancellationToken cancel)
     {
         var snapshot = await read(cancel);
-        if (id.StartsWith(MoveStatus.DrainPrefix, StringComparison.Ordinal))
+        var status = FindStatus(id, snapshot);
+        if (status.Waiting is null || DrainRules.FindDraining(snapshot) is not [_, ..] units)
         {
-            return StatusOfDrain(id[MoveStatus.DrainPrefix.Length..].Split(','), snapshot);
+            return status;
         }
 
-        if (snapshot.Deployments.Values.FirstOrDefault(one => DeploymentStatus.IdOf(one.Number) == id) is { } deployment)
-        {
-            return StatusOf(deployment, snapshot);
-        }
-
-        return snapshot.Operations.TryGetValue(id, out var operation)
-            ? StatusOf(operation, snapshot)
-            : throw new FleetApiException($"the registry has no operation {id}: it has ended long ago, or no engine has begun it");
+        return status with { IsDraining = true, Waiting = $"{status.Waiting}; the requests of {string.Join(", ", units)} end first" };
     }
 
     public async Task<OperationStatus> AbortAsync(string id, CancellationToken cancel)
@@ -159,6 +154,23 @@ internal sealed partial class RegistryOperations
         }
 
         return StatusOfDrain(ids, await read(cancel));
+    }
+
+    private static OperationStatus FindStatus(string id, RegistrySnapshot snapshot)
+    {
+        if (id.StartsWith(MoveStatus.DrainPrefix, StringComparison.Ordinal))
+        {
+            return StatusOfDrain(id[MoveStatus.DrainPrefix.Length..].Split(','), snapshot);
+        }
+
+        if (snapshot.Deployments.Values.FirstOrDefault(one => DeploymentStatus.IdOf(one.Number) == id) is { } deployment)
+        {
+            return StatusOf(deployment, snapshot);
+        }
+
+        return snapshot.Operations.TryGetValue(id, out var operation)
+            ? StatusOf(operation, snapshot)
+            : throw new FleetApiException($"the registry has no operation {id}: it has ended long ago, or no engine has begun it");
     }
 
     private static OperationStatus StatusOfDrain(string[] ids, RegistrySnapshot snapshot)

@@ -1,38 +1,27 @@
 using System.Collections.Concurrent;
-using System.Net.Sockets;
 using Coreutil.Core.Tasks;
-using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Health;
 
-/// <summary>Requests the <c>Check=</c> URLs of this machine's units once per second. It rests while no unit has one.</summary>
+/// <summary>Runs the checks of this machine's units, each at its own pace. It rests until a unit has one.</summary>
+/// <param name="inspector">Null in a simulation.</param>
 /// <param name="simulated">Answers in place of the network, with the failure or null.</param>
-public sealed class HttpChecks(TimeProvider time, Func<Uri, string?>? simulated = null)
+public sealed class HttpChecks(TimeProvider time, PortInspector? inspector = null, Func<Uri, string?>? simulated = null)
 {
-    private const int MostAtOnce = 64;
-
-    /// <summary>One slow answer must not take a unit out of service.</summary>
-    private const int FailuresInARow = 2;
-
-    private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(2);
-    private readonly ConcurrentDictionary<string, Check> _checks = new(StringComparer.Ordinal);
+    private static readonly TimeSpan _tick = TimeSpan.FromSeconds(1);
+    private readonly ConcurrentDictionary<string, CheckHistory> _checks = new(StringComparer.Ordinal);
     private readonly TaskCompletionSource _needed = Waiting.NewSignal();
 
-    /// <summary>Checks the URL from now on. Returns why the check does not pass at present, or null.</summary>
-    /// <param name="unit">The name of the unit.</param>
-    /// <param name="url">The URL to request.</param>
-    /// <param name="restarts">The unit's number of restarts. An answer of an earlier run does not count.</param>
-    public UnitTrouble? Follow(string unit, Uri url, long restarts)
+    /// <summary>Checks the target from now on, and returns the present verdict.</summary>
+    public HealthVerdict Follow(string unit, CheckTarget target)
     {
-        if (!_checks.TryGetValue(unit, out var check) || (check.Url, check.Restarts) != (url, restarts))
+        if (!_checks.TryGetValue(unit, out var check) || check.Target != target)
         {
-            _checks[unit] = check = new(url, restarts);
+            _checks[unit] = check = new(target, time);
             _needed.TrySetResult();
         }
 
-        return check.Trouble;
+        return check.Verdict;
     }
 
     public void Forget(string unit) => _checks.TryRemove(unit, out _);
@@ -40,66 +29,39 @@ public sealed class HttpChecks(TimeProvider time, Func<Uri, string?>? simulated 
     public async Task RunAsync(CancellationToken cancel)
     {
         await _needed.Task.WaitAsync(cancel);
-        using var handler = new SocketsHttpHandler { UseProxy = false, UseCookies = false, AllowAutoRedirect = false };
-        using var http = new HttpClient(handler) { Timeout = _patience, DefaultRequestHeaders = { ConnectionClose = true } };
-        for (; ; )
+        using var client = new CheckClient(time);
+        var running = new Dictionary<CheckHistory, Task>();
+        for (; ; await Task.Delay(_tick, time, cancel))
         {
-            var due = _checks.Values.Where(check => !check.IsFinished);
-            await Waiting.EachAsync(due, MostAtOnce, async check => check.OnResult(await RequestAsync(http, check.Url, cancel)));
-            await Task.Delay(_interval, time, cancel);
+            foreach (var (check, request) in running.Where(one => one.Value.IsCompleted).ToList())
+            {
+                running.Remove(check);
+                await request;
+            }
+
+            foreach (var check in _checks.Values.Where(check => !running.ContainsKey(check) && check.IsDue(tolerance: _tick / 2)))
+            {
+                running[check] = RequestAsync(client, check, cancel);
+            }
         }
     }
 
-    /// <summary>Returns the failure or null. No text of the service gets into the result, because the result is published.</summary>
-    private async Task<string?> RequestAsync(HttpClient http, Uri url, CancellationToken cancel)
+    private async Task RequestAsync(CheckClient client, CheckHistory check, CancellationToken cancel)
     {
         if (simulated is not null)
         {
-            return simulated(url);
+            string? failure = simulated(check.Target.Url);
+            check.Add(new(failure is null ? CheckOutcome.Passed : CheckOutcome.BadStatus, failure), port: null);
+            return;
         }
 
-        try
+        var result = await client.AskAsync(check.Target, cancel);
+        PortState? state = null;
+        if (inspector is not null && check.Target.Port is { } port && check.NeedsInspection(result))
         {
-            if (url.Scheme == ServiceSettings.TcpScheme)
-            {
-                using var client = new TcpClient();
-                await client.ConnectAsync(url.DnsSafeHost, url.Port, cancel).AsTask().WaitAsync(_patience, time, cancel);
-                return null;
-            }
-
-            using var reply = await http.GetAsync(url, HttpCompletionOption.ResponseHeadersRead, cancel);
-            return (int)reply.StatusCode is >= 200 and < 400 ? null : $"status {(int)reply.StatusCode}";
+            state = await inspector.ReadAsync(port, cancel);
         }
-        catch (Exception failure) when (failure is not OperationCanceledException)
-        {
-            var cause = failure.InnerException ?? failure;
-            return cause is SocketException ? cause.Message.ToLowerInvariant() : "no valid answer";
-        }
-        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
-        {
-            return "no answer in time";
-        }
-    }
 
-    private sealed class Check(Uri url, long restarts)
-    {
-        private int _failures;
-
-        public Uri Url => url;
-
-        public long Restarts => restarts;
-
-        // An engine before revision 5 recognises this state by its text.
-        public UnitTrouble? Trouble { get; private set; } = new(TroubleCode.CheckPending, "has not passed its check yet");
-
-        /// <summary>A bare connection is not repeated, because MySQL, for one, blocks a host that keeps making them.</summary>
-        public bool IsFinished => url.Scheme == ServiceSettings.TcpScheme && Trouble is null;
-
-        public void OnResult(string? failure)
-        {
-            _failures = failure is null ? 0 : _failures + 1;
-            bool passes = failure is null || (Trouble is null && _failures < FailuresInARow);
-            Trouble = passes ? null : new(TroubleCode.CheckFailed, $"fails its check {url.AbsoluteUri}: {failure}");
-        }
+        check.Add(result, state);
     }
 }

@@ -46,8 +46,14 @@ public sealed class WorkerRights(Host worker, RegistryKeys paths, Func<string, s
         && state.SecretKeyId == worker.SecretKeyId;
 
     /// <summary>Proxies connect to an endpoint from inside other machines, so it must not name a port of those.</summary>
-    private bool HasOwnEndpoint(string unit, string state) => RegistryJson.ReadState(unit, worker.Id, state)?.Endpoint is not { } text
-        || (IPEndPoint.TryParse(text, out var endpoint) && endpoint.Address.Equals(IPAddress.Parse(worker.Address)));
+    private bool HasOwnEndpoint(string unit, string text)
+    {
+        var state = RegistryJson.ReadState(unit, worker.Id, text);
+        return IsOwn(state?.Endpoint) && IsOwn(state?.Withdrawal?.Endpoint);
+    }
+
+    private bool IsOwn(string? endpoint) =>
+        endpoint is null || (IPEndPoint.TryParse(endpoint, out var parsed) && parsed.Address.Equals(IPAddress.Parse(worker.Address)));
 
     /// <summary>A unit that the engine has taken away still counts until the worker has reported its end.</summary>
     private bool Has(string unit) =>

@@ -10,7 +10,7 @@ namespace Coreutil.Fleet.Jobs;
 internal static class RevisionMark
 {
     /// <summary>The revision of this fleetd.</summary>
-    public const int Current = 5;
+    public const int Current = 6;
 
     private const string Prefix = "fleetd=revision-";
 

@@ -1,3 +1,5 @@
+using Coreutil.Fleet.Routes;
+
 namespace Coreutil.Fleet.Jobs;
 
 /// <summary>The settings of [X-Fleet] that say how a unit is checked and announced.</summary>
@@ -16,10 +18,30 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
     /// <summary>The lowest revision of a fleetd that knows <c>Port=</c>, <c>Route=</c> and <c>Connect=</c>.</summary>
     public const int RevisionOfPorts = 5;
 
+    /// <summary>The lowest revision of a fleetd that knows the times of checks and drains, and whose ingress reports requests.</summary>
+    public const int RevisionOfDrains = 6;
+
+    public const int LongestDrainSeconds = 3600;
+
     /// <summary>The scheme of the check that only waits until a port accepts a connection.</summary>
     public const string TcpScheme = "tcp";
 
     private static readonly TimeSpan _usualDelay = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan _usualCheckTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan _usualCheckInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _usualDrainTimeout = TimeSpan.FromSeconds(30);
+
+    public static TimeSpan LongestDrain { get; } = TimeSpan.FromSeconds(LongestDrainSeconds);
+
+    public TimeSpan CheckTimeout { get; private init; }
+
+    public TimeSpan CheckInterval { get; private init; }
+
+    /// <summary>The route whose visitors <c>Check=/PATH</c> imitates, or null.</summary>
+    public Route? CheckRoute { get; private init; }
+
+    /// <summary>The longest time for which a voluntary stop waits for requests. Zero for a unit without a route.</summary>
+    public TimeSpan DrainTimeout { get; private init; }
 
     /// <summary>The value of the key is a URL, and no JSON.</summary>
     public bool AnnouncesUrl { get; private init; }
@@ -42,6 +64,8 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
     {
         int? endpoint = section.One(XFleetTable.Port);
         var check = section.One(XFleetTable.Check);
+        var routes = section.All(XFleetTable.Route);
+        var checkRoute = check?.Port == OwnPort ? ChooseRoute(routes, check.LocalPath) : null;
         if (endpoint is not null)
         {
             check ??= new($"{TcpScheme}://{OwnHost}:{OwnPort}");
@@ -56,6 +80,10 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
         {
             AnnouncesUrl = section.One(XFleetTable.AnnounceFormat) == "url",
             EndpointPort = endpoint,
+            CheckTimeout = section.One(XFleetTable.CheckTimeoutSec) ?? _usualCheckTimeout,
+            CheckInterval = section.One(XFleetTable.CheckIntervalSec) ?? _usualCheckInterval,
+            CheckRoute = checkRoute,
+            DrainTimeout = routes.IsEmpty ? TimeSpan.Zero : section.One(XFleetTable.DrainTimeoutSec) ?? _usualDrainTimeout,
         };
         return settings.IsWithdrawn ? settings with { Delay = section.One(XFleetTable.AnnounceDelaySec) ?? _usualDelay } : settings;
     }
@@ -74,4 +102,8 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
 
         return section.Has(XFleetTable.Route) ? "Route= needs Port=auto, or Port= with the program's own port" : null;
     }
+
+    /// <summary>Returns the first route that leads to the path, or else the first one. Those with https go first.</summary>
+    private static Route? ChooseRoute(IEnumerable<Route> routes, string path) =>
+        routes.MaxBy(route => ($"{path}/".StartsWith($"{route.Prefix}/", StringComparison.Ordinal), route.IsSecure));
 }

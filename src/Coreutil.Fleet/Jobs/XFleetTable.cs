@@ -95,6 +95,10 @@ internal static class XFleetTable
         Warn = line => line.FindInAddress(),
     });
 
+    public static XFleetSetting<TimeSpan?> CheckTimeoutSec { get; } = Add(CheckTime("CheckTimeoutSec"));
+
+    public static XFleetSetting<TimeSpan?> CheckIntervalSec { get; } = Add(CheckTime("CheckIntervalSec"));
+
     public static XFleetSetting<string> Announce { get; } = Add<string>(new("Announce", Key)
     {
         Expected = "a key such as /services/app/%i",
@@ -107,11 +111,12 @@ internal static class XFleetTable
         Needs = Announce,
     });
 
-    public static XFleetSetting<TimeSpan?> AnnounceDelaySec { get; } = Add<TimeSpan?>(new("AnnounceDelaySec", Seconds(0, 30))
-    {
-        Expected = "a time of at most 30s",
-        UselessOn = unit => unit.Service.IsWithdrawn ? null : "a unit without Announce= or Port=",
-    });
+    public static XFleetSetting<TimeSpan?> AnnounceDelaySec { get; } =
+        Add<TimeSpan?>(new("AnnounceDelaySec", Seconds(0, Withdrawal.LongestDelaySeconds))
+        {
+            Expected = "a time of at most 30s",
+            UselessOn = unit => unit.Service.IsWithdrawn ? null : "a unit without Announce= or Port=",
+        });
 
     public static XFleetSetting<string> AnnounceFormat { get; } = Add<string>(new("AnnounceFormat", OneOf("json", "url"))
     {
@@ -203,6 +208,14 @@ internal static class XFleetTable
         Needs = Route,
     });
 
+    public static XFleetSetting<TimeSpan?> DrainTimeoutSec { get; } =
+        Add<TimeSpan?>(new("DrainTimeoutSec", Seconds(0, ServiceSettings.LongestDrainSeconds))
+        {
+            Expected = "a time of at most 1h",
+            Needs = Route,
+            Revision = _ => ServiceSettings.RevisionOfDrains,
+        });
+
     public static XFleetSetting<Connection> Connect { get; } = Add<Connection>(new("Connect", Connection.Parse)
     {
         Expected = Connection.Form,
@@ -222,6 +235,13 @@ internal static class XFleetTable
 
     /// <summary>Returns null for a name that fleet ignores.</summary>
     public static XFleetSetting? Find(string name) => _rows.Find(row => row.Name == name || row.OldNames.Contains(name));
+
+    private static XFleetSetting<TimeSpan?> CheckTime(string name) => new(name, Seconds(1, 3600))
+    {
+        Expected = "a time from 1s to 1h",
+        Needs = Check,
+        Revision = _ => ServiceSettings.RevisionOfDrains,
+    };
 
     private static XFleetSetting<T> Add<T>(XFleetSetting<T> row)
     {

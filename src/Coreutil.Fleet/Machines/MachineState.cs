@@ -46,7 +46,8 @@ public sealed record MachineState
     /// <summary>
     /// The additions of coreutil that the machine's fleetd knows. Revision 1 is that of d8eabb7 and caacb7b. Revision 2 publishes the
     /// results of starts, and its engine carries out restarts. Revision 3 knows secrets, downloads, jobs and repair. Revision 4 works
-    /// with an etcd whose two APIs share their keys. Revision 5 knows the options of <c>Fetch=</c>.
+    /// with an etcd whose two APIs share their keys. Revision 5 knows the options of <c>Fetch=</c>. Revision 6 lets requests end
+    /// before a stop.
     /// </summary>
     public int Revision { get; init; } = CurrentRevision;
 

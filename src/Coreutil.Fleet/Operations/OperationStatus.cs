@@ -15,6 +15,10 @@ public sealed record OperationStatus(
     /// <summary>Why the operation does not continue at present.</summary>
     public string? Waiting { get; init; }
 
+    /// <summary>A stop in the cluster waits for requests. That wait has its own limit, so a client's timeout should not count it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsDraining { get; init; }
+
     [JsonIgnore]
     public bool IsOver => Phase is not (OperationPhase.Running or OperationPhase.Restoring);
 

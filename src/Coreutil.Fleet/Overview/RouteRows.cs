@@ -5,10 +5,17 @@ using Coreutil.Fleet.Routing;
 namespace Coreutil.Fleet.Overview;
 
 /// <param name="Service">The unit or the template behind the route.</param>
-/// <param name="Healthy">The number of instances that get requests.</param>
+/// <param name="Healthy">The number of healthy instances.</param>
 /// <param name="Expires">The end of the certificate. Null if there is none.</param>
 /// <param name="Error">Why there is no certificate, or no new one.</param>
-public sealed record RouteRow(string Url, string Service, int Healthy, DateTimeOffset? Expires, string? Error);
+public sealed record RouteRow(string Url, string Service, int Healthy, DateTimeOffset? Expires, string? Error)
+{
+    /// <summary>The machines whose ingress runs, reaches a healthy instance and has loaded the certificate. Null before 0.5.0.</summary>
+    public IReadOnlyList<string>? ServedBy { get; init; }
+
+    /// <summary>Names the instances that an ingress cannot reach, and the checks that prove little. Null before 0.5.0.</summary>
+    public IReadOnlyList<string>? Warnings { get; init; }
+}
 
 /// <param name="Error">Why the ingress does not serve, or null.</param>
 public sealed record IngressRow(string Machine, string Ip, int HttpPort, int HttpsPort, string? Error);
@@ -30,16 +37,43 @@ internal static class RouteRows
     {
         var table = new RoutingTable(snapshot);
         var secrets = table.FindSecureHosts();
-        bool hasAcme = snapshot.Machines.Values.Any(machine => machine.Ingress?.HasAcme == true);
+        var warnings = new InstanceWarnings(snapshot);
+        var ingresses = snapshot.Machines.Values.Where(machine => machine.Ingress is not null).ToList();
+        bool hasAcme = ingresses.Exists(machine => machine.Ingress?.HasAcme == true);
         return [.. table.Routes.OrderBy(one => one.Route.Address, StringComparer.Ordinal).Select(RowOf)];
 
         RouteRow RowOf(RoutedService routed)
         {
             var (route, _, units) = routed;
-            int healthy = table.EndpointsOf(units, withVanished: false).Length;
+            var healthy = table.FindHealthy(units);
             var record = route.IsSecure ? snapshot.Certificates.GetValueOrDefault(route.Host) : null;
             bool lacksSource = route.IsSecure && !hasAcme && secrets[route.Host] is null;
-            return new($"{route}", units[0].Service, healthy, record?.Expires, lacksSource ? NoSource : ErrorOf(record));
+            return new($"{route}", units[0].Service, healthy.Length, record?.Expires, lacksSource ? NoSource : ErrorOf(record))
+            {
+                ServedBy = [.. ingresses.Where(machine => Serves(machine.Ingress!, route, record, healthy)).Select(machine => machine.Id)],
+                Warnings = [.. healthy.SelectMany(state => WarningsOf(state, units[0].Service, warnings)).Distinct()],
+            };
+        }
+    }
+
+    private static bool Serves(IngressState ingress, Route route, CertificateRecord? certificate, PublishedState[] healthy)
+    {
+        var report = ingress.Report ?? IngressReport.Empty;
+        bool lacksCertificate = route.IsSecure && (certificate?.Expires is null || report.Pending.Contains(route.Host));
+        var reached = healthy.Select(state => state.Endpoint).Except(report.Unreachable).Except(report.Pending);
+        return ingress.Error is null && !lacksCertificate && reached.Any();
+    }
+
+    private static IEnumerable<string> WarningsOf(PublishedState state, string service, InstanceWarnings warnings)
+    {
+        if (warnings.FindUnreachable(state) is { } unreachable)
+        {
+            yield return $"{state.UnitName} {unreachable}";
+        }
+
+        if (state.CheckWarning is { } warning)
+        {
+            yield return $"{service} {warning}";
         }
     }
 

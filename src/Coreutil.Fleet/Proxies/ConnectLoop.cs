@@ -81,7 +81,13 @@ internal sealed class ConnectLoop(ProxyProcess process, RoutingView view, TimePr
     }
 
     private static ProxyTable Build(Listeners ports, RoutingTable table) =>
-        new(Routes: [], [.. ports.Values.Select(one => new ProxyPort(one.Port, table.EndpointsOf(one.Service), one.Address))]);
+        new(Routes: [], [.. ports.Values.Select(one => PortOf(one, table))]);
+
+    private static ProxyPort PortOf(Connection connection, RoutingTable table)
+    {
+        var units = table.UnitsOf(connection.Service);
+        return new(connection.Port, table.EndpointsOf(units), connection.Address) { IsDraining = table.IsDraining(units) };
+    }
 
     /// <summary>The proxy lacks the right to this. Each pass adds them, because a restart of the network removes them.</summary>
     private List<(string Listener, string Reason)> KeepAddresses(Connection[] ofContainers)

@@ -3,6 +3,7 @@ using Coreutil.Core.Files;
 using Coreutil.Fleet.Certificates;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Routes;
 using Coreutil.Fleet.Routing;
 using Coreutil.Fleet.Settings;
 using Coreutil.Fleet.Supplies;
@@ -12,13 +13,18 @@ using Microsoft.Extensions.Logging;
 namespace Coreutil.Fleet.Proxies;
 
 /// <summary>Runs the ingress of this machine, and gives it the routes and the opened certificates.</summary>
-internal sealed class IngressLoop(IngressConfig config, ProxyProcess process, RoutingView view, ISecretSource secrets, ILogger log)
+internal sealed class IngressLoop(
+    IngressConfig config, ProxyProcess process, RoutingView view, ISecretSource secrets, TimeProvider time, ILogger log)
     : ProxyLoop(process, view, log)
 {
     /// <summary>Stands for the ACME account among the hosts.</summary>
     private const string Account = "";
 
+    private readonly EndpointProbes _probes = new(time);
     private ImmutableDictionary<string, (SecretVersion Version, string Text)> _opened = [];
+    private string[] _hostsWithoutCertificate = [];
+
+    public IngressReport Report { get; private set; } = IngressReport.Empty;
 
     /// <summary>Returns null if the machine has no ingress.</summary>
     public async Task<string?> ReadMetricsAsync()
@@ -42,7 +48,12 @@ internal sealed class IngressLoop(IngressConfig config, ProxyProcess process, Ro
 
         var snapshot = View.Read();
         var unreadable = snapshot is null ? null : await OpenAsync(snapshot, cancel);
-        await KeepAsync(snapshot, _opened, Build, cancel);
+        var status = await KeepAsync(snapshot, _opened, Build, cancel);
+        if (Table is not null)
+        {
+            await ReportAsync(Table, status, cancel);
+        }
+
         if (unreadable is not null)
         {
             throw unreadable;
@@ -80,15 +91,41 @@ internal sealed class IngressLoop(IngressConfig config, ProxyProcess process, Ro
         return unreadable;
     }
 
+    /// <param name="status">Null if no proxy runs.</param>
+    private async Task ReportAsync(ProxyTable table, ProxyStatus? status, CancellationToken cancel)
+    {
+        await _probes.UpdateAsync(table.Routes.SelectMany(route => route.Endpoints), status?.Unreachable ?? [], cancel);
+        string[] drained = status?.Drained ?? [.. table.Stopping.Keys];
+
+        // Nothing can ask a proxy that was replaced, and it may still have requests.
+        var report = new IngressReport(
+            Draining: [.. table.Stopping.Keys.Except(drained)],
+            Drained: Process.HasPredecessor ? [] : drained,
+            _probes.Unreachable,
+            Pending: [.. _probes.Pending, .. _hostsWithoutCertificate]);
+        if (!report.IsSame(Report))
+        {
+            Report = report;
+            OnChanged?.Invoke();
+        }
+    }
+
     private ProxyTable Build(RoutingTable table)
     {
-        var ordered = table.FindSecureHosts().Where(host => host.Value is null).ToDictionary();
+        var secure = table.FindSecureHosts();
+        _hostsWithoutCertificate = [.. secure.Keys.Except(_opened.Keys)];
+        var ordered = secure.Where(host => host.Value is null).ToDictionary();
         var routes = table.Routes.Select(one => new ProxyRoute(
-            one.Route.Host, one.Route.Prefix, one.AllowsHttp, table.EndpointsOf(one.Units), !ordered.ContainsKey(one.Route.Host)));
+            one.Route.Host, one.Route.Prefix, one.AllowsHttp, table.EndpointsOf(one.Units), !ordered.ContainsKey(one.Route.Host))
+        {
+            IsDraining = table.IsDraining(one.Units),
+        });
         return new([.. routes], Ports: [])
         {
             Certificates = _opened.Remove(Account).ToDictionary(host => host.Key, host => host.Value.Text),
             Thumbprint = _opened.GetValueOrDefault(Account).Text,
+            Stopping = table.FindWithdrawn(WithdrawalReason.Stopping).ToDictionary(one => one.Endpoint, one => one.StreamTimeout),
+            Frozen = [.. table.FindWithdrawn(WithdrawalReason.Frozen).Select(one => one.Endpoint)],
             TrustedProxies = [.. config.TrustedProxies.Select(network => $"{network}")],
             LogsRequests = config.LogsRequests,
         };

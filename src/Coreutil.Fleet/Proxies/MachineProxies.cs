@@ -20,7 +20,7 @@ internal sealed class MachineProxies
     {
         _config = config.Ingress;
         string ports = $"--ports {_config.Ports.Http} {_config.Ports.Https}";
-        _ingress = new(_config, NewProcess("ingress", ports), newView(), secrets, log) { OnChanged = onChanged };
+        _ingress = new(_config, NewProcess(ProxyProcess.IngressRole, ports), newView(), secrets, time, log) { OnChanged = onChanged };
         _connect = new(NewProcess("connect", ""), newView(), time, log);
 
         ProxyProcess NewProcess(string role, string arguments) => new(role, arguments, config.StateDirectory, manager, time);
@@ -28,8 +28,9 @@ internal sealed class MachineProxies
 
     public ILocalPorts Ports => _connect;
 
-    public IngressState? IngressState =>
-        _config.IsEnabled ? new(_config.Ports.Http, _config.Ports.Https, _config.AcmeDirectory is not null, _ingress.Error) : null;
+    public IngressState? IngressState => _config.IsEnabled
+        ? new(_config.Ports.Http, _config.Ports.Https, _config.AcmeDirectory is not null, _ingress.Error) { Report = _ingress.Report }
+        : null;
 
     public Task[] Run(CancellationToken cancel) => [_ingress.RunAsync(cancel), _connect.RunAsync(cancel)];
 

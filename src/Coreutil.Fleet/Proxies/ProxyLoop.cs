@@ -10,17 +10,19 @@ namespace Coreutil.Fleet.Proxies;
 internal abstract partial class ProxyLoop(ProxyProcess process, RoutingView view, ILogger log)
 {
     private (RegistrySnapshot? Snapshot, bool IsRecovering, object? Demand) _source;
-    private ProxyTable? _table;
 
     /// <summary>Why the proxy does not run or lacks its table, or null.</summary>
     public string? Error { get; private set; } = IngressState.Starting;
 
-    /// <summary>Called when <see cref="Error"/> has changed.</summary>
+    /// <summary>Called when <see cref="Error"/> has changed, or anything else that the machine publishes.</summary>
     public Action? OnChanged { get; init; }
 
     protected ProxyProcess Process => process;
 
     protected RoutingView View => view;
+
+    /// <summary>Null until the registry has been read.</summary>
+    protected ProxyTable? Table { get; private set; }
 
     public async Task RunAsync(CancellationToken cancel)
     {
@@ -52,10 +54,10 @@ internal abstract partial class ProxyLoop(ProxyProcess process, RoutingView view
         if (snapshot is not null && !isSame)
         {
             _source = (snapshot, view.IsRecovering, demand);
-            _table = build(new(snapshot, _source.IsRecovering));
+            Table = build(new(snapshot, _source.IsRecovering));
         }
 
-        var status = await process.KeepAsync(_table, cancel);
+        var status = await process.KeepAsync(Table, cancel);
         return demand == _source.Demand ? status : null;
     }
 

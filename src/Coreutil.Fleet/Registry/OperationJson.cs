@@ -25,6 +25,7 @@ namespace Coreutil.Fleet.Registry;
 [JsonSerializable(typeof(SealedSecret))]
 [JsonSerializable(typeof(CertificateRecord))]
 [JsonSerializable(typeof(IngressState))]
+[JsonSerializable(typeof(Withdrawal))]
 internal sealed partial class OperationJson : JsonSerializerContext
 {
     /// <summary>A damaged deployment counts as halted, so that it neither changes a unit nor blocks the next deployment.</summary>

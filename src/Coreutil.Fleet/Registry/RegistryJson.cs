@@ -6,6 +6,7 @@ using Coreutil.Etcd.Api;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Routes;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
@@ -32,6 +33,8 @@ internal static class RegistryJson
     private const string ArchitectureMember = "x-architecture";
     private const string DataMember = "x-data-of";
     private const string EndpointMember = "x-endpoint";
+    private const string WithdrawalMember = "x-withdrawal";
+    private const string CheckWarningMember = "x-check-warning";
     private const string FailuresMember = "x-failures";
     private const string HostNameMember = "x-hostname";
     private const string AddressLostMember = "x-address-lost";
@@ -207,6 +210,17 @@ internal static class RegistryJson
             json.WriteString(EndpointMember, endpoint);
         }
 
+        if (state.Withdrawal is { } withdrawal)
+        {
+            json.WritePropertyName(WithdrawalMember);
+            JsonSerializer.Serialize(json, withdrawal, OperationJson.Default.Withdrawal);
+        }
+
+        if (state.CheckWarning is { } warning)
+        {
+            json.WriteString(CheckWarningMember, warning);
+        }
+
         ContainerJson.Write(json, state.Container);
         if (state.Failures > 0)
         {
@@ -234,6 +248,8 @@ internal static class RegistryJson
         TroubleCode = TroubleJson.ReadCode(root),
         Instance = Text(root, InstanceMember),
         Endpoint = Text(root, EndpointMember),
+        Withdrawal = ReadWithdrawal(root),
+        CheckWarning = Text(root, CheckWarningMember),
         Container = ContainerJson.Read(root),
         Start = Enum.TryParse(Text(root, StartMember), out StartResult start) ? start : null,
         IsInCrashLoop = root.TryGetProperty(CrashLoopMember, out var loop) && loop.GetBoolean(),
@@ -365,6 +381,11 @@ internal static class RegistryJson
     {
         StopId = Text(unit, "stopped"),
     };
+
+    /// <summary>A reason of a later release must not make the whole state unreadable.</summary>
+    private static Withdrawal? ReadWithdrawal(JsonElement state) => state.TryGetProperty(WithdrawalMember, out var value)
+        ? OperationJson.TryRead(value.GetRawText(), OperationJson.Default.Withdrawal)
+        : null;
 
     private static RegistryLayout? ReadLayout(JsonElement lease)
     {

@@ -157,6 +157,12 @@ public sealed record PublishedState(string UnitName, string MachineId, UnitState
     /// <summary>The <c>HOST:PORT</c> of a unit with <c>Port=</c>, while it is healthy.</summary>
     public string? Endpoint { get; init; }
 
+    /// <summary>Takes the place of <see cref="Endpoint"/> while the unit is busy, frozen or stopping.</summary>
+    public Withdrawal? Withdrawal { get; init; }
+
+    /// <summary>Why a check that passes proves little, or null. It continues a sentence that begins with the unit's name.</summary>
+    public string? CheckWarning { get; init; }
+
     /// <summary>The code of <see cref="Trouble"/>.</summary>
     public TroubleCode? TroubleCode { get; init; }
 

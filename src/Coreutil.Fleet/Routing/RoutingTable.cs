@@ -30,26 +30,50 @@ internal sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering 
     public Dictionary<string, string?> FindSecureHosts() => Routes.Where(one => one.Route.IsSecure).GroupBy(one => one.Route.Host)
         .ToDictionary(host => host.Key, host => host.SelectMany(one => one.Units).Min(job => job.Application.RouteCertificate));
 
-    public string[] EndpointsOf(string service) =>
-        EndpointsOf(snapshot.Jobs.Values.Where(job => job.Requirements.Service.IsWithdrawn && UnitName.Prefix(job.Name) == service));
+    /// <summary>Returns the units that <c>Connect=</c> reaches under this name.</summary>
+    public Job[] UnitsOf(string service) =>
+        [.. snapshot.Jobs.Values.Where(job => job.Requirements.Service.IsWithdrawn && UnitName.Prefix(job.Name) == service)];
 
     /// <summary>
-    /// An instance on a vanished machine counts only while its service has no other one. Then it can do no harm, and perhaps only its
-    /// fleetd is gone. A copy that the engine has replaced never counts, so no clients write to two databases.
+    /// Returns the instances that get clients: the healthy ones, or else the busy ones. An instance on a vanished machine counts only while
+    /// its service has no other one. Then it can do no harm, and perhaps only its fleetd is gone.
     /// </summary>
-    public string[] EndpointsOf(IEnumerable<Job> units, bool withVanished = true)
+    public string[] EndpointsOf(Job[] units)
     {
-        var healthy =
-            from job in units
-            from state in snapshot.StatesOf(job.Name)
-            where (job.IsGlobal || job.TargetMachine == state.MachineId) && IsOfPresentBoot(state) && IsAddress(state.Endpoint)
-            select state;
-        var byLife = healthy.ToLookup(state => MayLive(state.MachineId), state => state.Endpoint!);
-        return withVanished && !byLife.Contains(true) ? [.. byLife[false]] : [.. byLife[true]];
+        var usable =
+            from state in StatesOf(units)
+            let endpoint = state.Withdrawal is { Reason: WithdrawalReason.Busy } busy ? busy.Endpoint : state.Endpoint
+            where IsAddress(endpoint)
+            group endpoint by (IsVanished: !MayLive(state.MachineId), IsBusy: state.Endpoint is null);
+        return usable.MinBy(rank => rank.Key)?.ToArray() ?? [];
     }
+
+    public PublishedState[] FindHealthy(Job[] units) =>
+        [.. StatesOf(units).Where(state => IsAddress(state.Endpoint) && MayLive(state.MachineId))];
+
+    /// <summary>True if a unit is stopping and still wanted, so a successor follows.</summary>
+    public bool IsDraining(Job[] units)
+    {
+        var wanted = units.Where(job => job.TargetState == TargetState.Launched);
+        return wanted.SelectMany(job => snapshot.StatesOf(job.Name)).Any(state => IsWithdrawn(state, WithdrawalReason.Stopping));
+    }
+
+    /// <summary>Includes the units that were moved or destroyed, because they keep their clients until they are down.</summary>
+    public IEnumerable<Withdrawal> FindWithdrawn(WithdrawalReason reason) =>
+        snapshot.States.Where(state => IsWithdrawn(state, reason)).Select(state => state.Withdrawal!).DistinctBy(one => one.Endpoint);
 
     private static bool IsAddress(string? endpoint) =>
         Uri.TryCreate($"tcp://{endpoint}", UriKind.Absolute, out var url) && url is { Port: > 0, PathAndQuery: "/", Fragment: "" };
+
+    /// <summary>A copy that the engine has replaced never counts, so no clients write to two databases.</summary>
+    private IEnumerable<PublishedState> StatesOf(Job[] units) =>
+        from job in units
+        from state in snapshot.StatesOf(job.Name)
+        where (job.IsGlobal || job.TargetMachine == state.MachineId) && IsOfPresentBoot(state)
+        select state;
+
+    private bool IsWithdrawn(PublishedState state, WithdrawalReason reason) => state.Withdrawal?.Reason == reason
+        && IsAddress(state.Withdrawal.Endpoint) && MayLive(state.MachineId) && IsOfPresentBoot(state);
 
     private bool IsOfPresentBoot(PublishedState state) => snapshot.Machines.TryGetValue(state.MachineId, out var machine)
         ? state.Instance is null || state.Instance == machine.Instance

@@ -1,5 +1,6 @@
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
@@ -39,8 +40,9 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
     {
         var timeout = deployment.Plan.Pace.Timeout;
         bool isWaitingForMove = action is RolloutAction.WaitForMove;
-        var inStage = pass.Measure("progress", (deployment.Number, deployment.Progress, isWaitingForMove));
-        bool isLate = inStage >= timeout && !isWaitingForMove;
+        bool isDraining = IsDraining(deployment, pass.State);
+        var inStage = pass.Measure("progress", (deployment.Number, deployment.Progress, isWaitingForMove, isDraining));
+        bool isLate = inStage >= (isDraining ? timeout + ServiceSettings.LongestDrain : timeout) && !isWaitingForMove;
         var steady = pass.Measure("action", (deployment.Number, action));
         return action switch
         {
@@ -58,6 +60,33 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
         RolloutAction FailToWrite(string unit) => Fail(new(ReasonCode.RegistryError, $"{unit} cannot be written to the registry"));
 
         RolloutAction Fail(OperationReason reason) => new RolloutAction.Advance(deployment.Progress.Fail(reason));
+    }
+
+    /// <summary>
+    /// True while the stop of an old file waits for the requests of its unit, or of one that stops with it. That wait has its own limit,
+    /// so the timeout of the deployment begins after it.
+    /// </summary>
+    private static bool IsDraining(Deployment deployment, ClusterState state)
+    {
+        if (deployment.Progress.IsCommitted)
+        {
+            return deployment.Plan.Removals.Any(removal => state.HoldersOf(removal.Unit).Any(id => WaitsToStop(removal.Unit, id)));
+        }
+
+        var waiting =
+            from step in deployment.Batch
+            from id in state.HoldersOf(step.Unit)
+            where !state.Jobs.TryGetValue(step.Unit, out var job) || state.StateOf(job, id) is null
+            from unit in step.Healthy.Prepend(step.Unit)
+            where WaitsToStop(unit, id)
+            select unit;
+        return waiting.Any();
+
+        bool WaitsToStop(string unit, string machineId)
+        {
+            var published = state.States.GetValueOrDefault(unit)?.GetValueOrDefault(machineId);
+            return published is { TroubleCode: TroubleCode.Stopping, Withdrawal: not null } && state.HasAgent(machineId);
+        }
     }
 
     private Task<ulong> CarryOutAsync(

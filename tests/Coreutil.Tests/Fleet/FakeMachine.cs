@@ -49,7 +49,8 @@ internal sealed class FakeMachine : IAsyncDisposable
 
     public AgentLoop NewAgent(TimeSpan? fence = null) => new(
         Registry, Watch, Manager, Units, Publisher, new(Registry, Publisher, fence is null ? null : new(Registry, Units, Id, fence.Value), Id),
-        new(Watch, Manager, Units, Health, Publisher, Runs, Time, Log), _files, Runs, Repairs, Retries,
+        new(Watch, Manager, Units, Health, Publisher, Runs, new(Registry, Health, inspector: null, Id, Time, Log), Time, Log),
+        _files, Runs, Repairs, Retries,
         new(Manager, Units, Path.Combine(_directory, "stopped")), Known, new(Id, fence), Time, Log);
 
     /// <summary>agent_ttl.</summary>

@@ -1,5 +1,6 @@
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Operations;
 
 namespace Coreutil.Applets.Fleetctl;
@@ -12,6 +13,7 @@ internal delegate Task<OperationStatus> StatusReader(CancellationToken cancel);
 internal sealed class OperationFollower(AppletContext context, string advice, TimeSpan timeout)
 {
     private static readonly TimeSpan _abortTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan _drainTimeout = ServiceSettings.LongestDrain + TimeSpan.FromMinutes(1);
 
     /// <summary>Called once for each finished step.</summary>
     public Func<OperationStep, Task> OnStep { get; init; } = _ => Task.CompletedTask;
@@ -50,7 +52,8 @@ internal sealed class OperationFollower(AppletContext context, string advice, Ti
         OperationStatus? seen = null;
         while (seen is not { IsOver: true })
         {
-            seen = await watch.UntilAsync(read.Invoke, now => IsProgress(now, seen) ? null : $"{now.Waiting}", timeout, cancel);
+            var longest = seen is { IsDraining: true } && timeout < _drainTimeout ? _drainTimeout : timeout;
+            seen = await watch.UntilAsync(read.Invoke, now => IsProgress(now, seen) ? null : $"{now.Waiting}", longest, cancel);
             await OnStatus(seen);
             var steps = IncludesCurrent && seen.Current is { } current ? seen.Steps.Add(current) : seen.Steps;
             foreach (var step in steps.Where(step => told.Add(step.Key)))
@@ -63,8 +66,8 @@ internal sealed class OperationFollower(AppletContext context, string advice, Ti
     }
 
     private static bool IsProgress(OperationStatus now, OperationStatus? seen) =>
-        (now.Phase, now.Steps.Length, now.Current?.Key, now.Current?.Note)
-        != (seen?.Phase, seen?.Steps.Length, seen?.Current?.Key, seen?.Current?.Note);
+        (now.Phase, now.Steps.Length, now.Current?.Key, now.Current?.Note, now.IsDraining)
+        != (seen?.Phase, seen?.Steps.Length, seen?.Current?.Key, seen?.Current?.Note, seen?.IsDraining);
 
     private async Task AbortAsync(IOperationsApi operations, string id)
     {

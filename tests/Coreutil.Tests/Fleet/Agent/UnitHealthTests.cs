@@ -63,7 +63,7 @@ public sealed class UnitHealthTests : IAsyncDisposable
     {
         var unit = _machine.Units.Recognise(Name, "[Service]\nExecStart=/a\n[X-Fleet]\nAnnounce=/a\nAnnouncePort=1\nAnnounceDelaySec=0\n");
         Assert.Null(ObserveLater(unit));
-        (await _machine.Health.RetireAsync([new(Name, unit)], TestContext.Current.CancellationToken)).Dispose();
+        (await _machine.Health.RetireAsync([new(Name, unit)], Task.CompletedTask, TestContext.Current.CancellationToken)).Dispose();
         _machine.Time.Advance(TimeSpan.FromSeconds(20));
 
         Assert.Equal(("is about to stop", null), (ObserveLater(unit), _machine.Keys["/a"]));
@@ -82,7 +82,7 @@ public sealed class UnitHealthTests : IAsyncDisposable
         await _machine.Registry.ScheduleAsync(Name, target, cancel);
 
         Assert.Equal(trouble, ObserveLater(unit));
-        (await _machine.Health.RetireAsync([new(Name, unit)], cancel)).Dispose();
+        (await _machine.Health.RetireAsync([new(Name, unit)], Task.CompletedTask, cancel)).Dispose();
         Assert.Equal(target == "m2" ? Other : null, _machine.Keys["/a"]);
     }
 
@@ -105,6 +105,6 @@ public sealed class UnitHealthTests : IAsyncDisposable
     {
         _machine.Time.Advance(TimeSpan.FromSeconds(1));
         var state = new PublishedState(Name, FakeMachine.Id, new("loaded", "active", "running"), unit.Hash) { Container = container };
-        return _machine.Health.ObserveAsync(unit, state, CancellationToken.None).Result?.Text;
+        return _machine.Health.ObserveAsync(unit, state, CancellationToken.None).Result.Trouble?.Text;
     }
 }

@@ -74,8 +74,10 @@ public sealed class WorkerRightsTests
     public void A_worker_publishes_endpoints_only_on_its_own_address(string endpoint, bool isAllowed)
     {
         var state = new PublishedState("own.service", "w", Coreutil.Units.UnitState.NotFound, "hash") { Endpoint = endpoint };
+        var withdrawn = state with { Endpoint = null, Withdrawal = new(endpoint, default, TimeSpan.Zero) };
 
         Assert.Equal(isAllowed, MayWrite("states/own.service/w", RegistryJson.WriteState(state)));
+        Assert.Equal(isAllowed, MayWrite("states/own.service/w", RegistryJson.WriteState(withdrawn)));
     }
 
     [Fact]

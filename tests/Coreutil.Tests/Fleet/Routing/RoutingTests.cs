@@ -75,6 +75,32 @@ public sealed class RoutingTests
     }
 
     [Theory]
+    [InlineData("Healthy Busy", "m:1")]
+    [InlineData("Busy Stopping Busy", "m:1 m:3")]
+    [InlineData("Frozen Stopping", "")]
+    public void A_busy_instance_gets_clients_only_if_none_is_healthy(string conditions, string expected)
+    {
+        var snapshot = RegistrySnapshot.Empty with { Machines = RegistrySnapshot.Empty.Machines.Add("m", new() { Id = "m" }) };
+        foreach (var (index, condition) in conditions.Split(' ').Index())
+        {
+            var job = JobOf($"web@{index}", "Port=auto") with { TargetMachine = "m" };
+            var state = new PublishedState(job.Name, "m", default, "") { Endpoint = $"m:{index + 1}" };
+            if (Enum.TryParse(condition, out WithdrawalReason reason))
+            {
+                state = state with { Endpoint = null, Withdrawal = new(state.Endpoint, reason, TimeSpan.Zero) };
+            }
+
+            var states = RegistrySnapshot.Sorted<PublishedState>().Add("m", state);
+            snapshot = snapshot with { Jobs = snapshot.Jobs.Add(job.Name, job) };
+            snapshot = snapshot with { StatesByUnit = snapshot.StatesByUnit.Add(job.Name, states) };
+        }
+
+        var table = new RoutingTable(snapshot);
+
+        Assert.Equal(expected, string.Join(' ', table.EndpointsOf(table.UnitsOf("web"))));
+    }
+
+    [Theory]
     [InlineData("m1 m2 m3", false, "m1:1 m2:1")]
     [InlineData("m1", false, "m1:1")]
     [InlineData("m1", true, "m1:1 m2:1")]
@@ -92,7 +118,9 @@ public sealed class RoutingTests
 
         var machines = present.Split(' ').Aggregate(snapshot.Machines, (all, id) => all.Add(id, new() { Id = id }));
 
-        Assert.Equal(expected.Split(' '), new RoutingTable(snapshot with { Machines = machines }, isRecovering).EndpointsOf("web"));
+        var table = new RoutingTable(snapshot with { Machines = machines }, isRecovering);
+
+        Assert.Equal(expected.Split(' '), table.EndpointsOf(table.UnitsOf("web")));
 
         static PublishedState StateOn(string id) => new("", id, default, "") { Endpoint = $"{id}:1" };
     }

@@ -69,12 +69,12 @@ internal sealed partial class StatusOverview(AppOption app)
 
         string text = isJson
             ? OutputOption.Format(json => JsonSerializer.Serialize(json, overview, OverviewJson.Default.ClusterOverview))
-            : Write(overview, context.OutTerminal, hasAllUnits: only is not null);
+            : Write(overview, context.OutTerminal, context.Time.GetUtcNow(), hasAllUnits: only is not null);
         await context.Out.WritePaintedAsync(text, cancel);
         return ExitCode.Success;
     }
 
-    private static string Write(ClusterOverview overview, Terminal? terminal, bool hasAllUnits)
+    private static string Write(ClusterOverview overview, Terminal? terminal, DateTimeOffset now, bool hasAllUnits)
     {
         var etcd = overview.Etcd ?? EtcdHealth.Unknown("this fleetd is of an earlier release: ask another one, or use --driver=etcd");
         var members = etcd.Members.Where(member => member.Detail.Length > 0)
@@ -104,23 +104,25 @@ internal sealed partial class StatusOverview(AppOption app)
             + Table(["MEMBER", "NAME", "ADDRESS", "STATE", "DETAIL"], [.. members], terminal)
             + Table(["MACHINE", "IP", .. hasHosts ? (string[])["HOST"] : [], "STATE", "RUNNING", "LASTSEEN"], [.. machines], terminal)
             + Table(["UNIT", "MACHINE", "STATE", "RESTARTS", "DETAIL"], [.. units], terminal)
-            + RouteTables(overview, terminal)
+            + RouteTables(overview, terminal, now)
             + Table(["TIME", "UNIT", "MACHINE", "EVENT"], [.. events], terminal);
 
         string NameOf(string id) => names.GetValueOrDefault(id, id);
     }
 
-    private static string RouteTables(ClusterOverview overview, Terminal? terminal)
+    private static string RouteTables(ClusterOverview overview, Terminal? terminal, DateTimeOffset now)
     {
         var ingresses = (overview.Ingresses ?? [])
             .Select(one => (string[])[one.Machine, one.Ip, $"{one.HttpPort},{one.HttpsPort}", one.Error ?? "serving"]);
-        var routes = (overview.Routes ?? []).OrderBy(route => route is { Healthy: > 0, Error: null }).Select(route => (string[])
+        var routes = (overview.Routes ?? []).OrderBy(route => ProblemsOf(route).Length == 0).Select(route => (string[])
         [
             route.Url, route.Service, $"{route.Healthy}", route.Expires is null ? "" : ListMachinesCommand.TimeText(route.Expires),
-            overview.Ingresses is [] ? RouteReport.NoIngress : RouteReport.CertificateProblemOf(route) ?? "",
+            ProblemsOf(route),
         ]);
         return Table(["INGRESS", "IP", "PORTS", "STATE"], [.. ingresses], terminal)
             + Table(["ROUTE", "SERVICE", "HEALTHY", "EXPIRES", "DETAIL"], [.. routes], terminal);
+
+        string ProblemsOf(RouteRow route) => string.Join("; ", RouteReport.ProblemsOf(route, overview.Ingresses ?? [], now));
     }
 
     /// <summary>Returns the host names by machine ID. A name that several machines share cannot stand for one of them.</summary>

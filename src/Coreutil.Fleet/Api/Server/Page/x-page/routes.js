@@ -7,7 +7,11 @@ import { Table } from './table.js';
 const calendar = new Intl.DateTimeFormat('en', { dateStyle: 'medium' });
 const hasTrouble = route => route.healthy === 0 || Boolean(problemOf(route));
 
-function problemOf({ url, expires, error }) {
+function problemOf(route) {
+  return [certificateProblemOf(route), ...route.warnings ?? []].filter(Boolean).join('; ');
+}
+
+function certificateProblemOf({ url, expires, error }) {
   if (error) return error;
   if (expires) return new Date(expires) < new Date() ? 'its certificate has expired' : '';
   return url.startsWith('https:') ? 'its certificate has not come yet' : '';

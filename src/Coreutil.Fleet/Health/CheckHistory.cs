@@ -1,0 +1,112 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Routes;
+
+namespace Coreutil.Fleet.Health;
+
+/// <summary>What a check asks. Its results count only while all of this stays the same.</summary>
+/// <param name="Port">Null if the URL names a host, which may be another machine.</param>
+/// <param name="Restarts">The unit's number of restarts, because an answer of an earlier run does not count.</param>
+public sealed record CheckTarget(Uri Url, ServiceSettings Settings, ProgramPort? Port, long Restarts)
+{
+    public bool IsConnectOnly => Url.Scheme == ServiceSettings.TcpScheme;
+}
+
+/// <param name="Trouble">Why the unit is not healthy, or null.</param>
+/// <param name="Withdrawal">Why proxies must still know the instance, or null.</param>
+/// <param name="Warning">See <see cref="PublishedState.CheckWarning"/>.</param>
+public sealed record HealthVerdict(UnitTrouble? Trouble, WithdrawalReason? Withdrawal = null, string? Warning = null);
+
+/// <summary>Turns the results of one check into a verdict.</summary>
+internal sealed class CheckHistory(CheckTarget target, TimeProvider time)
+{
+    /// <summary>One slow answer must not take a unit out of service.</summary>
+    private const int FailuresInARow = 2;
+
+    /// <summary>Most programs open their port within this number of attempts, and the list of all sockets is expensive.</summary>
+    private const int FailuresPerInspection = 3;
+
+    private static readonly TimeSpan _frozenAfter = TimeSpan.FromSeconds(30);
+    private int _failures;
+    private int _errors;
+    private bool _hasPassed;
+    private long _answeredAt;
+    private long? _stalledSince;
+    private PortState? _port;
+
+    public CheckTarget Target => target;
+
+    // An engine before revision 5 recognises this state by its text.
+    public HealthVerdict Verdict { get; private set; } = new(new UnitTrouble(TroubleCode.CheckPending, "has not passed its check yet"));
+
+    /// <summary>The interval counts only after the first pass, so that it delays no start.</summary>
+    /// <param name="tolerance">The check may come this much too early.</param>
+    public bool IsDue(TimeSpan tolerance)
+    {
+        if (!_hasPassed)
+        {
+            return true;
+        }
+
+        // A bare connection is not repeated, because MySQL, for one, blocks a host that keeps making them.
+        return !target.IsConnectOnly && time.GetElapsedTime(_answeredAt) >= target.Settings.CheckInterval - tolerance;
+    }
+
+    /// <summary>True if the state of the port may explain the result.</summary>
+    public bool NeedsInspection(CheckResult result) => result.Outcome switch
+    {
+        CheckOutcome.TimedOut => true,
+        CheckOutcome.NoAnswer => (_failures + 1) % FailuresPerInspection == 0,
+        _ => false,
+    };
+
+    /// <param name="port">Null if the port was not inspected.</param>
+    public void Add(CheckResult result, PortState? port)
+    {
+        _answeredAt = time.GetTimestamp();
+        bool isStalled = result.Outcome == CheckOutcome.TimedOut && port is { IsStalled: true };
+        _stalledSince = isStalled ? _stalledSince ?? _answeredAt : null;
+        if (result.Outcome == CheckOutcome.Passed)
+        {
+            (_failures, _errors, _hasPassed, _port) = (0, 0, true, null);
+            Verdict = new(Trouble: null, Warning: result.Text);
+            return;
+        }
+
+        _failures++;
+        _errors += result.Outcome == CheckOutcome.TimedOut ? 0 : 1;
+        _port = port ?? _port;
+        if (!_hasPassed || _failures >= FailuresInARow)
+        {
+            var withdrawal = FindWithdrawal();
+            string text = $"fails its check {target.Url.AbsoluteUri}: {result.Text}{Explain(result, withdrawal)}";
+            Verdict = new(new(TroubleCode.CheckFailed, text), withdrawal);
+        }
+    }
+
+    private WithdrawalReason? FindWithdrawal()
+    {
+        if (_stalledSince is { } since && time.GetElapsedTime(since) >= _frozenAfter)
+        {
+            return WithdrawalReason.Frozen;
+        }
+
+        return _hasPassed && _errors == 0 ? WithdrawalReason.Busy : null;
+    }
+
+    private string Explain(CheckResult result, WithdrawalReason? withdrawal)
+    {
+        bool asksLoopback = target.Url.IsLoopback && target.Port?.Container is null;
+        if (result.Outcome == CheckOutcome.NoAnswer && _port?.OnlyLoopback is { } address && !asksLoopback)
+        {
+            return $" (the program listens only on {address}: let it listen on 0.0.0.0)";
+        }
+
+        return withdrawal switch
+        {
+            WithdrawalReason.Frozen => " (the program reads no requests: restart it)",
+            WithdrawalReason.Busy => " (if the program is only busy, raise CheckTimeoutSec=)",
+            _ => "",
+        };
+    }
+}

@@ -1,0 +1,181 @@
+using System.Net;
+using System.Net.Sockets;
+using Coreutil.Core.Linux;
+using Coreutil.Fleet.Health;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Routes;
+using Coreutil.Tests.Etcd.Client;
+
+namespace Coreutil.Tests.Fleet.Health;
+
+// docs/reference/ingress.md, "Checks"
+public sealed class CheckTests
+{
+    private const string Routed = "Check=/up\nRoute=https://shop.test";
+    private static readonly Uri _machine = new("http://192.0.2.1:1/up");
+    private static readonly CheckResult _timeout = new(CheckOutcome.TimedOut);
+    private readonly SteppedTime _time = new();
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Theory]
+    [InlineData(Routed, "shop.test https shop.test 127.0.0.1")]
+    [InlineData("Check=/up\nRoute=http://a.test https://b.test https://c.test", "b.test https b.test 127.0.0.1")]
+    [InlineData("Check=/up\nRoute=https://a.test/u http://b_b.test/up", "b_b.test http b_b.test 127.0.0.1")]
+    [InlineData("Check=http://:80/up\nRoute=https://shop.test", "127.0.0.1   ")]
+    [InlineData("Check=/up", "127.0.0.1   ")]
+    public async Task Only_the_path_of_a_routed_unit_is_asked_with_the_headers_of_a_visitor(string settings, string expected)
+    {
+        string? seen = null;
+        await using var program = await LoopbackServer.StartAsync(http =>
+        {
+            var headers = http.Request.Headers;
+            seen = $"{http.Request.Host.Host} {headers["X-Forwarded-Proto"]} {headers["X-Forwarded-Host"]} {headers["X-Forwarded-For"]}";
+            return Task.CompletedTask;
+        });
+
+        await AskAsync(program.Url, settings);
+
+        Assert.Equal(expected, seen);
+    }
+
+    [Theory]
+    [InlineData(200, 400, "^Passed $")]
+    [InlineData(301, 500, "^Passed .*status 301, and a redirect passes")]
+    [InlineData(403, 200, "^Passed .*status 403, and passes only without")]
+    [InlineData(400, 302, "^Passed .*status 400, and passes only without")]
+    [InlineData(404, 400, "^BadStatus status 404$")]
+    [InlineData(500, 301, "^BadStatus status 500$")]
+    public async Task The_answer_for_a_visitor_decides_unless_it_is_a_refusal(int forVisitor, int forMachine, string expected)
+    {
+        await using var program = await LoopbackServer.StartAsync(http =>
+        {
+            http.Response.StatusCode = http.Request.Host.Host == "shop.test" ? forVisitor : forMachine;
+            return Task.CompletedTask;
+        });
+
+        var result = await AskAsync(program.Url, Routed);
+
+        Assert.Matches(expected, $"{result.Outcome} {result.Text}");
+    }
+
+    [Theory]
+    [InlineData("CheckTimeoutSec=1min", 2500, false)]
+    [InlineData("CheckTimeoutSec=1", Timeout.Infinite, true)]
+    public async Task A_check_waits_for_its_own_timeout(string setting, int milliseconds, bool timesOut)
+    {
+        await using var program = await LoopbackServer.StartAsync(http => Task.Delay(milliseconds, http.RequestAborted));
+
+        var result = await AskAsync(program.Url, $"{Routed}\n{setting}");
+
+        Assert.Equal(timesOut ? CheckOutcome.TimedOut : CheckOutcome.Passed, result.Outcome);
+    }
+
+    [Fact]
+    public void The_interval_begins_with_the_first_pass()
+    {
+        var check = new CheckHistory(TargetOf(_machine, $"{Routed}\nCheckIntervalSec=1min"), _time);
+        check.Add(new(CheckOutcome.NoAnswer), port: null);
+        Assert.True(check.IsDue(TimeSpan.Zero));
+
+        check.Add(new(CheckOutcome.Passed), port: null);
+        _time.Advance(TimeSpan.FromSeconds(59));
+        Assert.False(check.IsDue(TimeSpan.Zero));
+        _time.Advance(TimeSpan.FromSeconds(1));
+        Assert.True(check.IsDue(TimeSpan.Zero));
+    }
+
+    [Theory]
+    [InlineData("Passed TimedOut TimedOut", true)]
+    [InlineData("Passed BadStatus Passed TimedOut TimedOut", true)]
+    [InlineData("TimedOut TimedOut", false)]
+    [InlineData("Passed BadStatus TimedOut TimedOut", false)]
+    [InlineData("Passed TimedOut TimedOut NoAnswer", false)]
+    public void An_instance_is_busy_if_its_check_has_only_timed_out_since_a_pass(string outcomes, bool isBusy)
+    {
+        var check = new CheckHistory(TargetOf(_machine, Routed), _time);
+
+        Array.ForEach(outcomes.Split(' '), outcome => check.Add(new(Enum.Parse<CheckOutcome>(outcome)), port: null));
+
+        Assert.NotNull(check.Verdict.Trouble);
+        Assert.Equal(isBusy ? WithdrawalReason.Busy : null, check.Verdict.Withdrawal);
+    }
+
+    [Fact]
+    public async Task An_instance_is_frozen_only_while_it_works_on_no_request()
+    {
+        using var program = new TcpListener(IPAddress.Loopback, 0);
+        program.Start();
+        using var first = await SendAsync(program);
+        using var second = await SendAsync(program);
+        var check = new CheckHistory(TargetOf(_machine, Routed), _time);
+        check.Add(new(CheckOutcome.Passed), port: null);
+        await Eventually.IsTrueAsync(() => StateOf(program).IsStalled, "the requests do not wait");
+        var stalled = StateOf(program);
+        using var served = await program.AcceptSocketAsync(Cancel);
+        await served.ReceiveAsync(new byte[100], Cancel);
+        await Eventually.IsTrueAsync(() => !StateOf(program).IsStalled, "the read request does not count");
+
+        Assert.Equal(WithdrawalReason.Busy, After(29, stalled));
+        Assert.Equal(WithdrawalReason.Frozen, After(1, stalled));
+        Assert.Equal(WithdrawalReason.Busy, After(600, StateOf(program)));
+        Assert.Equal(WithdrawalReason.Frozen, After(30, StateOf(program) with { IsSuspended = true }));
+
+        WithdrawalReason? After(int seconds, PortState port)
+        {
+            check.Add(_timeout, port);
+            _time.Advance(TimeSpan.FromSeconds(seconds));
+            check.Add(_timeout, port);
+            return check.Verdict.Withdrawal;
+        }
+    }
+
+    [Theory]
+    [InlineData("127.0.0.1", "refused (the program listens only on 127.0.0.1: let it listen on 0.0.0.0)")]
+    [InlineData("0.0.0.0", "refused")]
+    public void A_program_that_listens_only_on_loopback_is_told_so(string address, string expected)
+    {
+        using var program = new TcpListener(IPAddress.Parse(address), 0);
+        program.Start();
+        var check = new CheckHistory(TargetOf(_machine, Routed), _time);
+        var refused = new CheckResult(CheckOutcome.NoAnswer, "refused");
+
+        for (int attempt = 0; attempt < 4; attempt++)
+        {
+            check.Add(refused, check.NeedsInspection(refused) ? StateOf(program) : null);
+        }
+
+        Assert.EndsWith(expected, check.Verdict.Trouble!.Text, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("CheckTimeoutSec=5", 6)]
+    [InlineData("CheckIntervalSec=5", 6)]
+    [InlineData("DrainTimeoutSec=5", 6)]
+    [InlineData("", 5)]
+    public void Only_a_unit_with_its_own_times_needs_a_newer_fleetd(string setting, int revision) =>
+        Assert.Equal(revision, new StoredUnit("", $"[X-Fleet]\nPort=auto\n{Routed}\n{setting}\n").NeededRevision);
+
+    private static CheckTarget TargetOf(Uri url, string settings)
+    {
+        var options = UnitText.Read($"[X-Fleet]\nPort=auto\nCheckTimeoutSec=1min\n{settings}\n");
+        return new(url, UnitText.ReadRequirements("a.service", options).Service, Port: null, Restarts: 0);
+    }
+
+    private static PortState StateOf(TcpListener program) =>
+        new(TcpTable.Read(Environment.ProcessId, ((IPEndPoint)program.LocalEndpoint).Port));
+
+    private static async Task<Socket> SendAsync(TcpListener program)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        await socket.ConnectAsync(program.LocalEndpoint, Cancel);
+        await socket.SendAsync("GET /"u8.ToArray(), Cancel);
+        return socket;
+    }
+
+    private static async Task<CheckResult> AskAsync(Uri url, string settings)
+    {
+        using var client = new CheckClient(TimeProvider.System);
+        return await client.AskAsync(TargetOf(url, settings), Cancel);
+    }
+}
