@@ -119,7 +119,7 @@ public sealed class AgentLoopTests : IAsyncDisposable
             await Eventually.IsTrueAsync(() => !_machine.Manager.IsActive("a.service"), "the unit is not stopped");
         }
 
-        // The watch has a timer of the agent's interval too, so a step of the clock does not prove that the agent has had its pass.
+        // The clock may move while a pass is still under way. The attempts, whose pauses double, then come one interval later.
         bool IsActiveLater()
         {
             _machine.Time.Advance(TimeSpan.FromSeconds(1));
