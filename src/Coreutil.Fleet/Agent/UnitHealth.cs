@@ -160,7 +160,7 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         }
         else if (isReachable)
         {
-            _endpoints[state.UnitName] = UnitEndpoint.Of(unit, state, readHost(), port);
+            _endpoints[state.UnitName] = UnitEndpoint.Of(unit.Container, state, readHost(), port);
         }
     }
 
@@ -223,7 +223,7 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         // A container that is published only on another address must fail its check, because no proxy would reach it.
         address = unit.Service.EndpointPort == url.Port ? address with { Host = readHost() } : address;
         string host = Uri.CheckHostName(address.Host) == UriHostNameType.Unknown ? "127.0.0.1" : address.Host;
-        var port = url.Host == ServiceSettings.OwnHost ? UnitEndpoint.FindProgramPort(unit, state, address.Port) : null;
+        var port = url.Host == ServiceSettings.OwnHost ? UnitEndpoint.FindProgramPort(unit.Container, state, address.Port) : null;
         url = url.Host == ServiceSettings.OwnHost ? new UriBuilder(url) { Host = host, Port = address.Port }.Uri : url;
         return checks.Follow(state.UnitName, new(url, unit.Service, port, state.State.Restarts + (state.Container?.Restarts ?? 0)));
     }
