@@ -9,6 +9,8 @@ public sealed class ReleasedV3Tests
 {
     public static TheoryData<string> Releases => ReleasedData.Since("0.3.0");
 
+    public static TheoryData<string> ReleasesWithCopy => ReleasedData.Since("0.4.0");
+
     [Theory]
     [MemberData(nameof(Releases))]
     public async Task A_data_directory_keeps_its_keys_leases_and_history_also_at_the_second_start(string release)
@@ -21,6 +23,17 @@ public sealed class ReleasedV3Tests
 
             await CompareAsync(url, [.. data.Answers("v3"), .. data.Answers("v3-history")]);
         }
+    }
+
+    [Theory]
+    [MemberData(nameof(ReleasesWithCopy))]
+    public async Task The_target_of_a_copy_keeps_its_keys_their_revisions_and_its_leases(string release)
+    {
+        using var data = await ReleasedData.UnpackAsync(release);
+        var (started, url) = await Daemon.StartEtcdAsync(data["v3/copy"]);
+        await using var etcd = started;
+
+        await CompareAsync(url, data.Answers("v3-copy"));
     }
 
     // A restore compacts the history (docs/reference/etcd-v3-api.md, "Backups").
