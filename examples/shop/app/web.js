@@ -34,8 +34,6 @@ Promise.all(logins).then(() => {
     }
   });
 
-  // The ingress closes idle connections. After a stall, Node's own timeout would also close one on which a request waits.
-  server.keepAliveTimeout = 0;
   server.listen(process.env.PORT);
 
   // Open requests still get their answers.
