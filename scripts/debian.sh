@@ -130,7 +130,9 @@ install_layer() (
 mount -t overlay overlay -o "lowerdir=$lower,upperdir=$upper,workdir=$work/overlay" "$work/root"
 mount --bind "$work/packages" "$work/root/mnt"
 mount -t proc proc "$work/root/proc"
-DEBIAN_FRONTEND=noninteractive LC_ALL=C chroot "$work/root" sh -c 'dpkg --force-unsafe-io --install /mnt/*.deb' </dev/null
+export DEBIAN_FRONTEND=noninteractive LC_ALL=C
+# dpkg unpacks in the order of the names, which a Pre-Depends can forbid. The second step still checks all dependencies.
+chroot "$work/root" sh -c 'dpkg --force-unsafe-io --force-depends --unpack /mnt/*.deb && dpkg --configure --pending' </dev/null
 SCRIPT
 )
 

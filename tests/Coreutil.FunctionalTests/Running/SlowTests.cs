@@ -35,6 +35,7 @@ internal static class SlowTests
         new(Pace.Long, typeof(SetupTests)),
         new(Pace.Long, typeof(BackupTests)),
         new(Pace.Long, typeof(HostShippingTests)),
+        new(Pace.Long, typeof(OrdinaryProgramTests)),
         new(Pace.Long, typeof(ClusterUpgradeTests)),
         new(Pace.Usual, typeof(MemorySoakTests), Turn: nameof(MemorySoakTests)),
         new(Pace.Usual, typeof(ReleasedClusterTests), Turn: nameof(NodePorts)),

@@ -30,6 +30,9 @@ internal sealed class NspawnHost : IAsyncDisposable
     /// <summary>Debian 12 below a layer with Node.js and PostgreSQL, in the notation of an overlay.</summary>
     public static string ShopRoot => $"{CacheDirectory.Of("bookworm-shop")}:{Root}";
 
+    /// <summary>Debian 12 below a layer with Node.js, gunicorn, Django, uvicorn and PHP.</summary>
+    public static string WebRoot => $"{CacheDirectory.Of("bookworm-web")}:{Root}";
+
     public static bool IsPossible => Environment.UserName == "root" && Directory.Exists(Root) && File.Exists("/usr/bin/systemd-nspawn");
 
     public static void SkipUnlessPossible(string? root = null)
