@@ -10,15 +10,16 @@ internal static class EarlierRelease
 
     private static readonly string? _files = Environment.GetEnvironmentVariable("COREUTIL_UPGRADE_FROM");
 
-    public static Task<HostNetwork> StartNetworkAsync()
+    public static Task<HostNetwork> StartNetworkAsync(string? root = null)
     {
         Assert.SkipWhen(_files is null, "the earlier release is not built: test-system needs a clone that has its commit");
-        return HostNetwork.StartAsync();
+        return HostNetwork.StartAsync(root: root);
     }
 
-    public static async Task<NspawnHost> BootAsync(HostNetwork network, int number)
+    public static async Task<NspawnHost> BootAsync(HostNetwork network, int number, params string[] binds)
     {
-        var host = await network.BootAsync(number, binds: [$"{_files}:/root/earlier", $"{await Published.Release}:/root/release"]);
+        string[] releases = [$"{_files}:/root/earlier", $"{await Published.Release}:/root/release"];
+        var host = await network.BootAsync(number, binds: [.. releases, .. binds]);
         await host.ShellAsync("tar -C /root/earlier -c . | tar -C / --keep-directory-symlink --no-overwrite-dir -x");
         await host.ShellAsync("systemctl daemon-reload");
         return host;
