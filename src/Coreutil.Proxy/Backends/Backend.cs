@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Net;
 using System.Net.Sockets;
 using Coreutil.Core.Net;
 
@@ -34,7 +33,9 @@ internal sealed class Backend(string endpoint, Action<string> log, TimeProvider 
     /// <summary>The instance's machine has found that it reads no requests.</summary>
     public bool IsFrozen { get; private set; }
 
-    public bool IsAt(DnsEndPoint address) => address.Port == _address.Port && address.Host.Trim('[', ']') == _address.DnsSafeHost;
+    public IdleClients IdleClients { get; } = new(time);
+
+    public BackendClient CreateClient() => new(this, time);
 
     public void CountWaiting(int change) => Interlocked.Add(ref _waiting, change);
 
@@ -48,7 +49,7 @@ internal sealed class Backend(string endpoint, Action<string> log, TimeProvider 
     }
 
     /// <exception cref="UnreachableException">The instance refuses, or is silent.</exception>
-    public async Task<NetworkStream> ConnectAsync()
+    public async Task<BackendConnection> ConnectAsync()
     {
         try
         {
@@ -90,7 +91,7 @@ internal sealed class Backend(string endpoint, Action<string> log, TimeProvider 
         }
     }
 
-    private async Task<NetworkStream> OpenAsync()
+    private async Task<BackendConnection> OpenAsync()
     {
         using var limit = new CancellationTokenSource(_connectTimeout, time);
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };

@@ -3,19 +3,9 @@ using Coreutil.Proxy.Backends;
 namespace Coreutil.Proxy.Ingress;
 
 /// <summary>The body of an event stream. It ends in order when its instance stops, because every browser then connects again.</summary>
-internal sealed class EventStreamBody(Stream events, BackendDrain drain) : Stream
+internal sealed class EventStreamBody(Stream events, BackendDrain drain) : ReadOnlyBody
 {
     private readonly CancellationToken _end = drain.StreamsEnd;
-
-    public override bool CanRead => true;
-
-    public override bool CanSeek => false;
-
-    public override bool CanWrite => false;
-
-    public override long Length => throw new NotSupportedException();
-
-    public override long Position { get => throw new NotSupportedException(); set => throw new NotSupportedException(); }
 
     private bool IsStopping => drain.HasBegun || _end.IsCancellationRequested;
 
@@ -32,18 +22,6 @@ internal sealed class EventStreamBody(Stream events, BackendDrain drain) : Strea
             events = Null;
             return 0;
         }
-    }
-
-    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
-
-    public override void Flush()
-    {
     }
 
     protected override void Dispose(bool disposing)

@@ -17,7 +17,12 @@ internal static class ForwardedHeaders
         string client = $"{FindClient(headers, peer, index)}";
         if (!index.Trusts(peer))
         {
-            Array.ForEach([.. headers.Select(header => header.Key).Where(IsForwarded)], name => headers.Remove(name));
+            RemoveAll(headers);
+        }
+        else if (headers[Proto] != "https" && headers.GetCommaSeparatedValues(Proto) is [var first, ..])
+        {
+            // Each proxy of a chain may append its scheme. The first is the visitor's, and programs such as gunicorn accept no list.
+            headers[Proto] = first.ToLowerInvariant();
         }
 
         headers[For] = client;
@@ -25,6 +30,23 @@ internal static class ForwardedHeaders
         headers.TryAdd("X-Forwarded-Host", headers.Host);
         headers.TryAdd(Proto, request.Scheme);
         return (client, request.IsHttps || headers[Proto] == "https");
+    }
+
+    private static void RemoveAll(IHeaderDictionary headers)
+    {
+        List<string>? forged = null;
+        foreach (var (name, _) in headers)
+        {
+            if (IsForwarded(name))
+            {
+                (forged ??= []).Add(name);
+            }
+        }
+
+        for (int index = 0; index < forged?.Count; index++)
+        {
+            headers.Remove(forged[index]);
+        }
     }
 
     /// <summary>Each proxy appends its caller, so all that stands before the first untrusted address may be forged.</summary>

@@ -14,6 +14,7 @@ internal sealed class IngressHandler(Forwarder forwarder, int httpsPort, Action<
     public async Task AnswerAsync(HttpContext http, RouteIndex index)
     {
         long begun = time.GetTimestamp();
+        using var paced = ClientPace.Begin(http);
         var request = http.Request;
 
         // HttpRequest.Host would decode punycode.

@@ -23,7 +23,7 @@ internal sealed class IngressServer(
     /// <summary>Kestrel closes an idle connection at once, though a request may be on its way. So busy clients leave first.</summary>
     private static readonly TimeSpan _farewell = TimeSpan.FromSeconds(5);
 
-    private readonly Forwarder _forwarder = new();
+    private readonly Forwarder _forwarder = new(limits.SilenceTimeout);
     private readonly ClientCounts _clients = new(limits);
     private readonly Lazy<SslStreamCertificateContext> _selfSigned = new(() => HostCertificate.CreateSelfSigned(time.GetUtcNow()));
     private volatile RouteIndex? _index;
@@ -108,6 +108,7 @@ internal sealed class IngressServer(
 
         try
         {
+            ClientPace.Watch(connection, limits);
             await next(connection);
         }
         finally

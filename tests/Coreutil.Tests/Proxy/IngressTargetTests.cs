@@ -1,5 +1,5 @@
-using System.Net.Security;
 using System.Text;
+using Coreutil.Tests.Shared;
 using Microsoft.AspNetCore.Http.Features;
 using static Coreutil.Tests.Proxy.ProxyBench;
 
@@ -51,21 +51,9 @@ public sealed class IngressTargetTests : IAsyncDisposable
     /// <summary>Sends a GET over HTTP/2, and returns the target and the cookies that the instance has received.</summary>
     private async Task<string?> SendAsync(byte[] target)
     {
-        const byte Headers = 1, Reset = 3, Settings = 4, GoAway = 7, IsComplete = 5;
         _received = null;
-        await using var tls = new SslStream(await ConnectAsync(_bench.Https), false, (_, shown, _, _) => shown is not null);
-        await tls.AuthenticateAsClientAsync(new() { ApplicationProtocols = [SslApplicationProtocol.Http2] }, Cancel);
-        byte[] preface = [.. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8, 0, 0, 0, Settings, 0, 0, 0, 0, 0];
-        byte[] fields = [0x82, 0x87, 1, 9, .. "127.0.0.1"u8, 4, (byte)target.Length, .. target];
-        await tls.WriteAsync((byte[])[.. preface, 0, 0, (byte)fields.Length, Headers, IsComplete, 0, 0, 0, 1, .. fields], Cancel);
-
-        byte[] frame = new byte[9];
-        while (frame[3] is not (Headers or Reset or GoAway))
-        {
-            await tls.ReadExactlyAsync(frame, Cancel);
-            await tls.ReadExactlyAsync(new byte[frame[2]], Cancel);
-        }
-
+        using var client = await RawHttp2.ConnectAsync(_bench.Https);
+        await client.ReadResponseAsync(await client.OpenAsync("GET", Encoding.Latin1.GetString(target)));
         return _received;
     }
 }
