@@ -61,6 +61,8 @@ Long tests:
       render random templates, and check that confd always ends
   fuzz --target unitd [--seconds N] [--seed S]
       give unitd random unit files and notifications, and check that it still answers
+  fuzz --target ingress [--seconds N] [--seed S]
+      send random requests through the ingress, nginx and Caddy, and check that each arrives once, alone and unchanged (needs micromamba)
   soak [--rounds N]
       kill etcd under load many times, and check that no acknowledged write is lost; let 10000 watchers return at once
   soak --target memory
@@ -224,7 +226,12 @@ fuzz() {
       export COREUTIL_FUZZ_SECONDS=$seconds COREUTIL_FUZZ_SEED=$seed
       run_tests Coreutil.Tests -class '*.UnitdFuzzTests'
       run_long '*.UnitdFuzzTests' ;;
-    *) fail "fuzz has no target '$target'; targets: etcd template unitd" ;;
+    ingress)
+      provide_example_peers || exit 1
+      from_conda caddy caddy || exit 1
+      say "$seconds seconds, from seed $seed"
+      COREUTIL_FUZZ_SECONDS=$seconds COREUTIL_FUZZ_SEED=$seed run_long '*.IngressDifferentialTests' ;;
+    *) fail "fuzz has no target '$target'; targets: etcd template unitd ingress" ;;
   esac
 }
 
