@@ -1,4 +1,5 @@
 using Coreutil.FunctionalTests.Operation;
+using Coreutil.FunctionalTests.Routes;
 using Coreutil.FunctionalTests.Units;
 
 namespace Coreutil.FunctionalTests.Documents;
@@ -9,7 +10,24 @@ public sealed class GuideTests
     private const string SetUp = "/root/release/install.sh /root/release && coreutil setup";
 
     [Fact]
-    public Task The_README_leads_to_a_running_service() => FollowAsync(1, _ => Task.CompletedTask, "README.md");
+    public async Task The_README_leads_to_an_HTTPS_address()
+    {
+        const string Prompt = "    n1# ";
+        await using var network = await HostNetwork.StartAsync();
+        var host = await network.BootAsync(1, binds: [$"{await Published.Release}:/root/release", Pebble.Bind]);
+        using var reader = new Reader(network);
+        await reader.FollowAsync("README.md");
+        await Pebble.StartAsync(host, "www.example.com");
+
+        string page = Page.Read("README.md").Replace("YOUR_MAIL_ADDRESS", "admin@shop.test", StringComparison.Ordinal);
+        var settings = Page.CodeLines(page).Where(line => line.Language == "ini").Select(line => line.Text);
+        await File.AppendAllLinesAsync(host.Inside("/root/web.service"), settings);
+        var commands = page.Split('\n').Where(line => line.StartsWith(Prompt, StringComparison.Ordinal));
+        string output = await host.ShellAsync($"cd /root && {string.Join(" && ", commands.Select(line => line[Prompt.Length..]))}");
+
+        Assert.EndsWith("https://www.example.com is served by 10.0.0.1\n", output, StringComparison.Ordinal);
+        await host.ShellAsync("curl -fsS https://www.example.com/status");
+    }
 
     [Fact]
     public Task One_machine_grows_to_three_and_is_operated() =>
