@@ -131,7 +131,9 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
             return state with { Endpoint = endpoint, CheckWarning = verdict.Warning };
         }
 
-        return verdict.Withdrawal is { } reason ? state with { Withdrawal = new(endpoint, reason, unit.Service.Delay) } : state;
+        return verdict.Withdrawal is { } reason
+            ? state with { Withdrawal = new(endpoint, reason, unit.Service.Delay) { PassesLate = verdict.PassesLate } }
+            : state;
     }
 
     /// <summary>Ends the check and removes the key of a unit that is no longer on this machine.</summary>

@@ -54,6 +54,12 @@ public static class Readiness
             return null;
         }
 
+        // Under load, instances with one worker take turns in being busy, so an operation would never see them all pass in time.
+        if (published is { IsBusy: true, Withdrawal.PassesLate: true })
+        {
+            return null;
+        }
+
         return unit.Activity.IsUp() ? published.Trouble : $"is {unit.ActiveState} ({unit.SubState})";
     }
 

@@ -114,7 +114,7 @@ internal sealed class Surge(Deployment deployment, ClusterState state)
             .LastOrDefault(step => Instance.ServiceOf(step.Unit) == extra.Service);
         bool hasPassed = last is not null && state.FindFile(last.To) is { } file
             && SurgeMark.Add(file, extra.Name, deployment.Number) == extra.Unit;
-        return hasPassed && state.StateOf(extra, extra.TargetMachine) is { TroubleCode: TroubleCode.CheckFailed } failing
+        return hasPassed && state.StateOf(extra, extra.TargetMachine) is { TroubleCode: TroubleCode.CheckFailed, IsBusy: false } failing
             ? failing.Trouble
             : null;
     }

@@ -28,7 +28,7 @@ internal sealed class CheckClient(TimeProvider time) : IDisposable
             {
                 using var client = new TcpClient();
                 var connected = client.ConnectAsync(target.Url.DnsSafeHost, target.Url.Port, cancel).AsTask();
-                await connected.WaitAsync(target.Settings.CheckTimeout, time, cancel);
+                await connected.WaitAsync(target.Timeout, time, cancel);
                 return new(CheckOutcome.Passed);
             }
 
@@ -88,9 +88,9 @@ internal sealed class CheckClient(TimeProvider time) : IDisposable
             request.Headers.Add("X-Real-IP", target.Url.IdnHost);
         }
 
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        timeout.CancelAfter(target.Settings.CheckTimeout);
-        using var response = await _http.SendAsync(request, timeout.Token);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        limit.CancelAfter(target.Timeout);
+        using var response = await _http.SendAsync(request, limit.Token);
         return (int)response.StatusCode;
     }
 }

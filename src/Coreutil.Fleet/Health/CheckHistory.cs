@@ -9,13 +9,19 @@ namespace Coreutil.Fleet.Health;
 /// <param name="Restarts">The unit's number of restarts, because an answer of an earlier run does not count.</param>
 public sealed record CheckTarget(Uri Url, ServiceSettings Settings, ProgramPort? Port, long Restarts)
 {
+    public TimeSpan Timeout { get; init; } = Settings.CheckTimeout;
+
     public bool IsConnectOnly => Url.Scheme == ServiceSettings.TcpScheme;
 }
 
 /// <param name="Trouble">Why the unit is not healthy, or null.</param>
 /// <param name="Withdrawal">Why proxies must still know the instance, or null.</param>
 /// <param name="Warning">See <see cref="PublishedState.CheckWarning"/>.</param>
-public sealed record HealthVerdict(UnitTrouble? Trouble, WithdrawalReason? Withdrawal = null, string? Warning = null);
+public sealed record HealthVerdict(UnitTrouble? Trouble, WithdrawalReason? Withdrawal = null, string? Warning = null)
+{
+    /// <summary>The check has lately passed when it was given more time.</summary>
+    public bool PassesLate { get; init; }
+}
 
 /// <summary>Turns the results of one check into a verdict.</summary>
 internal sealed class CheckHistory(CheckTarget target, TimeProvider time)
@@ -27,14 +33,24 @@ internal sealed class CheckHistory(CheckTarget target, TimeProvider time)
     private const int FailuresPerInspection = 3;
 
     private static readonly TimeSpan _frozenAfter = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan _extraTime = TimeSpan.FromMinutes(1);
     private int _failures;
     private int _errors;
     private bool _hasPassed;
     private long _answeredAt;
     private long? _stalledSince;
+    private long _latePassEnd;
     private PortState? _port;
 
     public CheckTarget Target => target;
+
+    /// <summary>
+    /// A second request with more time, which tells a busy program from one that hangs, or null if none is needed. The load balancer of
+    /// <c>Announce=</c> has lost a busy instance, so a late pass would prove nothing there.
+    /// </summary>
+    public CheckTarget? LateTarget => Verdict.Withdrawal == WithdrawalReason.Busy && target.Settings is { IsRouted: true, Key: null }
+        ? target with { Timeout = target.Timeout + _extraTime }
+        : null;
 
     // An engine before revision 5 recognises this state by its text.
     public HealthVerdict Verdict { get; private set; } = new(new UnitTrouble(TroubleCode.CheckPending, "has not passed its check yet"));
@@ -80,8 +96,15 @@ internal sealed class CheckHistory(CheckTarget target, TimeProvider time)
         {
             var withdrawal = FindWithdrawal();
             string text = $"fails its check {target.Url.AbsoluteUri}: {result.Text}{Explain(result, withdrawal)}";
-            Verdict = new(new(TroubleCode.CheckFailed, text), withdrawal);
+            Verdict = new(new(TroubleCode.CheckFailed, text), withdrawal) { PassesLate = _answeredAt < _latePassEnd };
         }
+    }
+
+    /// <summary>Takes the result of <see cref="LateTarget"/>, which counts until the next one should have come.</summary>
+    public void AddLate(CheckResult result)
+    {
+        var validity = result.Outcome == CheckOutcome.Passed ? 2 * (target.Timeout + _extraTime) : TimeSpan.Zero;
+        _latePassEnd = time.GetTimestamp() + (long)(validity.TotalSeconds * time.TimestampFrequency);
     }
 
     private WithdrawalReason? FindWithdrawal()

@@ -30,21 +30,32 @@ public sealed class HttpChecks(TimeProvider time, PortInspector? inspector = nul
     {
         await _needed.Task.WaitAsync(cancel);
         using var client = new CheckClient(time);
-        var running = new Dictionary<CheckHistory, Task>();
+        var running = new Dictionary<(CheckHistory Check, bool IsLate), Task>();
         for (; ; await Task.Delay(_tick, time, cancel))
         {
-            foreach (var (check, request) in running.Where(one => one.Value.IsCompleted).ToList())
+            foreach (var (key, request) in running.Where(one => one.Value.IsCompleted).ToList())
             {
-                running.Remove(check);
+                running.Remove(key);
                 await request;
             }
 
-            foreach (var check in _checks.Values.Where(check => !running.ContainsKey(check) && check.IsDue(tolerance: _tick / 2)))
+            foreach (var check in _checks.Values.Where(check => check.IsDue(tolerance: _tick / 2)))
             {
-                running[check] = RequestAsync(client, check, cancel);
+                if (!running.ContainsKey((check, IsLate: false)))
+                {
+                    running[(check, IsLate: false)] = RequestAsync(client, check, cancel);
+                }
+
+                if (check.LateTarget is { } target && !running.ContainsKey((check, IsLate: true)))
+                {
+                    running[(check, IsLate: true)] = RequestLateAsync(client, check, target, cancel);
+                }
             }
         }
     }
+
+    private static async Task RequestLateAsync(CheckClient client, CheckHistory check, CheckTarget target, CancellationToken cancel) =>
+        check.AddLate(await client.AskAsync(target, cancel));
 
     private async Task RequestAsync(CheckClient client, CheckHistory check, CancellationToken cancel)
     {

@@ -33,6 +33,8 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
 
     public static TimeSpan LongestDrain { get; } = TimeSpan.FromSeconds(LongestDrainSeconds);
 
+    public bool IsRouted { get; private init; }
+
     public TimeSpan CheckTimeout { get; private init; }
 
     public TimeSpan CheckInterval { get; private init; }
@@ -80,6 +82,7 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
         {
             AnnouncesUrl = section.One(XFleetTable.AnnounceFormat) == "url",
             EndpointPort = endpoint,
+            IsRouted = !routes.IsEmpty,
             CheckTimeout = section.One(XFleetTable.CheckTimeoutSec) ?? _usualCheckTimeout,
             CheckInterval = section.One(XFleetTable.CheckIntervalSec) ?? _usualCheckInterval,
             CheckRoute = checkRoute,

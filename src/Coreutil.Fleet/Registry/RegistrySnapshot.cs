@@ -160,6 +160,8 @@ public sealed record PublishedState(string UnitName, string MachineId, UnitState
     /// <summary>Takes the place of <see cref="Endpoint"/> while the unit is busy, frozen or stopping.</summary>
     public Withdrawal? Withdrawal { get; init; }
 
+    public bool IsBusy => Withdrawal?.Reason == WithdrawalReason.Busy;
+
     /// <summary>Why a check that passes proves little, or null. It continues a sentence that begins with the unit's name.</summary>
     public string? CheckWarning { get; init; }
 

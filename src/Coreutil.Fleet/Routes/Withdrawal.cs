@@ -23,4 +23,7 @@ public sealed record Withdrawal(string Endpoint, WithdrawalReason Reason, TimeSp
     /// <summary>The time after which an ingress ends the streams. An idle program has had a second to end them itself by then.</summary>
     [JsonIgnore]
     public TimeSpan StreamTimeout => TimeSpan.FromSeconds(Math.Clamp(Delay.TotalSeconds, 0, LongestDelaySeconds) + 1);
+
+    /// <summary>The check of a busy instance has passed when it was given more time, so operations count the instance as healthy.</summary>
+    public bool PassesLate { get; init; }
 }

@@ -101,6 +101,31 @@ public sealed class CheckTests
         Assert.Equal(isBusy ? WithdrawalReason.Busy : null, check.Verdict.Withdrawal);
     }
 
+    [Theory]
+    [InlineData(Routed, true)]
+    [InlineData($"{Routed}\nAnnounce=/a", false)]
+    [InlineData("Check=/up", false)]
+    public void Only_a_busy_instance_behind_an_ingress_gets_more_time(string settings, bool getsMore)
+    {
+        var check = new CheckHistory(TargetOf(_machine, settings), _time);
+        check.Add(new(CheckOutcome.Passed), port: null);
+        check.Add(_timeout, port: null);
+        Assert.Null(check.LateTarget);
+
+        foreach (var late in (CheckOutcome[])[CheckOutcome.Passed, CheckOutcome.TimedOut, CheckOutcome.Passed, CheckOutcome.BadStatus])
+        {
+            check.AddLate(new(late));
+            check.Add(_timeout, port: null);
+            Assert.Equal(late == CheckOutcome.Passed, check.Verdict.PassesLate);
+        }
+
+        check.AddLate(new(CheckOutcome.Passed));
+        _time.Advance(TimeSpan.FromMinutes(5));
+        check.Add(_timeout, port: null);
+        Assert.False(check.Verdict.PassesLate);
+        Assert.Equal(getsMore, check.LateTarget?.Timeout > check.Target.Timeout);
+    }
+
     [Fact]
     public async Task An_instance_is_frozen_only_while_it_works_on_no_request()
     {
