@@ -38,7 +38,8 @@ internal sealed class BackendPool(TimeProvider time)
             _lastDraining = now;
         }
 
-        _isDraining = isDraining;
+        // A program that keeps crashing stops again and again, but has served nobody who could expect a successor.
+        _isDraining = isDraining && (_isDraining || IsRecent(_lastHealthy, Timeout));
         _backends = backends;
     }
 

@@ -1,0 +1,80 @@
+using Coreutil.Proxy.Backends;
+
+namespace Coreutil.Tests.Proxy;
+
+// docs/reference/ingress.md, "Stops"
+public sealed class BackendPoolTests
+{
+    private static readonly TimeSpan _poll = TimeSpan.FromMilliseconds(100);
+    private readonly SteppedTime _time = new();
+    private readonly BackendPool _pool;
+    private readonly Backend _backend;
+
+    public BackendPoolTests()
+    {
+        _time.Advance(TimeSpan.FromSeconds(1));
+        (_pool, _backend) = (new(_time), new("127.0.0.1:1", _ => { }, _time));
+        _pool.Replace([_backend], isDraining: false);
+    }
+
+    [Fact]
+    public async Task A_client_waits_for_the_successor_of_each_drain()
+    {
+        for (int drain = 0; drain < 2; drain++)
+        {
+            _pool.Replace([], isDraining: true);
+            var client = _pool.UseAsync(Task.FromResult, ProxyBench.Cancel);
+            await PassAsync(seconds: 120);
+            _pool.Replace([], isDraining: false);
+            await PassAsync(seconds: 29);
+            Assert.False(_pool.IsDown);
+
+            _pool.Replace([_backend], isDraining: false);
+            _time.Advance(_poll);
+
+            Assert.Same(_backend, await client);
+        }
+    }
+
+    [Theory]
+    [InlineData(true, 301)]
+    [InlineData(false, 31)]
+    public async Task The_wait_ends_without_a_successor(bool keepsDraining, int seconds)
+    {
+        _pool.Replace([], isDraining: true);
+        _pool.Replace([], keepsDraining);
+        var client = _pool.UseAsync(Task.FromResult, ProxyBench.Cancel);
+
+        await PassAsync(seconds - 2);
+        _time.Advance(TimeSpan.FromSeconds(2));
+
+        await Eventually.IsTrueAsync(HasEndedLater, "the client still waits");
+        await Assert.ThrowsAsync<UnreachableException>(() => client);
+        Assert.Equal(!keepsDraining, _pool.IsDown);
+
+        bool HasEndedLater()
+        {
+            _time.Advance(_poll);
+            return client.IsCompleted;
+        }
+    }
+
+    [Fact]
+    public void The_stop_of_an_instance_that_has_not_served_makes_nobody_wait()
+    {
+        _pool.Replace([], isDraining: false);
+        _time.Advance(TimeSpan.FromSeconds(11));
+
+        _pool.Replace([], isDraining: true);
+
+        Assert.True(_pool.IsDown);
+    }
+
+    /// <summary>Fails if the client gives up in this time.</summary>
+    private async Task PassAsync(int seconds)
+    {
+        _time.Advance(TimeSpan.FromSeconds(seconds));
+        await _time.PassRestAsync(_poll);
+        await _time.UntilAwaitedAsync(_poll);
+    }
+}
