@@ -13,7 +13,7 @@ public sealed class GuideTests
     public async Task The_README_leads_to_an_HTTPS_address()
     {
         const string Prompt = "    n1# ";
-        await using var network = await HostNetwork.StartAsync();
+        await using var network = await HostNetwork.StartAsync(root: NspawnHost.WebRoot);
         var host = await network.BootAsync(1, binds: [$"{await Published.Release}:/root/release", Pebble.Bind]);
         using var reader = new Reader(network);
         await reader.FollowAsync("README.md");
