@@ -23,6 +23,7 @@ internal static class PlacementReports
             wait,
             job.Requirements.Resources.Reserved is > 0 and var bytes ? $"it reserves {Resources.Size(bytes)}" : null,
             state.StateOf(job, job.TargetMachine)?.Trouble is { } trouble ? $"it {trouble}" : null,
+            DrainRules.FindDraining(snapshot).Contains(job.Name) ? "it may still have requests under way" : null,
             .. new InstanceWarnings(snapshot).Of(job.Name).Select(warning => $"it {warning}"),
             ExplainRuns(state, job),
             Repairs.Explain(state, job),

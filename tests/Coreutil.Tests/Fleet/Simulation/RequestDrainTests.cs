@@ -95,6 +95,7 @@ public sealed class RequestDrainTests : IDisposable
         Start(_busy);
         Begin("deploy FILE");
         _fleet.Pass(8);
+        Assert.Contains("requests under way", _fleet.Why("w@1"), StringComparison.Ordinal);
 
         _fleet.Do(() => _ = _fleet.Machines[0].StopAsync());
 
