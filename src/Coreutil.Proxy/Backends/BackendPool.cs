@@ -19,6 +19,9 @@ internal sealed class BackendPool(TimeProvider time)
     private long _lastDraining;
     private uint _turn;
 
+    // A proxy that starts during a drain has not seen the instance serve.
+    private bool _isNew = true;
+
     public int Count => _backends.Length;
 
     /// <summary>The service has had no instance for so long that waiting is useless.</summary>
@@ -39,7 +42,8 @@ internal sealed class BackendPool(TimeProvider time)
         }
 
         // A program that keeps crashing stops again and again, but has served nobody who could expect a successor.
-        _isDraining = isDraining && (_isDraining || IsRecent(_lastHealthy, Timeout));
+        _isDraining = isDraining && (_isNew || _isDraining || IsRecent(_lastHealthy, Timeout));
+        _isNew = false;
         _backends = backends;
     }
 
