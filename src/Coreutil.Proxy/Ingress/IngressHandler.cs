@@ -1,6 +1,8 @@
+using System.Text;
 using Coreutil.Core.Go;
 using Coreutil.Proxy.Backends;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Yarp.ReverseProxy.Forwarder;
 
 namespace Coreutil.Proxy.Ingress;
@@ -20,7 +22,7 @@ internal sealed class IngressHandler(Forwarder forwarder, int httpsPort, Action<
         // HttpRequest.Host would decode punycode.
         var address = new HostString(request.Headers.Host.ToString());
         string host = address.Host.TrimEnd('.');
-        var route = index.Find(host, request.Path);
+        var route = index.Find(host, PathOf(http));
         var (client, isSecure) = ForwardedHeaders.Apply(request, ClientCounts.Unmap(http.Connection.RemoteIpAddress!), index);
         if (route is not { Rule.GetsChallenges: true } && FindKeyAuthorization(request, index) is { } authorization)
         {
@@ -67,6 +69,21 @@ internal sealed class IngressHandler(Forwarder forwarder, int httpsPort, Action<
         string token = path[ChallengePath.Length..];
         bool isToken = token.Length > 0 && token.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_');
         return isToken ? $"{token}.{thumbprint}" : null;
+    }
+
+    /// <summary>Returns the path that the program will see. Kestrel decodes UTF-8 only if the client has percent-encoded it.</summary>
+    private static PathString PathOf(HttpContext http)
+    {
+        var target = http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget.AsSpan();
+        int query = target.IndexOf('?');
+        if (Ascii.IsValid(query < 0 ? target : target[..query]))
+        {
+            return http.Request.Path;
+        }
+
+        // A URL resolves the dots, as Kestrel does.
+        var url = new Uri(Exchange.Unchosen.OriginalString + Forwarder.TargetOf(http));
+        return PathString.FromUriComponent(url.AbsolutePath);
     }
 
     /// <summary>The target passes unchanged, and a program that resolves no dots would take /admin/../api for a part of /admin.</summary>

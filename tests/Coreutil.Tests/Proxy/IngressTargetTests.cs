@@ -42,11 +42,28 @@ public sealed class IngressTargetTests : IAsyncDisposable
         Assert.Equal(expected + padding, await SendAsync(Encoding.UTF8.GetBytes(target + padding)));
     }
 
-    private async Task StartAsync() => await _bench.StartAsync(TableOf(await _bench.ServeAsync(http =>
+    [Theory]
+    [InlineData("/café/x", "/caf%C3%A9/x")]
+    [InlineData("/caf%C3%A9/é", "/caf%C3%A9/%C3%A9")]
+    [InlineData("/caféé", null)]
+    [InlineData("/café/../x", null)]
+    [InlineData("/café/%2e%2e/x", null)]
+    public async Task A_raw_path_takes_the_route_of_its_encoding(string target, string? expected)
     {
-        _received = http.Features.Get<IHttpRequestFeature>()!.RawTarget + http.Request.Headers.Cookie;
-        return Task.CompletedTask;
-    })));
+        await StartAsync(prefix: "/café");
+
+        Assert.Equal(expected, await SendAsync(Encoding.UTF8.GetBytes(target)));
+    }
+
+    private async Task StartAsync(string prefix = "")
+    {
+        string instance = await _bench.ServeAsync(http =>
+        {
+            _received = http.Features.Get<IHttpRequestFeature>()!.RawTarget + http.Request.Headers.Cookie;
+            return Task.CompletedTask;
+        });
+        await _bench.StartAsync(new([new("127.0.0.1", prefix, AllowsHttp: true, [instance])], []));
+    }
 
     /// <summary>Sends a GET over HTTP/2, and returns the target and the cookies that the instance has received.</summary>
     private async Task<string?> SendAsync(byte[] target)
