@@ -123,7 +123,21 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
         }
 
         bool isIdle = batch.All(_changes.IsIdle);
-        return new RolloutAction.Advance(_progress with { Checked = _progress.Applied }, isIdle ? TimeSpan.Zero : Observation);
+        var observation = isIdle ? TimeSpan.Zero : Observation + CheckLagOf(batch);
+        return new RolloutAction.Advance(_progress with { Checked = _progress.Applied }, observation);
+    }
+
+    /// <summary>Only a check after <c>--wait</c> shows that the batch has stayed healthy. Half the timeout limits the wait.</summary>
+    private TimeSpan CheckLagOf(ImmutableArray<DeployStep> batch)
+    {
+        var pace = deployment.Plan.Pace;
+        if (deployment.IsRestoring || pace.Wait == TimeSpan.Zero)
+        {
+            return TimeSpan.Zero;
+        }
+
+        var lag = batch.Max(step => state.Jobs.GetValueOrDefault(step.Unit)?.Requirements.Service.CheckLag ?? TimeSpan.Zero);
+        return lag < pace.Timeout / 2 ? lag : pace.Timeout / 2;
     }
 
     private RolloutAction StepForward()

@@ -55,11 +55,11 @@ internal sealed class CheckHistory(CheckTarget target, TimeProvider time)
     // An engine before revision 5 recognises this state by its text.
     public HealthVerdict Verdict { get; private set; } = new(new UnitTrouble(TroubleCode.CheckPending, "has not passed its check yet"));
 
-    /// <summary>The interval counts only after the first pass, so that it delays no start.</summary>
+    /// <summary>The interval counts only after the first pass, so that it delays no start. A first failure is confirmed at once.</summary>
     /// <param name="tolerance">The check may come this much too early.</param>
     public bool IsDue(TimeSpan tolerance)
     {
-        if (!_hasPassed)
+        if (!_hasPassed || _failures is > 0 and < FailuresInARow)
         {
             return true;
         }
@@ -129,6 +129,7 @@ internal sealed class CheckHistory(CheckTarget target, TimeProvider time)
         {
             WithdrawalReason.Frozen => " (the program reads no requests: restart it)",
             WithdrawalReason.Busy => " (if the program is only busy, raise CheckTimeoutSec=)",
+            _ when result.Outcome == CheckOutcome.TimedOut => $" (CheckTimeoutSec= is {(int)target.Timeout.TotalSeconds}s)",
             _ => "",
         };
     }

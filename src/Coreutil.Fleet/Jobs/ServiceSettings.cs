@@ -39,6 +39,9 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
 
     public TimeSpan CheckInterval { get; private init; }
 
+    /// <summary>How much later than usual a failure of the check can show.</summary>
+    public TimeSpan CheckLag => Check is not null && CheckInterval > _usualCheckInterval ? CheckInterval : TimeSpan.Zero;
+
     /// <summary>The route whose visitors <c>Check=/PATH</c> imitates, or null.</summary>
     public Route? CheckRoute { get; private init; }
 

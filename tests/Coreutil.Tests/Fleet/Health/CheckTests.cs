@@ -83,6 +83,9 @@ public sealed class CheckTests
         Assert.False(check.IsDue(TimeSpan.Zero));
         _time.Advance(TimeSpan.FromSeconds(1));
         Assert.True(check.IsDue(TimeSpan.Zero));
+
+        check.Add(new(CheckOutcome.BadStatus), port: null);
+        Assert.True(check.IsDue(TimeSpan.Zero));
     }
 
     [Theory]

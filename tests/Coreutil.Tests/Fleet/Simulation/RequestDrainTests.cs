@@ -56,6 +56,14 @@ public sealed class RequestDrainTests : IDisposable
         Assert.InRange(SecondsOf("deploy --wait 0s --timeout 15s FILE", "Instances=1"), 30, 55);
     }
 
+    [Fact]
+    public void A_deployment_waits_for_a_check_after_its_observation()
+    {
+        Start(_idle);
+
+        Assert.InRange(SecondsOf("deploy --wait 10s FILE", "CheckIntervalSec=30"), 40, 60);
+    }
+
     [Theory]
     [InlineData("", 30)]
     [InlineData("DrainTimeoutSec=2min", 120)]
