@@ -1,7 +1,6 @@
 using System.Text;
 using Coreutil.Tests.Shared;
 using Microsoft.AspNetCore.Http.Features;
-using static Coreutil.Tests.Proxy.ProxyBench;
 
 namespace Coreutil.Tests.Proxy;
 
