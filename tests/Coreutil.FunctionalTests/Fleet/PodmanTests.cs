@@ -52,7 +52,7 @@ public sealed class PodmanTests
         Assert.DoesNotContain("answer on", await host.ShellAsync("journalctl -u fleet"), StringComparison.Ordinal);
 
         var checks = new InspectionChecks(script => host.RunAsync(script, TimeSpan.FromMinutes(2)));
-        await checks.CheckStreamsAsync("kept");
+        await checks.CheckStreamsAsync("kept", isInPodman: true);
         await host.ShellAsync($"podman exec --detach shim sh -c '{InspectionChecks.Load}'");
         await checks.CheckLoadAsync("shim");
 

@@ -24,7 +24,7 @@ internal sealed class InspectionChecks(Func<string, Task<Outcome>> run)
     public Task<string> UntilAsync(string script) =>
         ShellAsync($"until ({script}) >/dev/null 2>&1 || [ $SECONDS -ge 50 ]; do sleep 0.2; done; {script}");
 
-    public async Task CheckStreamsAsync(string unit)
+    public async Task CheckStreamsAsync(string unit, bool isInPodman = false)
     {
         await UntilAsync($"fleetctl exec {unit} true");
 
@@ -34,7 +34,10 @@ internal sealed class InspectionChecks(Func<string, Task<Outcome>> run)
         Assert.Equal(new(7, "<$HOME;><a 'b><><--help><@x><--><ä>", "err\n"), words);
 
         await ShellAsync($"cat /bin/bash | fleetctl exec {unit} -- cat | cmp - /bin/bash");
-        Assert.Equal("y\n", await ShellAsync($"yes 2>/dev/null | fleetctl exec {unit} head -n 1"));
+
+        // podman exec itself sometimes loses the output of a command that ends with unread input.
+        string[] firstLines = isInPodman ? ["y\n", ""] : ["y\n"];
+        Assert.Contains(await ShellAsync($"yes 2>/dev/null | fleetctl exec {unit} head -n 1"), firstLines);
 
         // The command sees the size and its change, and gets Ctrl-C as a key. The local terminal is as before afterwards.
         string screen = await ShellAsync($$"""
