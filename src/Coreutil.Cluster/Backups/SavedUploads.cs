@@ -1,7 +1,7 @@
 using Coreutil.Cluster.Join;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
-using Coreutil.Fleet.Uploads;
+using Coreutil.Fleet.Fetching.Uploads;
 
 namespace Coreutil.Cluster.Backups;
 

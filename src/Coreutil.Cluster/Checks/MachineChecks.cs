@@ -5,8 +5,8 @@ using Coreutil.Cluster.Removal;
 using Coreutil.Core.Linux;
 using Coreutil.Core.Net;
 using Coreutil.Fleet.Containers;
+using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Hosts;
-using Coreutil.Fleet.Images;
 using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Cluster.Checks;

@@ -4,7 +4,7 @@ using Coreutil.Cluster.Join;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
-using Coreutil.Fleet.Routes;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Cluster.Setup;
 

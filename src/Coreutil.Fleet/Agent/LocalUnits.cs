@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Routes;
 using Coreutil.Fleet.Supplies;
 using Coreutil.Units;
 using Coreutil.Units.Files;

@@ -1,6 +1,6 @@
 using Coreutil.Fleet.Health;
+using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Routing;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Fleet.Agent;

@@ -3,7 +3,7 @@ using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Health;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Routes;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Units;
 using Microsoft.Extensions.Logging;
 

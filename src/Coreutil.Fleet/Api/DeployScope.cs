@@ -1,9 +1,9 @@
-using Coreutil.Fleet.Apps;
 using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Deployments.Planning;
+using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Routing;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
 using static Coreutil.Fleet.Api.FleetApiException;
 

@@ -1,7 +1,7 @@
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Api;

@@ -1,4 +1,4 @@
-using Coreutil.Fleet.Inspection;
+using Coreutil.Fleet.Agent.Inspection;
 
 namespace Coreutil.Fleet.Api;
 

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
-using Coreutil.Fleet.Images;
-using Coreutil.Fleet.Inspection;
+using Coreutil.Fleet.Agent.Inspection;
+using Coreutil.Fleet.Containers.Images;
+using Coreutil.Fleet.Engine.Moves;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Moves;
-using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Api;

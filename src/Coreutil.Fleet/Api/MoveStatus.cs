@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using Coreutil.Fleet.Moves;
-using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Engine.Moves;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Api;
 

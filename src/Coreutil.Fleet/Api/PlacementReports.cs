@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Engine.Moves;
+using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Moves;
-using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Routing;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Api;

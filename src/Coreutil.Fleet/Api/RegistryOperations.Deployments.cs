@@ -1,10 +1,10 @@
-using Coreutil.Fleet.Apps;
 using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Deployments.Planning;
+using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
-using Coreutil.Fleet.Uploads;
 using Coreutil.Units.Files;
 using static Coreutil.Fleet.Api.FleetApiException;
 

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
-using Coreutil.Fleet.Moves;
-using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Engine.Moves;
+using Coreutil.Fleet.Engine.Runners;
+using Coreutil.Fleet.Fetching.Uploads;
+using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Routing;
-using Coreutil.Fleet.Runners;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
-using Coreutil.Fleet.Uploads;
 using Coreutil.Units.Files;
 using static Coreutil.Fleet.Api.FleetApiException;
 

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
-using Coreutil.Fleet.Moves;
-using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Engine.Moves;
+using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
-using Coreutil.Fleet.Uploads;
 using static Coreutil.Fleet.Api.FleetApiException;
 
 namespace Coreutil.Fleet.Api;

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
-using Coreutil.Fleet.Certificates;
 using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Ingress.Certificates;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;

@@ -1,9 +1,9 @@
-using Coreutil.Fleet.Apps;
 using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Deployments.Planning;
+using Coreutil.Fleet.Fetching.Uploads;
+using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Routing;
-using Coreutil.Fleet.Uploads;
 using Coreutil.Units.Files;
 using Microsoft.AspNetCore.Http;
 

@@ -1,4 +1,4 @@
-using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Registry.Records;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Fleet.Deployments;

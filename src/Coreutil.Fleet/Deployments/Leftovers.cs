@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Deployments;

@@ -1,5 +1,5 @@
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Deployments;

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Engine.Runners;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Runners;
 using Coreutil.Fleet.Scheduling;
 using Microsoft.Extensions.Logging;
 

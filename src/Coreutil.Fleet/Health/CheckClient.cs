@@ -1,5 +1,5 @@
 using System.Net.Sockets;
-using Coreutil.Fleet.Routes;
+using Coreutil.Fleet.Jobs.Routes;
 
 namespace Coreutil.Fleet.Health;
 

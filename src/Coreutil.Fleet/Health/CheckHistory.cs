@@ -1,6 +1,6 @@
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Routes;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Health;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using Coreutil.Fleet.Quadlets;
-using Coreutil.Fleet.Routes;
+using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Jobs;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
-using Coreutil.Fleet.Quadlets;
+using Coreutil.Fleet.Jobs.Quadlets;
 
 namespace Coreutil.Fleet.Jobs;
 

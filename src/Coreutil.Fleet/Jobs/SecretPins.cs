@@ -1,4 +1,4 @@
-using Coreutil.Fleet.Quadlets;
+using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Jobs;

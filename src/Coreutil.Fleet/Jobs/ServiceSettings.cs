@@ -1,4 +1,4 @@
-using Coreutil.Fleet.Routes;
+using Coreutil.Fleet.Jobs.Routes;
 
 namespace Coreutil.Fleet.Jobs;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Coreutil.Fleet.Quadlets;
+using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Jobs;

@@ -1,4 +1,5 @@
-using Coreutil.Fleet.Routes;
+using Coreutil.Fleet.Jobs.Routes;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Units.Files;
 using static Coreutil.Fleet.Jobs.XFleetSyntax;
 

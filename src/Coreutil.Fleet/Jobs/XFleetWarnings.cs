@@ -1,5 +1,5 @@
 using Coreutil.Core.CommandLine;
-using Coreutil.Fleet.Quadlets;
+using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Jobs;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Routes;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Machines;
 

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Coreutil.Core.Metrics;
-using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Routing;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Metrics;

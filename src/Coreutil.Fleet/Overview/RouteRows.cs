@@ -1,6 +1,7 @@
+using Coreutil.Fleet.Ingress.Routing;
+using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Routes;
-using Coreutil.Fleet.Routing;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Overview;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Registry;
 

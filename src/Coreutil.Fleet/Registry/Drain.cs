@@ -1,5 +1,5 @@
 using System.Text.Json.Serialization;
-using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Registry;
 

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Registry;
 

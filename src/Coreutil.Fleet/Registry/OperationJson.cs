@@ -3,8 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Operations;
-using Coreutil.Fleet.Routes;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -38,7 +37,7 @@ internal sealed partial class OperationJson : JsonSerializerContext
             : new(
                 number,
                 new(default, new(1, 1, default, default), []),
-                new(Operations.OperationPhase.Halted, 0, 0, "its record in the registry is damaged"));
+                new(Records.OperationPhase.Halted, 0, 0, "its record in the registry is damaged"));
 
     public static DeployProgress? ReadProgress(string? text) => text is null ? Registry.DeployProgress.Start : TryRead(text, Default.DeployProgress);
 
@@ -47,7 +46,7 @@ internal sealed partial class OperationJson : JsonSerializerContext
 
     /// <summary>Any value marks the machine as drained. caacb7b writes <c>true</c>.</summary>
     public static Drain ReadDrain(string? text) =>
-        TryRead(text, Default.Drain) is { } drain && AreWhole(drain.Moved ?? []) ? drain : new(Operations.StopLimits.Default);
+        TryRead(text, Default.Drain) is { } drain && AreWhole(drain.Moved ?? []) ? drain : new(Records.StopLimits.Default);
 
     public static Operation? ReadOperation(string? text)
     {

@@ -6,7 +6,7 @@ using Coreutil.Etcd.Api;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
-using Coreutil.Fleet.Routes;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 

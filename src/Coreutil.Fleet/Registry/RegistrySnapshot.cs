@@ -2,8 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
-using Coreutil.Fleet.Operations;
-using Coreutil.Fleet.Routes;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Units;
 
 namespace Coreutil.Fleet.Registry;

@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 using Coreutil.Core.Go;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Machines;
-using Coreutil.Fleet.Quadlets;
 
 namespace Coreutil.Fleet.Scheduling;
 

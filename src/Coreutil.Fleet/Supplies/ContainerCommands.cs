@@ -1,9 +1,9 @@
 using System.Globalization;
 using Coreutil.Fleet.Containers;
-using Coreutil.Fleet.Images;
+using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Quadlets;
-using Coreutil.Fleet.Routes;
+using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Supplies;

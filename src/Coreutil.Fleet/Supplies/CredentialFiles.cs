@@ -2,7 +2,7 @@ using System.Text;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Quadlets;
+using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 using Microsoft.Win32.SafeHandles;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Routes;
+using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Supplies;

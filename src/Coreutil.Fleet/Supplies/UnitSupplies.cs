@@ -1,9 +1,9 @@
+using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Fetching;
-using Coreutil.Fleet.Images;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Routes;
+using Coreutil.Fleet.Registry.Records;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Fleet.Supplies;

@@ -1,5 +1,5 @@
-using Coreutil.Fleet.Images;
-using Coreutil.Fleet.Uploads;
+using Coreutil.Fleet.Containers.Images;
+using Coreutil.Fleet.Fetching.Uploads;
 
 namespace Coreutil.Fleet.Api.Client;
 

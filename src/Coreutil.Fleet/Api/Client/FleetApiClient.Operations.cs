@@ -1,8 +1,8 @@
 using System.Net;
 using System.Text.Json;
-using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Api.Client;
 

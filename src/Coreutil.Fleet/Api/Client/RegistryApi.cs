@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Coreutil.Core.Tls;
 using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Supplies;
-using Coreutil.Fleet.Uploads;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,5 +1,5 @@
 using System.Net;
-using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Registry.Records;
 using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Fleet.Api.Server;

@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Text;
 using System.Text.Json;
 using Coreutil.Core.Tasks;
-using Coreutil.Fleet.Inspection;
+using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units;
 using Microsoft.AspNetCore.Http;

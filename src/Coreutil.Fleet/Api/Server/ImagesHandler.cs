@@ -1,9 +1,9 @@
 using System.Text.Json;
+using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Fetching;
-using Coreutil.Fleet.Images;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Machines;
-using Coreutil.Fleet.Quadlets;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Microsoft.AspNetCore.Http;

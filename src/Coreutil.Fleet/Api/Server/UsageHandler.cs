@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Coreutil.Core.Tasks;
-using Coreutil.Fleet.Inspection;
+using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Registry;
 using Microsoft.AspNetCore.Http;
 

@@ -3,8 +3,8 @@ using Coreutil.Applets.Fleetctl.Older;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Output;
 
 namespace Coreutil.Applets.Fleetctl;

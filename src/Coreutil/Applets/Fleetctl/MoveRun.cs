@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Applets.Fleetctl.Older;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Applets.Fleetctl;
 

@@ -5,8 +5,8 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Operations;
-using Coreutil.Fleet.Quadlets;
+using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl;

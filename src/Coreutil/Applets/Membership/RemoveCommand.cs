@@ -5,9 +5,9 @@ using Coreutil.Cluster.Removal;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
+using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Hosts;
-using Coreutil.Fleet.Operations;
-using Coreutil.Fleet.Uploads;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Applets.Membership;
 

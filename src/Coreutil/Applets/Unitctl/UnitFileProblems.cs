@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.RegularExpressions;
-using Coreutil.Fleet.Apps;
+using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Quadlets;
+using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Supplies;
 using Coreutil.Supervisor.Loading;
 using Coreutil.Units.Files;

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Uploads;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 

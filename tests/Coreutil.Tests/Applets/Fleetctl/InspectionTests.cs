@@ -1,8 +1,8 @@
 using System.Text.RegularExpressions;
 using Coreutil.Applets.Fleetctl;
 using Coreutil.Applets.Fleetctl.Inspection;
+using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Inspection;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Coreutil.Applets.Fleetctl.Commands;
-using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 

@@ -1,7 +1,7 @@
-using Coreutil.Fleet.Certificates;
+using Coreutil.Fleet.Ingress.Certificates;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Routes;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Settings;
 using Coreutil.Tests.Etcd.Client;
 using Coreutil.Tests.Fleet.Registry;

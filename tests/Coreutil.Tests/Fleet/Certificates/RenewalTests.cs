@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Coreutil.Fleet.Certificates;
+using Coreutil.Fleet.Ingress.Certificates;
 
 namespace Coreutil.Tests.Fleet.Certificates;
 

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using Coreutil.Core.Linux;
 using Coreutil.Fleet.Health;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Routes;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Tests.Etcd.Client;
 
 namespace Coreutil.Tests.Fleet.Health;

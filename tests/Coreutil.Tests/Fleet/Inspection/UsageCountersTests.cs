@@ -1,5 +1,5 @@
 using Coreutil.Core.Linux;
-using Coreutil.Fleet.Inspection;
+using Coreutil.Fleet.Agent.Inspection;
 
 namespace Coreutil.Tests.Fleet.Inspection;
 

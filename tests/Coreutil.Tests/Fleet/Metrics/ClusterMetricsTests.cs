@@ -3,9 +3,9 @@ using Coreutil.Core.Metrics;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Metrics;
-using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Tests.Fleet.Metrics;
 

@@ -1,7 +1,7 @@
 using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Quadlets;
+using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Supplies;
 using static Coreutil.Tests.Fleet.Quadlets.EngineCommands;
 

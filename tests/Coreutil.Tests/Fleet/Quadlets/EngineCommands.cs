@@ -1,6 +1,6 @@
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Quadlets;
+using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Supplies;
 using Coreutil.Units.Files;
 

@@ -2,12 +2,12 @@ using System.Formats.Tar;
 using System.Text;
 using Coreutil.Applets.Fleetctl.Shipping;
 using Coreutil.Fleet.Containers;
+using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Fetching;
-using Coreutil.Fleet.Images;
+using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Quadlets;
+using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Uploads;
 using static Coreutil.Tests.Fleet.Quadlets.EngineCommands;
 
 namespace Coreutil.Tests.Fleet.Quadlets;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Coreutil.Fleet.Containers;
-using Coreutil.Fleet.Quadlets;
+using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Tests.Shared;
 using static Coreutil.Tests.Fleet.Quadlets.EngineCommands;
 

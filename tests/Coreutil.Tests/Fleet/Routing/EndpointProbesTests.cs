@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Coreutil.Fleet.Proxies;
+using Coreutil.Fleet.Ingress.Proxies;
 using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Fleet.Routing;

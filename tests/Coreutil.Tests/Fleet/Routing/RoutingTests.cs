@@ -1,9 +1,10 @@
-using Coreutil.Fleet.Certificates;
 using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Ingress.Certificates;
+using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Routes;
-using Coreutil.Fleet.Routing;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Settings;
 using Coreutil.Fleet.Supplies;
 

@@ -1,6 +1,6 @@
 using Coreutil.Fleet.Health;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Registry.Records;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation;

@@ -1,8 +1,8 @@
 using System.Globalization;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Tests.Fleet.Registry;
 using Coreutil.Tests.Raft.Simulation;

@@ -1,7 +1,8 @@
+using Coreutil.Fleet.Ingress.Routing;
+using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Routes;
-using Coreutil.Fleet.Routing;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Tests.Applets.Fleetctl;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;

@@ -1,4 +1,4 @@
-using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 using static Coreutil.Tests.Fleet.Simulation.SimulatedHost;

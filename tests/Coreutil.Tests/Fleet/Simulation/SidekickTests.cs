@@ -1,6 +1,6 @@
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Units;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 

@@ -1,5 +1,5 @@
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Registry.Records;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation;

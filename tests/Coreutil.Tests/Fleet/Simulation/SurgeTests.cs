@@ -3,8 +3,8 @@ using Coreutil.Applets.Fleetctl;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation;

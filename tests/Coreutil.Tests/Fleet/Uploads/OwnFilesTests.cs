@@ -1,8 +1,8 @@
 using System.IO.Pipelines;
 using System.Security.Cryptography;
 using System.Text;
+using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Uploads;
 using Coreutil.Tests.Fleet.Registry;
 using Microsoft.Extensions.Logging.Abstractions;
 

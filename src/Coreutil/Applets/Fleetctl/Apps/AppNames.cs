@@ -1,8 +1,8 @@
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Apps;
+using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Quadlets;
-using Coreutil.Fleet.Routes;
+using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Apps;

@@ -3,7 +3,7 @@ using Coreutil.Applets.Fleetctl.Containers;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Apps;
+using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Apps;

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Quadlets;
+using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Apps;

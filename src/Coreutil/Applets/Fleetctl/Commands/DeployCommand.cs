@@ -5,7 +5,7 @@ using Coreutil.Applets.Fleetctl.Shipping;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Commands;

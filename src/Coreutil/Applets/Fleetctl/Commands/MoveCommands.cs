@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
 

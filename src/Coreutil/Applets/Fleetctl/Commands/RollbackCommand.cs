@@ -2,8 +2,8 @@ using System.CommandLine;
 using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Commands;

@@ -4,7 +4,7 @@ using Coreutil.Applets.Fleetctl.Containers;
 using Coreutil.Applets.Fleetctl.Older;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Commands;

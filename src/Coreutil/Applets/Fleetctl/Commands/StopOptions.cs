@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
-using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
 

@@ -1,9 +1,9 @@
 using System.Text.RegularExpressions;
 using Coreutil.Applets.Fleetctl.Shipping;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Apps;
+using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Quadlets;
+using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Containers;

@@ -1,5 +1,5 @@
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Quadlets;
+using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Containers;

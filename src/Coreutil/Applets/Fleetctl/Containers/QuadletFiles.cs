@@ -1,6 +1,6 @@
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Quadlets;
+using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Containers;

@@ -1,4 +1,4 @@
-using Coreutil.Fleet.Apps;
+using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Jobs;
 
 namespace Coreutil.Applets.Fleetctl.Import;

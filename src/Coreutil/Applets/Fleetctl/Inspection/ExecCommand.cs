@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Text.Json;
 using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
+using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Inspection;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 

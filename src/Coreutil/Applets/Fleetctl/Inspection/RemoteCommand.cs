@@ -5,8 +5,8 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Linux;
 using Coreutil.Core.Tasks;
 using Coreutil.Core.Terminals;
+using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Inspection;
 
 namespace Coreutil.Applets.Fleetctl.Inspection;
 

@@ -4,8 +4,8 @@ using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
+using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Inspection;
 using Coreutil.Output;
 using Coreutil.Units.Files;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
+using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Inspection;
 
 namespace Coreutil.Applets.Fleetctl.Inspection;
 

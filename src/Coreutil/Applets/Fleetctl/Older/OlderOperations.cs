@@ -1,7 +1,7 @@
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Deployments;
-using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Applets.Fleetctl.Older;
 

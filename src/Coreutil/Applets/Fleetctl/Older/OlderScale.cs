@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Engine.Runners;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Runners;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 

@@ -2,7 +2,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Units;
 
 namespace Coreutil.Applets.Fleetctl.Older;

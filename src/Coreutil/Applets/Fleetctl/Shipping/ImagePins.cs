@@ -2,9 +2,9 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Containers;
-using Coreutil.Fleet.Images;
+using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Quadlets;
+using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Shipping;

@@ -3,8 +3,8 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Core.Terminals;
+using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Uploads;
 
 namespace Coreutil.Applets.Fleetctl.Shipping;
 

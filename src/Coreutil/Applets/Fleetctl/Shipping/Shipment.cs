@@ -2,8 +2,8 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Uploads;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Shipping;

@@ -2,8 +2,8 @@ using System.Formats.Tar;
 using System.Text;
 using System.Text.RegularExpressions;
 using Coreutil.Core.Files;
+using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Uploads;
 
 namespace Coreutil.Applets.Fleetctl.Shipping;
 

@@ -3,8 +3,8 @@ using Coreutil.Applets.Fleetctl.Shipping;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Fetching;
+using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Uploads;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Tests.Applets.Fleetctl.Shipping;

@@ -6,7 +6,7 @@ using Coreutil.Fleet;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Api.Server;
-using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Settings;
 using Coreutil.Tests.Applets.Fleetctl;
 using Coreutil.Tests.Etcd.Client;

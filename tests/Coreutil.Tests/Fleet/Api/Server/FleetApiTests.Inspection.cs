@@ -1,7 +1,7 @@
 using System.Text;
+using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
-using Coreutil.Fleet.Inspection;
 using Coreutil.Fleet.Jobs;
 
 namespace Coreutil.Tests.Fleet.Api.Server;

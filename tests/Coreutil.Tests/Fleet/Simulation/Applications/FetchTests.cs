@@ -1,4 +1,4 @@
-using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Registry.Records;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation.Applications;

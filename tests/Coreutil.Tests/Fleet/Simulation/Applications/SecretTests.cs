@@ -1,6 +1,6 @@
 using System.Buffers.Text;
 using System.Text;
-using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Registry.Records;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation.Applications;

@@ -1,5 +1,5 @@
-using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Tests.Fleet.Simulation.Operations;
 

@@ -2,8 +2,8 @@ using System.CommandLine.Invocation;
 using Coreutil.Applets.Fleetctl;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api.Client;
+using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Uploads;
 
 namespace Coreutil.Tests.Fleet.Simulation.Operations;
 

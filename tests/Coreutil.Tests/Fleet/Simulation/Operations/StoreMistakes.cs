@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Coreutil.Etcd.Api;
-using Coreutil.Fleet.Operations;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Tests.Fleet.Simulation.Operations;
 

@@ -1,5 +1,5 @@
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Operations;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 using static Coreutil.Tests.Fleet.Simulation.SimulatedDownloads;

@@ -1,4 +1,4 @@
-using Coreutil.Fleet.Uploads;
+using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Tests.Fleet.Simulation.Operations;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using Coreutil.Fleet.Uploads;
+using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Tests.Fleet.Simulation.Operations;
 
 namespace Coreutil.Tests.Fleet.Simulation.Uploads;

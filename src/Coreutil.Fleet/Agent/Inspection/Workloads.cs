@@ -1,0 +1,69 @@
+using System.Collections.Immutable;
+using Coreutil.Core.Linux;
+using Coreutil.Fleet.Containers;
+using Coreutil.Units;
+
+namespace Coreutil.Fleet.Agent.Inspection;
+
+/// <summary>What does the work of a unit at present.</summary>
+internal abstract record Workload
+{
+    /// <summary>The unit has neither a process nor a container.</summary>
+    public sealed record None : Workload;
+
+    /// <param name="Pids">The main process is the first one.</param>
+    public sealed record Processes(ImmutableArray<int> Pids) : Workload;
+
+    public sealed record InContainer(RunningContainer Container) : Workload;
+
+    /// <summary>The unit runs, but its work cannot be found.</summary>
+    public sealed record Unknown(string Reason) : Workload;
+}
+
+/// <summary>Finds the workloads of this machine's units. The client of a container engine never stands in for its container.</summary>
+internal sealed class Workloads(IUnitManager manager, LocalUnits units, MachineContainers containers)
+{
+    private static readonly string[] _clients = ["docker", "docker-compose", "podman", "podman-compose", "conmon"];
+
+    public IEnumerable<string> Units => units.Current.Keys;
+
+    public async Task<Workload> FindAsync(string name, CancellationToken cancel)
+    {
+        try
+        {
+            return units.Current.TryGetValue(name, out var unit) ? await FindAsync(name, unit, cancel) : new Workload.None();
+        }
+        catch (Exception failure) when (failure is IOException or UnitManagerException)
+        {
+            return new Workload.Unknown(failure.Message);
+        }
+    }
+
+    private async Task<Workload> FindAsync(string name, LocalUnit unit, CancellationToken cancel)
+    {
+        var pids = await manager.ReadProcessesAsync(name, cancel);
+
+        // The container of a stopped unit may have the name of another unit's container.
+        bool mayRun = unit.IsStarted || !pids.IsEmpty;
+        if (mayRun && unit.Container is { } named && await containers.FindRunningAsync(named, cancel) is { } running)
+        {
+            return new Workload.InContainer(running);
+        }
+
+        if (pids.IsEmpty)
+        {
+            return new Workload.None();
+        }
+
+        if (unit is { IsInContainer: true, Container: { } missing })
+        {
+            return new Workload.Unknown($"its container {missing.Name} does not run");
+        }
+
+        return unit.IsInContainer && pids.Any(IsClient)
+            ? new Workload.Unknown("fleetd cannot find its container: give it a --name, and run Podman as fleetd's user")
+            : new Workload.Processes(pids);
+    }
+
+    private static bool IsClient(int pid) => _clients.Contains(SmallFile.TryReadText($"/proc/{pid}/comm")?.TrimEnd());
+}

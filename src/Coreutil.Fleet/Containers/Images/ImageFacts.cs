@@ -1,0 +1,43 @@
+using System.Globalization;
+using System.Text.Json;
+
+namespace Coreutil.Fleet.Containers.Images;
+
+/// <summary>What an engine knows of an image.</summary>
+/// <param name="Digests">Its names of the form REPOSITORY@DIGEST.</param>
+/// <param name="Volumes">The directories that it declares for its data.</param>
+public sealed record ImageFacts(string Id, string Architecture, DateTimeOffset Created, string[] Digests, string[] Volumes)
+{
+    /// <summary>Returns null if the engine lacks the image.</summary>
+    /// <exception cref="EngineException">The engine cannot tell.</exception>
+    public static async Task<ImageFacts?> ReadAsync(EngineClient client, string image, CancellationToken cancel)
+    {
+        try
+        {
+            using var json = JsonDocument.Parse(string.Concat(await client.RunAsync(["image", "inspect", image], cancel)));
+            return Read(json.RootElement.EnumerateArray().First());
+        }
+        catch (EngineException failure) when (MeansMissing(failure.Message))
+        {
+            return null;
+        }
+        catch (Exception odd) when (odd is JsonException or InvalidOperationException)
+        {
+            throw new EngineException($"{client.Engine} describes {image} in an unknown form", odd);
+        }
+    }
+
+    /// <summary>Both clients have one exit code for all failures.</summary>
+    private static bool MeansMissing(string reason) =>
+        reason.Contains("no such image", StringComparison.OrdinalIgnoreCase) || reason.Contains("not known", StringComparison.Ordinal);
+
+    private static ImageFacts Read(JsonElement image) => new(
+        Find(image, "Id")?.GetString() ?? "",
+        Find(image, "Architecture")?.GetString() ?? "",
+        DateTimeOffset.TryParse(Find(image, "Created")?.GetString(), CultureInfo.InvariantCulture, out var created) ? created : default,
+        [.. Find(image, "RepoDigests")?.EnumerateArray().Select(name => $"{name}") ?? []],
+        [.. Find(Find(image, "Config"), "Volumes")?.EnumerateObject().Select(volume => volume.Name) ?? []]);
+
+    private static JsonElement? Find(JsonElement? parent, string name) =>
+        parent is { } found && found.TryGetProperty(name, out var member) && member.ValueKind != JsonValueKind.Null ? member : null;
+}

@@ -1,0 +1,51 @@
+using System.Runtime.InteropServices;
+using Coreutil.Core.Files;
+using Coreutil.Core.Linux;
+using Coreutil.Fleet.Settings;
+
+namespace Coreutil.Fleet.Containers.Images;
+
+/// <summary>
+/// Chooses the one engine that runs this machine's <c>.container</c> units. The first use makes the choice last, because the other engine
+/// would have other volumes, and because a stopped dockerd must not drive the units away.
+/// </summary>
+public sealed class MachineEngine(FleetConfig config)
+{
+    private readonly string _record = Path.Combine(config.StateDirectory, "container-engine");
+
+    /// <summary>The processor of this machine, as images name it.</summary>
+    public static string Processor => RuntimeInformation.OSArchitecture == Architecture.Arm64 ? "arm64" : "amd64";
+
+    public bool WasUsed => File.Exists(_record);
+
+    /// <summary>The engine that the settings or the first use have chosen, or null.</summary>
+    public ContainerEngine? Chosen => Enum.TryParse(Choice, ignoreCase: true, out ContainerEngine engine) ? engine : null;
+
+    private string? Choice => config.ContainerEngine ?? SmallFile.TryReadText(_record);
+
+    /// <summary>Returns null if the machine has no engine.</summary>
+    public EngineClient? Find()
+    {
+        if (Choice is not null)
+        {
+            return Chosen is { } engine ? Locate(engine) : null;
+        }
+
+        var docker = Path.Exists(config.DockerEndpoint.LocalPath) ? Locate(ContainerEngine.Docker) : null;
+        return docker is null || PodmanShim.IsAt(docker.Command[0]) ? Locate(ContainerEngine.Podman) : docker;
+    }
+
+    /// <exception cref="IOException">The machine has no engine, or the choice cannot be recorded.</exception>
+    public EngineClient Use()
+    {
+        var client = Find() ?? throw new EngineException("this machine has neither Docker nor Podman: install one");
+        if (SmallFile.TryReadText(_record) != $"{client.Engine}\n")
+        {
+            AtomicFile.WriteAllText(_record, $"{client.Engine}\n");
+        }
+
+        return client;
+    }
+
+    private EngineClient? Locate(ContainerEngine engine) => EngineClient.Of(engine, config.DockerEndpoint).Locate();
+}

@@ -1,0 +1,131 @@
+using System.Collections.Concurrent;
+using Coreutil.Core.Tasks;
+using Coreutil.Fleet.Fetching;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Fleet.Containers.Images;
+
+/// <summary>Puts the images and networks of this machine's units into its engine. <see cref="EngineCare"/> removes them.</summary>
+/// <param name="loginDirectory">A directory of this machine alone, in memory.</param>
+/// <param name="readSecret">Returns the present value of a secret, or null if it is not set.</param>
+internal sealed class MachineImages(
+    MachineEngine engine, ImageLoad load, EngineUses uses, string loginDirectory, Func<string, CancellationToken, Task<byte[]?>> readSecret)
+{
+    /// <summary>Marks the networks that fleet has created.</summary>
+    public const string OwnLabel = "created-by=fleet";
+
+    // One transfer at a time for each name, because a pull moves a tag for a moment, and because instances share their image.
+    private readonly ConcurrentDictionary<string, Turns> _transfers = new(StringComparer.Ordinal);
+
+    public MachineEngine Engine => engine;
+
+    public EngineUses Uses => uses;
+
+    /// <exception cref="IOException">The image or a network cannot be provided.</exception>
+    public async Task ProvideAsync(ApplicationSettings needs, CancellationToken cancel)
+    {
+        if (needs is not { Image: { } image, Container: { } container })
+        {
+            return;
+        }
+
+        var client = engine.Use();
+        using (await uses.Changes.TakeAsync(cancel))
+        {
+            uses.Note(EngineContent.Of([needs]).All);
+            await CreateNetworksAsync(client, [.. container.NamedNetworks], cancel);
+        }
+
+        var facts = await ImageFacts.ReadAsync(client, image.OwnTag, cancel) ?? await GetAsync(client, image, needs.ImageLogin, cancel);
+        CheckProcessor(image.Name, facts);
+        uses.NoteProvided(image.OwnTag);
+    }
+
+    /// <summary>Asks the registry what the name means now. The image stays, because a deployment usually follows.</summary>
+    /// <exception cref="IOException">The image cannot be had, or does not fit this machine.</exception>
+    public async Task<ImageAnswer> ResolveAsync(ImageName name, byte[]? login, CancellationToken cancel)
+    {
+        using var turn = await TransfersOf(name).TakeAsync(cancel);
+        var (image, facts) = await PullAsync(engine.Use(), name, login, cancel);
+        CheckProcessor(name, facts);
+        return new(facts.Volumes, image.Name.Digest);
+    }
+
+    /// <summary>Returns null without a name.</summary>
+    /// <exception cref="FetchException">This machine cannot get the value at present.</exception>
+    public async Task<byte[]?> ReadLoginAsync(string? secret, CancellationToken cancel)
+    {
+        try
+        {
+            return secret is null ? null : await readSecret(secret, cancel) ?? throw new IOException(SecretVersion.WhyMissing(secret));
+        }
+        catch (Exception failure) when (ExpectedFailure.Is(failure))
+        {
+            // A member may refuse a worker only because it has not yet seen the newest value.
+            throw new FetchException(failure.Message, isFinal: false, failure);
+        }
+    }
+
+    private static void CheckProcessor(ImageName name, ImageFacts facts)
+    {
+        if (facts.Architecture != MachineEngine.Processor)
+        {
+            string cause = $"the image {name} is for {facts.Architecture}, and the machine has {MachineEngine.Processor}";
+            throw new FetchException($"{cause}: build it with --platform linux/{MachineEngine.Processor}", isFinal: true);
+        }
+    }
+
+    private static async Task CreateNetworksAsync(EngineClient client, string[] names, CancellationToken cancel)
+    {
+        string[] present = names.Length == 0 ? [] : await client.RunAsync(["network", "ls", "--format={{.Name}}"], cancel);
+        foreach (string name in names.Except(present))
+        {
+            await client.RunAsync(["network", "create", $"--label={OwnLabel}", name], CancellationToken.None);
+        }
+    }
+
+    private Turns TransfersOf(ImageName name) => _transfers.GetOrAdd(name.Path, _ => new());
+
+    private async Task<ImageFacts> GetAsync(EngineClient client, PinnedImage image, string? login, CancellationToken cancel)
+    {
+        using var turn = await TransfersOf(image.Name).TakeAsync(cancel);
+        if (await ImageFacts.ReadAsync(client, image.OwnTag, cancel) is { } arrived)
+        {
+            return arrived;
+        }
+
+        if (!image.Uploads.IsEmpty)
+        {
+            await load.RunAsync(client, image, cancel);
+            return await ImageFacts.ReadAsync(client, image.OwnTag, cancel)
+                ?? throw new EngineException($"{client.Engine} has not kept {image.Name}: see the engine's log");
+        }
+
+        var (_, facts) = await PullAsync(client, image.Name, await ReadLoginAsync(login, cancel), cancel);
+        if (image.Name.Digest is null)
+        {
+            await client.RunAsync(["tag", facts.Id, image.OwnTag], cancel);
+        }
+
+        return facts;
+    }
+
+    private async Task<(PinnedImage Image, ImageFacts Facts)> PullAsync(
+        EngineClient client, ImageName name, byte[]? secret, CancellationToken cancel)
+    {
+        using var login = new RegistryLogin(loginDirectory);
+        try
+        {
+            var pulled = await new ImagePull(secret is null ? client : login.GiveTo(client, name.Registry, secret), name).RunAsync(cancel);
+            uses.Note([pulled.Image.OwnTag]);
+            return pulled;
+        }
+        catch (EngineException failure)
+        {
+            string advice = secret is null ? "whether it needs ImageLogin=SECRET in [X-Fleet]" : "the secret of ImageLogin=";
+            throw new EngineException($"cannot pull {name}: {failure.Message}. Check the name, the registry, and {advice}", failure);
+        }
+    }
+}

@@ -1,0 +1,66 @@
+using Coreutil.Fleet.Engine.Runners;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Scheduling;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Fleet.Deployments.Planning;
+
+/// <summary>The files of a deployment with <c>Instances=</c> carried out. It chooses the same instances as a scale.</summary>
+/// <param name="Files">The given files without that setting, and a file for each new instance.</param>
+/// <param name="Surplus">The instances beyond the counts.</param>
+/// <param name="Counted">The templates with a count.</param>
+internal sealed record InstancePlan(Dictionary<string, StoredUnit> Files, List<string> Surplus, HashSet<string> Counted)
+{
+    public static (InstancePlan Plan, string? Refusal) For(IReadOnlyDictionary<string, StoredUnit> given, ClusterState state)
+    {
+        var plan = new InstancePlan(new(given), [], []);
+        foreach (var (name, stored) in given)
+        {
+            var file = new UnitFile(UnitText.Read(stored.Text));
+            if (InstanceCount.Read(file) is { } count && plan.Add(name, InstanceCount.Remove(file), count, state) is { } refusal)
+            {
+                return (plan, $"{name}: {refusal}");
+            }
+        }
+
+        return (plan, null);
+    }
+
+    private string? Add(string template, UnitFile file, string value, ClusterState state)
+    {
+        if (UnitName.IsInstance(template))
+        {
+            return "Instances= replaces the files and links of instances: keep only the template";
+        }
+
+        if (!UnitName.IsTemplate(template))
+        {
+            return "Instances= needs a template: put an @ before the dot of the file's type";
+        }
+
+        if (XFleetSyntax.Number(0, OperationRequest.MaxUnits)(value) is not { } count)
+        {
+            return $"Instances={value} is not a number from 0 to {OperationRequest.MaxUnits}";
+        }
+
+        if (Files.Keys.FirstOrDefault(name => UnitName.Template(name) == template && InstanceNumber.Of(name) is not null) is { } link)
+        {
+            return $"Instances= replaces the files and links of numbered instances: remove that of {link}";
+        }
+
+        var scale = new OperationRequest(OperationKind.Scale) { Units = [template], Count = count, Files = [new(template)] };
+        var (steps, refusal) = ScaleOperation.Plan(scale, state with { Deployment = null });
+        var units = steps.ToLookup(step => step.Action, step => step.Unit);
+        string text = file.Serialise();
+        var stored = new StoredUnit(UnitText.HashOf(text), text);
+        foreach (string name in units[StepAction.Create].Append(template))
+        {
+            Files[name] = stored;
+        }
+
+        Surplus.AddRange(units[StepAction.Destroy]);
+        Counted.Add(template);
+        return refusal ?? OperationRules.WhyTooMany(Files.Count);
+    }
+}

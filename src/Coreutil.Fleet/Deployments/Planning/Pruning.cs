@@ -1,0 +1,58 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Fleet.Deployments.Planning;
+
+/// <summary>Decides which units a deployment removes.</summary>
+internal static class Pruning
+{
+    /// <summary>Returns the units of an application whose files are gone. An instance that a scale has made never had one.</summary>
+    public static IEnumerable<string> FindDropped(string app, InstancePlan given, RegistrySnapshot snapshot)
+    {
+        var linked = given.Files.Keys.Select(UnitName.Template).OfType<string>().Except(given.Counted).ToHashSet(StringComparer.Ordinal);
+        var earlier = snapshot.Deployments.Values.Select(deployment => deployment.Plan)
+            .Where(plan => plan.App == app && plan.IsOfGivenFiles).SelectMany(plan => plan.Files ?? [])
+            .Select(file => file.Key).ToHashSet(StringComparer.Ordinal);
+        return
+            from job in snapshot.Jobs.Values
+            where job.App == app && !job.IsExtra && !given.Files.ContainsKey(job.Name)
+            let hasLostLink = linked.Contains(job.Service) && earlier.Contains(job.Name)
+            where hasLostLink || !given.Files.ContainsKey(job.Service)
+            select job.Name;
+    }
+
+    /// <summary>Returns the unwanted units that must stay: the sticky ones, and all that a remaining unit cannot do without.</summary>
+    /// <param name="planned">All units of the cluster, with their new files.</param>
+    public static OperationStep[] FindKept(IEnumerable<string> unwanted, IReadOnlyDictionary<string, Job> planned)
+    {
+        var leaving = unwanted.ToHashSet(StringComparer.Ordinal);
+        var kept = leaving.Where(name => planned[name].Requirements.IsSticky)
+            .Select(name => OperationStep.Skip(name, "it has Sticky=true: only 'fleetctl destroy' removes it")).ToList();
+        leaving.ExceptWith(kept.Select(step => step.Unit));
+        var staying = new Queue<Job>(planned.Values.Where(job => !leaving.Contains(job.Name)));
+        var served = staying.Select(job => job.Service).ToHashSet(StringComparer.Ordinal);
+        var services = leaving.Where(name => !served.Contains(Instance.ServiceOf(name))).ToLookup(UnitName.Prefix);
+        while (leaving.Count > 0 && staying.TryDequeue(out var job))
+        {
+            var connected = job.Application.Connections.SelectMany(connection => services[connection.Service]);
+            foreach (string needed in NeedsOf(job).Concat(connected).Where(leaving.Remove))
+            {
+                kept.Add(OperationStep.Skip(needed, $"{job.Name} needs it"));
+                staying.Enqueue(planned[needed]);
+            }
+        }
+
+        return [.. kept];
+    }
+
+    public static DeployRemoval RemovalOf(Job job)
+    {
+        bool isIdle = job.IsStopped || (job.TargetState == TargetState.Inactive && !UnitName.IsTemplate(job.Name));
+        return new(job.Name, job.Unit.Hash, CanReturn: !isIdle && !job.RunsOnce);
+    }
+
+    private static string[] NeedsOf(Job job) =>
+        [.. job.Requirements.Needs, .. job.Requirements.Peers, job.Requirements.Triggered ?? job.Name, job.Service];
+}

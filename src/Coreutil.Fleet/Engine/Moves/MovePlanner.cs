@@ -1,0 +1,72 @@
+using System.Collections.Immutable;
+using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Scheduling;
+
+namespace Coreutil.Fleet.Engine.Moves;
+
+/// <summary>
+/// Plans moves one after the other on a copy of the cluster, for drains and rebalances. A unit leaves only when another machine fits it.
+/// <see cref="Schedule"/> carries a move out like any other change of the machine, so the unit starts only after its old machine has
+/// released it.
+/// </summary>
+internal sealed class MovePlanner(ClusterState state)
+{
+    public Board Board { get; } = new(state);
+
+    /// <summary>Returns the instances that a move stops. A group contains the units that need its members, except global ones.</summary>
+    public static Instance[] StopsOf(IEnumerable<string> units, string from, ClusterState state, StopRule rule) =>
+        [.. units.Where(state.Jobs.ContainsKey).SelectMany(name => rule.StopsWith(state.Jobs[name], from))];
+
+    /// <summary>Returns the setting that keeps the group on its machine, or null.</summary>
+    public static string? WhyFixed(ImmutableArray<Job> group) => group.Select(job => job switch
+    {
+        { Requirements.IsSticky: true } => $"{job.Name} has Sticky=true",
+        { Requirements.MachineId: not null } => $"{job.Name} has MachineID=",
+        { RunsOnce: true, Application.IsJob: false } => $"{job.Name} has Type=oneshot and would run again",
+        _ => null,
+    }).FirstOrDefault(reason => reason is not null);
+
+    public string? WhyBusy(ImmutableArray<Job> group) =>
+        group.Select(job => Readiness.WhyBusy(state, new(job.Name))).FirstOrDefault(reason => reason is not null);
+
+    /// <summary>Returns the best of the suitable machines that take all units of the group and lose none of their own.</summary>
+    public MachineState? Choose(ImmutableArray<Job> group, Func<MachineState, bool> isSuitable) =>
+        Board.Choose(group[0].Service, Resources.Sum(group), machine => isSuitable(machine) && Fits(group, machine));
+
+    public Move Apply(ImmutableArray<Job> group, string from, string to, StopLimits limits)
+    {
+        foreach (var job in group)
+        {
+            Board.Take(job, from);
+            Board.Place(job, to);
+        }
+
+        ImmutableArray<string> names = [.. group.Select(job => job.Name)];
+        ImmutableArray<string> healthy = [.. names.Where(name => Readiness.IsPresumedHealthy(state, new(name)))];
+        return new(names, healthy, from, to, IsDrain: state.Drains.ContainsKey(from), Limits: limits);
+    }
+
+    private bool Fits(ImmutableArray<Job> group, MachineState machine)
+    {
+        if (state.Drains.ContainsKey(machine.Id) || !state.HasAgent(machine.Id))
+        {
+            return false;
+        }
+
+        List<Job> units = [.. Board.UnitsOn(machine.Id)], open = [.. group];
+        while (open.Find(FitsBesideUnits) is { } next)
+        {
+            open.Remove(next);
+            units.Add(next);
+        }
+
+        return open.Count == 0;
+
+        bool FitsBesideUnits(Job job) =>
+            Placement.FindObstacle(job, machine, units) is null && !units.Exists(other => Placement.IsReplacedBy(other, job));
+    }
+}

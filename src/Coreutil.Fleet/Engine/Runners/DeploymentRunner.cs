@@ -1,0 +1,171 @@
+using Coreutil.Core.Tasks;
+using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Scheduling;
+using Microsoft.Extensions.Logging;
+
+namespace Coreutil.Fleet.Engine.Runners;
+
+/// <summary>Writes the decisions of <see cref="Rollout"/>, and enforces the timeout of a deployment.</summary>
+internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, ILogger log)
+{
+    private const int Writers = 16;
+
+    public void Continue(OperationPass pass)
+    {
+        if (Surge.RemoveLeftover(pass.State, pass.Index.Extras) is { } leftover)
+        {
+            pass.Add(cancel => ChangeExtraAsync(leftover, cancel));
+        }
+
+        if (pass.State.Deployment is not { } deployment)
+        {
+            return;
+        }
+
+        pass.IsBusy = true;
+        var rollout = new Rollout(deployment, pass.State);
+        if (ApplyTimes(rollout.Next(), deployment, pass) is { } action)
+        {
+            pass.Add(cancel => CarryOutAsync(action, deployment, pass.State, cancel));
+        }
+
+        pass.Preparations.AddRange(rollout.Preparations);
+    }
+
+    /// <summary>Returns the action, a failure if it takes too long, or null if there is nothing to do yet.</summary>
+    private static RolloutAction? ApplyTimes(RolloutAction action, Deployment deployment, OperationPass pass)
+    {
+        var timeout = deployment.Plan.Pace.Timeout;
+        bool isWaitingForMove = action is RolloutAction.WaitForMove;
+        bool isDraining = IsDraining(deployment, pass.State);
+        var inStage = pass.Measure("progress", (deployment.Number, deployment.Progress, isWaitingForMove, isDraining));
+        bool isLate = inStage >= (isDraining ? timeout + ServiceSettings.LongestDrain : timeout) && !isWaitingForMove;
+        var steady = pass.Measure("action", (deployment.Number, action));
+        return action switch
+        {
+            RolloutAction.Advance advance when steady < advance.After => null,
+            RolloutAction.WaitForUnchanged wait when isLate =>
+                new RolloutAction.Advance(deployment.Progress with { Phase = OperationPhase.Done, Error = TimeOut(wait) }),
+            RolloutAction.Wait wait => isLate ? Fail(TimeOut(wait)) : null,
+            RolloutAction.Change stuck when isLate => FailToWrite(stuck.Units[0].Unit),
+            RolloutAction.ChangeExtra stuck when steady >= timeout => FailToWrite(stuck.Unit),
+            _ => action,
+        };
+
+        OperationReason TimeOut(RolloutAction.Wait wait) => wait.Reason.After(timeout);
+
+        RolloutAction FailToWrite(string unit) => Fail(new(ReasonCode.RegistryError, $"{unit} cannot be written to the registry"));
+
+        RolloutAction Fail(OperationReason reason) => new RolloutAction.Advance(deployment.Progress.Fail(reason));
+    }
+
+    /// <summary>
+    /// True while the stop of an old file waits for the requests of its unit, or of one that stops with it. That wait has its own limit,
+    /// so the timeout of the deployment begins after it.
+    /// </summary>
+    private static bool IsDraining(Deployment deployment, ClusterState state)
+    {
+        if (deployment.Progress.IsCommitted)
+        {
+            return deployment.Plan.Removals.Any(removal => state.HoldersOf(removal.Unit).Any(id => WaitsToStop(removal.Unit, id)));
+        }
+
+        var waiting =
+            from step in deployment.Batch
+            from id in state.HoldersOf(step.Unit)
+            where !state.Jobs.TryGetValue(step.Unit, out var job) || state.StateOf(job, id) is null
+            from unit in step.Healthy.Prepend(step.Unit)
+            where WaitsToStop(unit, id)
+            select unit;
+        return waiting.Any();
+
+        bool WaitsToStop(string unit, string machineId)
+        {
+            var published = state.States.GetValueOrDefault(unit)?.GetValueOrDefault(machineId);
+            return published is { TroubleCode: TroubleCode.Stopping, Withdrawal: not null } && state.HasAgent(machineId);
+        }
+    }
+
+    private Task<ulong> CarryOutAsync(
+        RolloutAction action, Deployment deployment, ClusterState state, CancellationToken cancel) => action switch
+        {
+            RolloutAction.Advance advance => AdvanceAsync(deployment, advance.Progress, state, cancel),
+            RolloutAction.Withdraw job => WithdrawAsync(job, cancel),
+            RolloutAction.Change change => ChangeVersionsAsync(change, deployment.Plan.App, cancel),
+            RolloutAction.ChangeExtra change => ChangeExtraAsync(change, cancel),
+            RolloutAction.Replan replan => registry.ReplanDeploymentAsync(deployment, replan.Steps, cancel),
+            _ => throw new InvalidOperationException("unknown action"),
+        };
+
+    private async Task<ulong> AdvanceAsync(Deployment deployment, DeployProgress next, ClusterState state, CancellationToken cancel)
+    {
+        if (next is { Unit: not null, FailedAt: null })
+        {
+            next = next with { FailedAt = time.GetUtcNow() };
+        }
+
+        if (next.IsOver)
+        {
+            // This comes first, because no engine looks at a deployment that is over. After an abort in between, it is written again.
+            await ConcludeAsync(deployment.Plan, next.Phase, state, cancel);
+        }
+
+        ulong index = await registry.AdvanceDeploymentAsync(deployment, next, cancel);
+        if (index > 0 && next.Phase != deployment.Progress.Phase)
+        {
+            log.DeploymentChanged(deployment.Number, next.Phase, next.Failure ?? next.Error?.Text ?? "all units are healthy");
+        }
+
+        return index;
+    }
+
+    private async Task ConcludeAsync(DeployPlan plan, OperationPhase phase, ClusterState state, CancellationToken cancel)
+    {
+        foreach (var secret in plan.AllSecrets)
+        {
+            await registry.SetCurrentSecretAsync(phase == OperationPhase.Done ? secret.To : secret.From, cancel);
+        }
+
+        foreach (var step in plan.Steps.Where(step => state.Jobs.ContainsKey(step.Unit)))
+        {
+            var job = state.Jobs[step.Unit];
+            if (step.WasSticky && phase != OperationPhase.Restored)
+            {
+                bool hasLostSetting = phase == OperationPhase.Halted && !job.With(job.Unit).Requirements.IsSticky;
+                await registry.KeepStickyAsync(job.Name, hasLostSetting ? job.Unit.Hash : null, cancel);
+            }
+
+            if (job.Runs.Withdrawn is not null)
+            {
+                await registry.ChangeRunsAsync(job.Name, found => found with { Withdrawn = null }, cancel);
+            }
+        }
+    }
+
+    /// <summary>The mark and a machine's claim swap the same key, so exactly one of them wins.</summary>
+    private async Task<ulong> WithdrawAsync(RolloutAction.Withdraw job, CancellationToken cancel)
+    {
+        string hash = job.OnceHash;
+        await registry.ChangeRunsAsync(job.Unit, found => found.RunOf(hash) is null ? found with { Withdrawn = hash } : found, cancel);
+        return 0;
+    }
+
+    /// <summary>Returns 0, because the batch has claimed these units already.</summary>
+    private async Task<ulong> ChangeVersionsAsync(RolloutAction.Change change, string? app, CancellationToken cancel)
+    {
+        if (app is not null)
+        {
+            await registry.SetAppAsync(change.Units.Where(unit => unit.Present is null).Select(unit => unit.Unit), app, cancel);
+        }
+
+        await Waiting.EachAsync(
+            change.Units, Writers, unit => registry.ChangeVersionAsync(unit.Unit, unit.Present, unit.Next, unit.FirstTarget, cancel));
+        return 0;
+    }
+
+    private Task<ulong> ChangeExtraAsync(RolloutAction.ChangeExtra change, CancellationToken cancel) =>
+        registry.ChangeFileAsync(change.Unit, change.Present, change.Next, cancel);
+}

@@ -1,0 +1,33 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
+
+namespace Coreutil.Fleet.Engine.Runners;
+
+/// <summary>The next thing that the engine does for an <see cref="Operation"/>.</summary>
+internal abstract record OperationAction
+{
+    private OperationAction()
+    {
+    }
+
+    /// <summary>What a machine must have for the present step.</summary>
+    public Preparation? Preparation { get; init; }
+
+    /// <param name="Timeout">The operation fails with the reason after this time. Null: the awaited work has its own limit.</param>
+    public sealed record Wait(OperationReason Reason, TimeSpan? Timeout = null) : OperationAction;
+
+    /// <param name="After">The time for which this must have been the answer.</param>
+    public sealed record Advance(Operation Next, TimeSpan After = default) : OperationAction;
+
+    public sealed record BeginRestart(Restart? Present, Restart Restart) : OperationAction;
+
+    public sealed record BeginMove(Move Move) : OperationAction;
+
+    /// <summary>Launches a unit that is only loaded, and then advances. A job forgets its run before.</summary>
+    public sealed record Relaunch(Job Job, Operation Next) : OperationAction;
+
+    /// <summary>Makes these writes, and then advances. A second engine may repeat them.</summary>
+    public sealed record ChangeUnits(
+        string[] Destroyed, IReadOnlyDictionary<string, StoredUnit> Created, string[] Launched, Operation Next) : OperationAction;
+}

@@ -1,0 +1,58 @@
+using System.Security.Cryptography;
+
+namespace Coreutil.Fleet.Fetching.Uploads;
+
+internal static class CheckedCopy
+{
+    private const int BufferBytes = 64 * 1024;
+    private const int ReadsInOneTurn = 64;
+
+    /// <exception cref="UploadException">The source has failed, or has other bytes. A failure of the target keeps its type.</exception>
+    public static async Task RunAsync(Stream source, Stream target, string sum, long length, TimeProvider time, CancellationToken cancel)
+    {
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        using var stalled = new CancellationTokenSource(Download.Patience, time);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel, stalled.Token);
+        byte[] buffer = new byte[Math.Min(BufferBytes, length)];
+        long done = 0;
+        for (int reads = 1; done < length; reads++)
+        {
+            stalled.CancelAfter(Download.Patience);
+            int count = await TryReadAsync(source, buffer.AsMemory(0, (int)Math.Min(buffer.Length, length - done)), stop.Token);
+            cancel.ThrowIfCancellationRequested();
+            if (count == 0)
+            {
+                string cause = stalled.IsCancellationRequested ? $"stood still for {Download.Patience.TotalSeconds} s" : "broke off";
+                throw new UploadException($"the transfer {cause} after {done} of {length} bytes");
+            }
+
+            hash.AppendData(buffer, 0, count);
+            target.Write(buffer.AsSpan(0, count));
+            done += count;
+
+            // A source that never waits must not keep the thread from the heartbeats.
+            if (reads % ReadsInOneTurn == 0)
+            {
+                await Task.Yield();
+            }
+        }
+
+        if (Convert.ToHexStringLower(hash.GetHashAndReset()) != sum)
+        {
+            throw new UploadException("the content does not have its checksum, so it has changed or is damaged");
+        }
+    }
+
+    private static async ValueTask<int> TryReadAsync(Stream source, Memory<byte> buffer, CancellationToken stop)
+    {
+        try
+        {
+            // The asynchronous read of a file would only block another thread.
+            return source is FileStream ? source.Read(buffer.Span) : await source.ReadAsync(buffer, stop);
+        }
+        catch (Exception cut) when (cut is IOException or HttpRequestException or OperationCanceledException)
+        {
+            return 0;
+        }
+    }
+}

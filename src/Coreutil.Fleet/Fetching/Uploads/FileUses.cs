@@ -1,0 +1,60 @@
+using System.Collections.Immutable;
+using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleet.Registry;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Fleet.Fetching.Uploads;
+
+/// <summary>The checksums of the uploads that the unit files of a registry name.</summary>
+/// <param name="Current">Those of stored units, and of operations that are under way.</param>
+/// <param name="Earlier">Those that only a rollback needs, the newest first.</param>
+public sealed record FileUses(ImmutableArray<string> Current, ImmutableArray<string> Earlier)
+{
+    private static readonly TimeSpan _listingPatience = TimeSpan.FromSeconds(15);
+
+    public static async Task<FileUses> ReadAsync(IKeysApi keys, RegistryKeys paths, CancellationToken cancel) =>
+        Of(await RegistryTree.ReadAsync(keys, paths, cancel, _listingPatience));
+
+    public static FileUses Of(RegistrySnapshot snapshot)
+    {
+        var deployments = snapshot.Deployments.Values;
+        var current = SumsOf(
+        [
+            .. snapshot.Jobs.Values.SelectMany(job => job.Version.Hashes),
+            .. deployments.Where(deployment => !deployment.Progress.IsOver).SelectMany(deployment => deployment.Plan.Hashes),
+            .. snapshot.Operations.Values.SelectMany(operation => operation.Request.Files).Select(file => file.Hash),
+        ]);
+
+        // RegistryCare decides how long a unit file stays, and thereby its uploads.
+        var all = SumsOf([.. deployments.Reverse().SelectMany(deployment => deployment.Plan.Hashes), .. snapshot.UnitFiles.Keys]);
+        return new(current, [.. all.Except(current)]);
+
+        ImmutableArray<string> SumsOf(string?[] hashes) =>
+            [.. hashes.OfType<string>().Distinct().Select(snapshot.UnitFiles.GetValueOrDefault).SelectMany(SumsIn).Distinct()];
+    }
+
+    /// <summary>Returns the uploads that a unit file names. They are the same for a template and its instances.</summary>
+    public static IEnumerable<FetchItem> ItemsOf(UnitFile file) => file.ListValues(XFleetRequirements.Section, XFleetTable.Fetch.Name)
+        .Select(line => FetchItem.ParseWithoutOptions(XFleetSyntax.Joined(line)))
+        .OfType<FetchItem>()
+        .Where(item => item.IsUpload)
+        .Concat(FetchItem.UploadsOf(PinnedImage.Read(file)));
+
+    internal static IEnumerable<FetchItem> ItemsOf(string text) => MayNameUpload(text) ? ItemsOf(new UnitFile(UnitText.Read(text))) : [];
+
+    /// <param name="stored">A unit file as the registry has it.</param>
+    internal static IEnumerable<string> SumsIn(string? stored) => stored is not null && MayNameUpload(stored)
+        ? ItemsOf(RegistryJson.ReadUnit(stored) ?? "").Select(item => item.Sha256)
+        : [];
+
+    /// <summary>Returns the files that may give way to a new one, the least useful first.</summary>
+    internal IEnumerable<StoredFile> FindSpare(IEnumerable<StoredFile> files) => files
+        .Where(file => !Current.Contains(file.Sum))
+        .OrderBy(file => Earlier.Contains(file.Sum))
+        .ThenByDescending(file => Earlier.IndexOf(file.Sum));
+
+    private static bool MayNameUpload(string text) => text.Contains(FetchItem.UploadPrefix, StringComparison.OrdinalIgnoreCase)
+        || text.Contains(PinnedImage.Section, StringComparison.Ordinal);
+}

@@ -1,0 +1,96 @@
+using Coreutil.Core.Tasks;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Fleet.Fetching.Uploads;
+
+/// <summary>The files of this member, within its <c>upload_limit</c>.</summary>
+internal sealed class OwnFiles(
+    string address, FileStore store, ulong limit, OtherHolders others, Func<CancellationToken, Task<FileUses>> readUses) : IFileHolder
+{
+    /// <summary>For this time after its use a file gives way to no other, because its deployment may not be in the registry yet.</summary>
+    public static readonly TimeSpan Hold = TimeSpan.FromMinutes(10);
+
+    private readonly Turns _copies = new();
+
+    public string Address => address;
+
+    public FileStore Store => store;
+
+    public Task<long?> FindLengthAsync(string sum, CancellationToken cancel) => Task.FromResult(store.FindLength(sum));
+
+    public Task<Stream> OpenAsync(string sum, CancellationToken cancel) => Task.FromResult<Stream>(store.Open(sum));
+
+    public async Task StoreAsync(string sum, Stream content, long length, CancellationToken cancel)
+    {
+        // The first call only refuses early. Files give way after the transfer, so that a cut one changes nothing.
+        await ChooseReplacedAsync(sum, length, cancel);
+        await store.AddAsync(sum, content, length, cancel);
+        foreach (var file in await ChooseReplacedAsync(sum, length, cancel))
+        {
+            store.RemoveIfIdle(file.Sum, Hold);
+        }
+    }
+
+    public Task KeepAsync(string sum, CancellationToken cancel) =>
+        CopyAsync(sum, (content, length) => StoreAsync(sum, content, length, cancel), cancel);
+
+    /// <summary>Like <see cref="KeepAsync"/>, but does nothing if another file would have to give way.</summary>
+    public Task KeepIfRoomAsync(string sum, CancellationToken cancel) => CopyAsync(
+        sum, (content, length) => ExcessOf(store.List(), length) > 0 ? Task.CompletedTask : store.AddAsync(sum, content, length, cancel),
+        cancel);
+
+    public async Task<FileUses> ReadUsesAsync(CancellationToken cancel)
+    {
+        try
+        {
+            return await readUses(cancel);
+        }
+        catch (Exception failure) when (ExpectedFailure.Is(failure))
+        {
+            throw new UploadException($"cannot read from etcd which files are in use: {failure.Message}", failure);
+        }
+    }
+
+    private async Task CopyAsync(string sum, Func<Stream, long, Task> receive, CancellationToken cancel)
+    {
+        if (await store.TryUseAsync(sum, cancel))
+        {
+            return;
+        }
+
+        using var turn = await _copies.TakeAsync(cancel);
+        if (!await store.TryUseAsync(sum, cancel))
+        {
+            await HolderAnswers.ReadAsync(await others(cancel), sum, receive, cancel);
+        }
+    }
+
+    private double ExcessOf(StoredFile[] files, long added) => (double)files.Sum(file => file.Length) + added - limit;
+
+    private async Task<List<StoredFile>> ChooseReplacedAsync(string sum, long length, CancellationToken cancel)
+    {
+        StoredFile[] files = [.. store.List().Where(file => file.Sum != sum)];
+        double excess = ExcessOf(files, length);
+        if (excess <= 0)
+        {
+            return [];
+        }
+
+        var replaced = new List<StoredFile>();
+        foreach (var file in (await ReadUsesAsync(cancel)).FindSpare(files).Where(file => file.Idle >= Hold))
+        {
+            replaced.Add(file);
+            excess -= file.Length;
+            if (excess <= 0)
+            {
+                return replaced;
+            }
+        }
+
+        long kept = files.Except(replaced).Sum(file => file.Length);
+        throw new UploadException(
+            $"{Resources.Size(length)} do not fit into the upload_limit of {Resources.Size(limit)}, beside {Resources.Size(kept)} of "
+            + $"stored units and of the last {Hold.TotalMinutes} minutes: raise that setting of fleetd, or ship less");
+    }
+}

@@ -1,0 +1,133 @@
+using System.Collections.Immutable;
+using Coreutil.Core.Files;
+using Coreutil.Fleet.Ingress.Certificates;
+using Coreutil.Fleet.Ingress.Routing;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Settings;
+using Coreutil.Fleet.Supplies;
+using Coreutil.Proxy.Control;
+using Microsoft.Extensions.Logging;
+
+namespace Coreutil.Fleet.Ingress.Proxies;
+
+/// <summary>Runs the ingress of this machine, and gives it the routes and the opened certificates.</summary>
+internal sealed class IngressLoop(
+    IngressConfig config, ProxyProcess process, RoutingView view, ISecretSource secrets, TimeProvider time, ILogger log)
+    : ProxyLoop(process, view, log)
+{
+    /// <summary>Stands for the ACME account among the hosts.</summary>
+    private const string Account = "";
+
+    private readonly EndpointProbes _probes = new(time);
+    private ImmutableDictionary<string, (SecretVersion Version, string Text)> _opened = [];
+    private string[] _hostsWithoutCertificate = [];
+
+    public IngressReport Report { get; private set; } = IngressReport.Empty;
+
+    /// <summary>Returns null if the machine has no ingress.</summary>
+    public async Task<string?> ReadMetricsAsync()
+    {
+        if (!config.IsEnabled)
+        {
+            return null;
+        }
+
+        var status = await Process.AskAsync(new(WithMetrics: true), CancellationToken.None);
+        return status?.Metrics ?? throw new IOException(Error ?? "the proxy does not run");
+    }
+
+    protected override async Task PassAsync(CancellationToken cancel)
+    {
+        if (!config.IsEnabled)
+        {
+            await StopAsync(cancel);
+            await Task.Delay(Timeout.Infinite, cancel);
+        }
+
+        var snapshot = View.Read();
+        var unreadable = snapshot is null ? null : await OpenAsync(snapshot, cancel);
+        var status = await KeepAsync(snapshot, _opened, Build, cancel);
+        if (Table is not null)
+        {
+            await ReportAsync(Table, status, cancel);
+        }
+
+        if (unreadable is not null)
+        {
+            throw unreadable;
+        }
+    }
+
+    /// <summary>
+    /// A failure of the store ends the pass, because a table without a certificate would take that from the proxy. A damaged value is
+    /// returned instead, so that it does not freeze the other routes.
+    /// </summary>
+    private async Task<InvalidDataException?> OpenAsync(RegistrySnapshot snapshot, CancellationToken cancel)
+    {
+        var wanted = snapshot.Certificates.ToDictionary(host => host.Key, host => SecretVersion.Parse(host.Value.Secret ?? ""));
+        wanted[Account] = snapshot.CurrentSecret(AcmeAccount.SecretName);
+        _opened = _opened.RemoveRange(_opened.Keys.Except(wanted.Keys));
+        InvalidDataException? unreadable = null;
+        foreach (var (host, version) in wanted)
+        {
+            if (version is null || version == _opened.GetValueOrDefault(host).Version)
+            {
+                continue;
+            }
+
+            try
+            {
+                string pem = TextFile.Decode(await secrets.ReadAsync(version, cancel), version.Name).Text;
+                _opened = _opened.SetItem(host, (version, host == Account ? AcmeAccount.ThumbprintOf(pem) : pem));
+            }
+            catch (InvalidDataException damaged)
+            {
+                unreadable = damaged;
+            }
+        }
+
+        return unreadable;
+    }
+
+    /// <param name="status">Null if no proxy runs.</param>
+    private async Task ReportAsync(ProxyTable table, ProxyStatus? status, CancellationToken cancel)
+    {
+        await _probes.UpdateAsync(table.Routes.SelectMany(route => route.Endpoints), status?.Unreachable ?? [], cancel);
+        string[] drained = status?.Drained ?? [.. table.Stopping.Keys];
+
+        // Nothing can ask a proxy that was replaced, and it may still have requests.
+        var report = new IngressReport(
+            Draining: [.. table.Stopping.Keys.Except(drained)],
+            Drained: Process.HasPredecessor ? [] : drained,
+            _probes.Unreachable,
+            Pending: [.. _probes.Pending, .. _hostsWithoutCertificate]);
+        if (!report.IsSame(Report))
+        {
+            Report = report;
+            OnChanged?.Invoke();
+        }
+    }
+
+    private ProxyTable Build(RoutingTable table)
+    {
+        var secure = table.FindSecureHosts();
+        _hostsWithoutCertificate = [.. secure.Keys.Except(_opened.Keys)];
+        var ordered = secure.Where(host => host.Value is null).ToDictionary();
+        var routes = table.Routes.Select(one => new ProxyRoute(
+            one.Route.Host, one.Route.Prefix, one.AllowsHttp, table.EndpointsOf(one.Units), !ordered.ContainsKey(one.Route.Host))
+        {
+            IsDraining = table.IsDraining(one.Units),
+        });
+        return new([.. routes], Ports: [])
+        {
+            Certificates = _opened.Remove(Account).ToDictionary(host => host.Key, host => host.Value.Text),
+            Thumbprint = _opened.GetValueOrDefault(Account).Text,
+            Stopping = table.FindWithdrawn(WithdrawalReason.Stopping).ToDictionary(one => one.Endpoint, one => one.StreamTimeout),
+            Frozen = [.. table.FindWithdrawn(WithdrawalReason.Frozen).Select(one => one.Endpoint)],
+            TrustedProxies = [.. config.TrustedProxies.Select(network => $"{network}")],
+            LogsRequests = config.LogsRequests,
+        };
+    }
+}

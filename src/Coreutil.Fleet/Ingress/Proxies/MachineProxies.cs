@@ -1,0 +1,42 @@
+using Coreutil.Fleet.Jobs.Routes;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Settings;
+using Coreutil.Fleet.Supplies;
+using Coreutil.Units;
+using Microsoft.Extensions.Logging;
+
+namespace Coreutil.Fleet.Ingress.Proxies;
+
+/// <summary>The two proxies of a machine. They are separate processes, so trouble from the internet cuts no database connection.</summary>
+internal sealed class MachineProxies
+{
+    private readonly IngressConfig _config;
+    private readonly IngressLoop _ingress;
+    private readonly ConnectLoop _connect;
+
+    /// <param name="onChanged">Called when <see cref="IngressState"/> has changed.</param>
+    public MachineProxies(
+        FleetConfig config, IUnitManager manager, ISecretSource secrets, Func<RoutingView> newView, Action onChanged, TimeProvider time,
+        ILogger log)
+    {
+        _config = config.Ingress;
+        string ports = $"--ports {_config.Ports.Http} {_config.Ports.Https}";
+        _ingress = new(_config, NewProcess(ProxyProcess.IngressRole, ports), newView(), secrets, time, log) { OnChanged = onChanged };
+        _connect = new(NewProcess("connect", ""), newView(), time, log);
+
+        ProxyProcess NewProcess(string role, string arguments) => new(role, arguments, config.StateDirectory, manager, time);
+    }
+
+    public ILocalPorts Ports => _connect;
+
+    public IngressState? IngressState => _config.IsEnabled
+        ? new(_config.Ports.Http, _config.Ports.Https, _config.AcmeDirectory is not null, _ingress.Error) { Report = _ingress.Report }
+        : null;
+
+    public Task[] Run(CancellationToken cancel) => [_ingress.RunAsync(cancel), _connect.RunAsync(cancel)];
+
+    public Task StopAsync(CancellationToken cancel) => Task.WhenAll(_ingress.StopAsync(cancel), _connect.StopAsync(cancel));
+
+    /// <inheritdoc cref="IngressLoop.ReadMetricsAsync"/>
+    public Task<string?> ReadMetricsAsync() => _ingress.ReadMetricsAsync();
+}

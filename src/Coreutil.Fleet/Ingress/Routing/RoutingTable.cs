@@ -1,0 +1,84 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Routes;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Fleet.Ingress.Routing;
+
+/// <summary>An address with the units behind it.</summary>
+/// <param name="Route">It is secure if any unit asks for https.</param>
+internal sealed record RoutedService(Route Route, bool AllowsHttp, Job[] Units);
+
+/// <summary>Derives from the registry where requests and connections go.</summary>
+/// <param name="isRecovering">The store has been away lately, so the absence of a machine proves nothing yet.</param>
+internal sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering = false)
+{
+    /// <summary>If two services name one address despite <see cref="RouteRules"/>, the older one keeps it.</summary>
+    public IEnumerable<RoutedService> Routes =>
+        from job in snapshot.Jobs.Values
+        where job.TargetState != TargetState.Inactive
+        from route in job.Application.Routes
+        group (Job: job, Route: route) by route.Address into claims
+        let owner = claims.MinBy(claim => claim.Job.CreatedIndex).Job.Service
+        let own = claims.Where(claim => claim.Job.Service == owner).ToList()
+        select new RoutedService(
+            own.MaxBy(claim => claim.Route.IsSecure).Route,
+            AllowsHttp: own.Exists(claim => !claim.Route.IsSecure),
+            [.. own.Select(claim => claim.Job).DistinctBy(job => job.Name)]);
+
+    /// <summary>Returns each host with https, and the secret of its <c>RouteCertificate=</c> or null.</summary>
+    public Dictionary<string, string?> FindSecureHosts() => Routes.Where(one => one.Route.IsSecure).GroupBy(one => one.Route.Host)
+        .ToDictionary(host => host.Key, host => host.SelectMany(one => one.Units).Min(job => job.Application.RouteCertificate));
+
+    /// <summary>Returns the units that <c>Connect=</c> reaches under this name.</summary>
+    public Job[] UnitsOf(string service) =>
+        [.. snapshot.Jobs.Values.Where(job => job.Requirements.Service.IsWithdrawn && UnitName.Prefix(job.Name) == service)];
+
+    /// <summary>
+    /// Returns the instances that get clients: the healthy ones, or else the busy ones. An instance on a vanished machine counts only while
+    /// its service has no other one. Then it can do no harm, and perhaps only its fleetd is gone.
+    /// </summary>
+    public string[] EndpointsOf(Job[] units)
+    {
+        var usable =
+            from state in StatesOf(units)
+            let endpoint = state.Withdrawal is { Reason: WithdrawalReason.Busy } busy ? busy.Endpoint : state.Endpoint
+            where IsAddress(endpoint)
+            group endpoint by (IsVanished: !MayLive(state.MachineId), IsBusy: state.Endpoint is null);
+        return usable.MinBy(rank => rank.Key)?.ToArray() ?? [];
+    }
+
+    public PublishedState[] FindHealthy(Job[] units) =>
+        [.. StatesOf(units).Where(state => IsAddress(state.Endpoint) && MayLive(state.MachineId))];
+
+    /// <summary>True if a unit is stopping and still wanted, so a successor follows.</summary>
+    public bool IsDraining(Job[] units)
+    {
+        var wanted = units.Where(job => job.TargetState == TargetState.Launched);
+        return wanted.SelectMany(job => snapshot.StatesOf(job.Name)).Any(state => IsWithdrawn(state, WithdrawalReason.Stopping));
+    }
+
+    /// <summary>Includes the units that were moved or destroyed, because they keep their clients until they are down.</summary>
+    public IEnumerable<Withdrawal> FindWithdrawn(WithdrawalReason reason) =>
+        snapshot.States.Where(state => IsWithdrawn(state, reason)).Select(state => state.Withdrawal!).DistinctBy(one => one.Endpoint);
+
+    private static bool IsAddress(string? endpoint) =>
+        Uri.TryCreate($"tcp://{endpoint}", UriKind.Absolute, out var url) && url is { Port: > 0, PathAndQuery: "/", Fragment: "" };
+
+    /// <summary>A copy that the engine has replaced never counts, so no clients write to two databases.</summary>
+    private IEnumerable<PublishedState> StatesOf(Job[] units) =>
+        from job in units
+        from state in snapshot.StatesOf(job.Name)
+        where (job.IsGlobal || job.TargetMachine == state.MachineId) && IsOfPresentBoot(state)
+        select state;
+
+    private bool IsWithdrawn(PublishedState state, WithdrawalReason reason) => state.Withdrawal?.Reason == reason
+        && IsAddress(state.Withdrawal.Endpoint) && MayLive(state.MachineId) && IsOfPresentBoot(state);
+
+    private bool IsOfPresentBoot(PublishedState state) => snapshot.Machines.TryGetValue(state.MachineId, out var machine)
+        ? state.Instance is null || state.Instance == machine.Instance
+        : snapshot.Absent.GetValueOrDefault(state.MachineId)?.IsGone != true;
+
+    private bool MayLive(string machineId) => isRecovering || snapshot.Machines.ContainsKey(machineId);
+}

@@ -1,0 +1,12 @@
+namespace Coreutil.Fleet.Jobs.Routes;
+
+/// <summary>Marks the files of fleetd's own proxies, which lie among those of the fleet's units. A stored unit has no comments.</summary>
+internal static class ProxyUnit
+{
+    public const string Heading = "# fleetd runs this unit for Route= or Connect=.\n";
+
+    /// <summary>Begins the second line, from 0.5.0 on.</summary>
+    public const string RevisionLine = "# Revision ";
+
+    public static bool Is(string loaded) => loaded.StartsWith(Heading, StringComparison.Ordinal);
+}
