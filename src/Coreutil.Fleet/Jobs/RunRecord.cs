@@ -133,6 +133,6 @@ public sealed record SupplyNote(string Hash, string Text, bool IsFinal)
 {
     public bool HasFailed { get; init; }
 
-    /// <summary>Only the answer to a <see cref="Operations.Preparation"/> says this.</summary>
+    /// <summary>Only the answer to a <see cref="Registry.Records.Preparation"/> says this.</summary>
     public bool IsReady { get; init; }
 }
