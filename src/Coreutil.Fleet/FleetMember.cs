@@ -114,7 +114,7 @@ internal sealed class FleetMember
         var specifiers = new SpecifierContext { HostName = Environment.MachineName, MachineId = _id };
         string boot = ground.Boot ?? BootIdentity.Read(ground.Manager.SoftReboots);
         Units = new(ground.Manager, new(Path.Combine(config.StateDirectory, "launched"), boot), specifiers);
-        var data = new DataRecord(Path.Combine(config.StateDirectory, "data-of"), _time);
+        var data = new LoadedVolumes(Path.Combine(config.StateDirectory, "data-of"), _time);
         Presence = new(Registry, Watch, Describe, config.AgentTtl, _time, _log) { Beats = beats };
         var inspector = ground.Check is null ? new PortInspector(ground.Manager, ground.Containers) : null;
         _checks = new(_time, inspector, ground.Check);

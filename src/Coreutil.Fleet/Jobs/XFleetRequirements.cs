@@ -49,6 +49,9 @@ public sealed record XFleetRequirements
     /// <summary>The unit keeps its machine until a user unloads it.</summary>
     public bool IsSticky { get; init; }
 
+    /// <summary>The volumes and state directories that the file names.</summary>
+    public ImmutableArray<NamedData> Data { get; init; } = [];
+
     /// <summary>The unit is a command that ends: a job, or a oneshot service that does not remain active.</summary>
     public bool IsOneTime { get; init; }
 
@@ -91,6 +94,7 @@ public sealed record XFleetRequirements
             Metadata = ReadMetadata(metadata),
             IsGlobal = section.One(XFleetTable.Global),
             IsSticky = section.One(XFleetTable.Sticky) ?? (hasData && !section.One(XFleetTable.Global)),
+            Data = NamedData.Read(unitName, file, application.Container),
             NeedsMember = section.One(XFleetTable.MembersOnly) == true,
             IsOneTime = isOneshot || application.IsJob,
             Resources = Resources.Read(section.One(XFleetTable.Memory) ?? 0, file),

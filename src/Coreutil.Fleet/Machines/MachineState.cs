@@ -65,7 +65,7 @@ public sealed record MachineState
     /// <summary>The processor, as images name it. Only a machine with an engine publishes it.</summary>
     public string Architecture { get; init; } = "";
 
-    /// <inheritdoc cref="DataRecord"/>
+    /// <inheritdoc cref="LoadedVolumes"/>
     public ImmutableSortedDictionary<string, string> DataOf { get; init; } = NoMetadata;
 
     /// <summary>Null if the machine has no ingress.</summary>

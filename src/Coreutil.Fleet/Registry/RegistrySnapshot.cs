@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Units;
 
@@ -52,6 +53,8 @@ public sealed record RegistrySnapshot
     public ImmutableArray<Preparation> Preparations { get; init; } = [];
 
     public Move? Move { get; init; }
+
+    public DataCatalog Data { get; init; } = DataCatalog.Empty;
 
     public ImmutableSortedDictionary<string, StoredSecret> Secrets { get; init; } = Sorted<StoredSecret>();
 

@@ -7,7 +7,7 @@ namespace Coreutil.Fleet.Machines;
 /// The units and named volumes of the sticky containers that this machine has loaded, with the time. Volumes outlast a <c>destroy</c>, but
 /// the registry forgets the unit. So the machine publishes the names, and a unit that is created again or renamed returns to its data.
 /// </summary>
-internal sealed class DataRecord(string path, TimeProvider time)
+internal sealed class LoadedVolumes(string path, TimeProvider time)
 {
     /// <summary>Each heartbeat carries the names.</summary>
     private const int MostNames = 100;

@@ -1,0 +1,114 @@
+using System.Collections.Immutable;
+using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Fleet.Jobs;
+
+/// <summary>A volume or a state directory, as a unit's file names it.</summary>
+/// <param name="Setting"><c>StateDirectory</c> or <c>Volume</c>.</param>
+/// <param name="Value">The name or the path in that setting, with the unit's name in place of its specifiers.</param>
+public sealed record NamedData(string Setting, string Value, DataPlace Place)
+{
+    public bool IsWritable { get; init; } = true;
+
+    /// <summary>The second name in <c>StateDirectory=DIRECTORY:LINK</c> (systemd.exec(5)).</summary>
+    public bool IsLink { get; init; }
+
+    public override string ToString() => $"{Setting}={Value}";
+
+    /// <summary>A template names no data, because only its instances run.</summary>
+    internal static ImmutableArray<NamedData> Read(string unit, UnitFile file, ContainerSection? container)
+    {
+        if (UnitName.IsTemplate(unit))
+        {
+            return [];
+        }
+
+        var volumes = (container?.Volumes ?? []).Where(volume => volume is { IsRelative: false, Source.Length: > 0 });
+        return [.. ReadStateDirectories(unit, file).Concat(volumes.Select(OfVolume)).Distinct()];
+    }
+
+    private static IEnumerable<NamedData> ReadStateDirectories(string unit, UnitFile file)
+    {
+        foreach (var word in file.ListValues("Service", "StateDirectory").SelectMany(line => UnitWords.Split(line) ?? []))
+        {
+            foreach (var (index, written) in XFleetSpecifiers.Expand(word.Text, unit).Split(':').Take(2).Index())
+            {
+                string path = string.Join('/', written.Split('/').Where(part => part is not ("" or ".")));
+                if (path.Length > 0)
+                {
+                    yield return new("StateDirectory", path, new(DataKind.StateDirectory, path)) { IsLink = index == 1 };
+                }
+            }
+        }
+    }
+
+    private static NamedData OfVolume(ContainerVolume volume)
+    {
+        bool isAbsolute = volume.Source.StartsWith('/') && !volume.Source.Contains('\0', StringComparison.Ordinal);
+        string source = Path.TrimEndingDirectorySeparator(isAbsolute ? Path.GetFullPath(volume.Source) : volume.Source);
+        var place = volume.IsNamed ? new(DataKind.Volume, source) : DataPlace.OfPath(source);
+        return new("Volume", source, place) { IsWritable = volume.IsWritable };
+    }
+}
+
+public enum DataKind
+{
+    StateDirectory,
+    Volume,
+
+    /// <summary>A path of the machine that a container mounts.</summary>
+    Path,
+
+    /// <summary>Whatever a sticky unit keeps on its machine, if its file names no data.</summary>
+    Unit,
+}
+
+/// <summary>Where data lies on a machine. It is the same for all settings that can name the data.</summary>
+public sealed record DataPlace(DataKind Kind, string Name)
+{
+    private static readonly string[] _stateRoots = ["/var/lib/", "%S/"];
+
+    private static readonly string[] _systemPaths =
+        ["/dev", "/proc", "/run", "/sys", "/tmp", "/var/run", "/etc/localtime", "/etc/timezone", "%t", "%d"];
+
+    /// <summary>The name for users and indexes, such as <c>volume:shop-data</c> or <c>state:shop/db</c>.</summary>
+    public string Key => Kind switch
+    {
+        DataKind.StateDirectory => $"state:{Name}",
+        DataKind.Volume => $"volume:{Name}",
+        DataKind.Path => $"path:{Name}",
+        _ => $"unit:{Name}",
+    };
+
+    /// <summary>The same for all places that can overlap.</summary>
+    public string Root => Key.Split('/')[0];
+
+    /// <summary>False for sockets, devices and the like, which each machine provides, and for a variable, whose value is unknown.</summary>
+    public bool IsLasting =>
+        Kind != DataKind.Path || !(Name is "/" or ['$', ..] || _systemPaths.Any(path => new DataPlace(Kind, path).Contains(this)));
+
+    /// <summary>The directories that contain this one.</summary>
+    public IEnumerable<DataPlace> Parents
+    {
+        get
+        {
+            for (int end = Name.LastIndexOf('/'); end > 0; end = Name.LastIndexOf('/', end - 1))
+            {
+                yield return new(Kind, Name[..end]);
+            }
+        }
+    }
+
+    public bool Overlaps(DataPlace other) => Contains(other) || other.Contains(this);
+
+    public override string ToString() => Key;
+
+    internal static DataPlace OfPath(string path)
+    {
+        string? root = Array.Find(_stateRoots, one => path.StartsWith(one, StringComparison.Ordinal));
+        return root is null ? new(DataKind.Path, path) : new(DataKind.StateDirectory, path[root.Length..]);
+    }
+
+    private bool Contains(DataPlace other) => Kind == other.Kind && $"{other.Name}/".StartsWith($"{Name}/", StringComparison.Ordinal);
+}

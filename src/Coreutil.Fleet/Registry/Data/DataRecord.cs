@@ -1,0 +1,61 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using Coreutil.Fleet.Jobs;
+
+namespace Coreutil.Fleet.Registry.Data;
+
+/// <summary>What the registry knows of one volume or directory. Each machine among its uses has a copy.</summary>
+/// <param name="Uses">One for each unit and machine, in the order in which they last began. No decision compares their times.</param>
+public sealed record DataRecord(DataKind Kind, string Name, ImmutableArray<DataUse> Uses)
+{
+    [JsonIgnore]
+    public DataPlace Place => new(Kind, Name);
+
+    public bool Equals(DataRecord? other) => other is not null && Place == other.Place && Uses.SequenceEqual(other.Uses);
+
+    public override int GetHashCode() => Place.GetHashCode();
+}
+
+/// <summary>
+/// A unit has had the copy on a machine. The standing belongs to the use, because the instances of a replicated service each have a
+/// current copy under the same name.
+/// </summary>
+/// <param name="Unit">The unit may be gone. It is empty if an earlier release has not kept its name.</param>
+/// <param name="Time">When the use began or, once it is over, ended.</param>
+/// <param name="IsPlaced">The unit is still on the machine.</param>
+/// <param name="Peers">The units that it follows by <c>MachineOf=</c>, directly or not, with spaces between them.</param>
+public sealed record DataUse(
+    string Machine, string Unit, DataStanding Standing, DataRole Role, DateTimeOffset Time,
+    bool IsPlaced = false, bool IsStrict = false, string? App = null, string? Peers = null)
+{
+    /// <summary>The unit started here although its data was elsewhere, and no user has chosen between the copies since.</summary>
+    [JsonIgnore]
+    public bool IsUnchosen => Standing is DataStanding.BegunEmpty or DataStanding.BegunOlder;
+
+    [JsonIgnore]
+    public IEnumerable<string> UnitAndPeers => [Unit, .. Peers?.Split(' ') ?? []];
+}
+
+/// <summary>A copy with several uses is shown with the first of their standings in this order.</summary>
+public enum DataStanding
+{
+    Current,
+    BegunEmpty,
+    BegunOlder,
+
+    /// <summary>Another copy has taken its place, or a user has asked for an empty start.</summary>
+    Older,
+}
+
+/// <summary>The users with the highest role decide where the data is.</summary>
+public enum DataRole
+{
+    /// <summary>A unit that is not sticky.</summary>
+    Guest,
+
+    /// <summary>A sticky unit that ends, such as a migration in a container.</summary>
+    Command,
+
+    /// <summary>A sticky service.</summary>
+    Owner,
+}
