@@ -7,6 +7,7 @@ using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Tests.Applets.Fleetctl;
 using Coreutil.Tests.Fleet.Registry;
+using Coreutil.Tests.Fleet.Simulation.Apps;
 using Coreutil.Tests.Raft.Simulation;
 using Coreutil.Units.Files;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -37,6 +38,7 @@ internal sealed class ScriptedFleet : IDisposable
             _machines.ForEach(machine => machine.Start());
         });
         _machines.ForEach(machine => machine.Host.OnRun = unit => Runs.Add(new(unit.Name, machine.Id, _time.GetUtcNow())));
+        _machines.ForEach(machine => machine.Host.OnRun += unit => Data.Append(machine.Id, unit));
         _machines.ForEach(machine => machine.Host.OnChange = () => _hasChanged = true);
         Pass(40);
     }
@@ -59,6 +61,8 @@ internal sealed class ScriptedFleet : IDisposable
     /// <summary>All starts of programs in their order.</summary>
     public List<ProgramRun> Runs { get; } = [];
 
+    public SimulatedData Data { get; } = new();
+
     /// <summary>True for a test that cuts a machine off for so long that its units start elsewhere too.</summary>
     public bool AllowsSecondCopies { get; set; }
 
@@ -72,12 +76,22 @@ internal sealed class ScriptedFleet : IDisposable
 
     /// <summary>The running units, as <c>unit/machine/program</c>.</summary>
     public string Running => string.Join(' ', _machines
-        .SelectMany(machine => machine.Host.Running.Select(unit => $"{unit.Name.Split('.')[0]}/{machine.Id}/{unit.Text.Split('\n')[1].Split('/')[^1]}")).Order(StringComparer.Ordinal));
+        .SelectMany(machine => machine.Host.Running.Select(unit => $"{unit.Name.Split('.')[0]}/{machine.Id}/{ProgramOf(unit.Text)}"))
+        .Order(StringComparer.Ordinal));
 
     public DeployProgress Progress => Registry.Deployments.Values.Last().Progress;
 
     public static string Text(string program, string demands = "", string settings = "") =>
         $"[Service]\nExecStart=/bin/{program}\nTimeoutStopSec=5\n{settings}{(demands.Length == 0 ? "" : $"\n[X-Fleet]\n{demands}\n")}";
+
+    /// <summary>Returns a <c>.container</c> file. Its image has a digest, so fleetctl asks no registry.</summary>
+    public static string ContainerText(string program, string volume, string demands = "") =>
+        $"[Container]\nExec=/bin/{program}\nImage=images.invalid/any@sha256:{new string('a', 64)}\nVolume={volume}:/data\n"
+        + (demands.Length == 0 ? "" : $"\n[X-Fleet]\n{demands}\n");
+
+    /// <summary>Returns the units to which an ingress would send the requests for a host, as <c>unit/machine</c>.</summary>
+    public string[] Behind(string host) =>
+        [.. SimulatedRoutes.Follow(Registry, _machines, host).Select(end => $"{end.Unit?.Name}/{end.Machine.Id}")];
 
     public RegistryOperations OperationsOn(Func<RegistrySnapshot> read) => new(User, _ => Task.FromResult(read()), _time);
 
@@ -187,6 +201,13 @@ internal sealed class ScriptedFleet : IDisposable
     {
         Do(() => _machines.ForEach(machine => machine.Kill()));
         Directory.Delete(_directory, recursive: true);
+    }
+
+    private static string ProgramOf(string text)
+    {
+        string[] lines = text.Split('\n');
+        string command = Array.Find(lines, line => line.StartsWith("Exec=", StringComparison.Ordinal)) ?? lines[1];
+        return command.Split('/')[^1];
     }
 
     private void CheckHosts()

@@ -24,12 +24,13 @@ internal sealed class SimulatedUnit
     public SimulatedUnit(string name, string loaded)
     {
         (Name, Loaded, Text) = (name, loaded, LoadedText.SourceOf(loaded));
-        Program = Values("ExecStart").FirstOrDefault()?.Split(' ')[0] ?? "";
+        Program = Values("ExecStart").Concat(Values("Exec")).FirstOrDefault()?.Split(' ')[0] ?? "";
         IsOneshot = Values("Type").Contains("oneshot");
         BindsTo = Names("BindsTo");
         Needs = [.. Names("Requires"), .. BindsTo];
         StopsWith = [.. Needs, .. Names("PartOf")];
-        Service = ServiceSettings.Read(new(name, new(UnitText.Read(Text))));
+        var service = ServiceSettings.Read(new(name, new(UnitText.Read(Text))));
+        Service = service.EndpointPort is not null && LoadedText.PortOf(loaded) is { } port ? service.WithPort(port) : service;
         Triggered = UnitName.Suffix(name) is "timer" or "socket" or "path"
             ? Values("Unit").LastOrDefault(Path.ChangeExtension(name, "service"))
             : null;
@@ -64,6 +65,12 @@ internal sealed class SimulatedUnit
     public bool IsOneshot { get; }
 
     public ServiceSettings Service { get; }
+
+    /// <summary>The sources of the writable volumes, and the paths of the state directories.</summary>
+    public IEnumerable<string> Data => Values("Volume")
+        .Where(volume => !volume.EndsWith(":ro", StringComparison.Ordinal))
+        .Select(volume => volume.Split(':')[0])
+        .Concat(Names("StateDirectory").Select(directory => $"/var/lib/{directory}"));
 
     /// <summary>The units that start with this one, and before it.</summary>
     public ImmutableArray<string> Needs { get; }

@@ -1,0 +1,22 @@
+using Coreutil.Fleet.Ingress.Routing;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Tests.Fleet.Simulation.Apps;
+
+/// <summary>Stands in for the proxy of an ingress, which is a process of its own.</summary>
+internal static class SimulatedRoutes
+{
+    /// <summary>Returns where each endpoint of a host leads. The unit is null if nothing listens there.</summary>
+    public static IEnumerable<(SimulatedMachine Machine, SimulatedUnit? Unit)> Follow(
+        RegistrySnapshot registry, IReadOnlyList<SimulatedMachine> machines, string host)
+    {
+        var table = new RoutingTable(registry);
+        var services = table.Routes.Where(service => service.Route.Host == host);
+        foreach (string endpoint in services.SelectMany(service => table.EndpointsOf(service.Units)))
+        {
+            var address = new Uri($"tcp://{endpoint}");
+            var machine = machines.Single(one => one.Id == address.Host);
+            yield return (machine, machine.Host.Units.FirstOrDefault(unit => unit.HasProcess && unit.Service.EndpointPort == address.Port));
+        }
+    }
+}
