@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
@@ -25,10 +26,9 @@ internal sealed class BatchChooser(Deployment deployment, ClusterState state)
     /// <param name="open">The steps that are still to do, in the order of the direction.</param>
     public NextBatch Choose(ImmutableArray<DeployStep> open)
     {
-        // A restore need not keep the order of the services, so it frees all broken instances at once.
         if (deployment.IsRestoring)
         {
-            Take(open.Where(step => IsDown(step) && _changes.Changes(step)), most: open.Length);
+            TakeUrgent(open);
         }
 
         if (_chosen.Count == 0)
@@ -37,6 +37,33 @@ internal sealed class BatchChooser(Deployment deployment, ClusterState state)
         }
 
         return new([.. _chosen.Values], open.RemoveAll(_chosen.ContainsKey), _chosen.Count == 0 ? _obstacle : null);
+    }
+
+    /// <summary>
+    /// Takes the steps that a restore moves forward: all broken instances at once, and before any unit the units that it needs. If those
+    /// may not stop, the dependencies give way, because the unit that waits for them may be the obstacle.
+    /// </summary>
+    private void TakeUrgent(ImmutableArray<DeployStep> open)
+    {
+        var changing = open.Where(_changes.Changes).ToList();
+        var broken = changing.FindAll(IsDown);
+        var order = new RestoreOrder([.. changing.Where(step => step.From is not null && !_changes.IsIdle(step))], state);
+        Take(broken.Where(step => order.Before(step).All(IsDown)), most: open.Length);
+        if (_chosen.Count > 0)
+        {
+            return;
+        }
+
+        var next = broken.FirstOrDefault(open[0]);
+        if (!_changes.IsIdle(next) && order.Before(next) is [_, ..] needed)
+        {
+            TakeLikeFirst([.. needed]);
+        }
+
+        if (_chosen.Count == 0)
+        {
+            Take(broken, most: open.Length);
+        }
     }
 
     private void TakeLikeFirst(ImmutableArray<DeployStep> open)

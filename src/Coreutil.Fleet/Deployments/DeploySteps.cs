@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
@@ -10,11 +11,7 @@ namespace Coreutil.Fleet.Deployments;
 /// <summary>Plans the steps that give the cluster new unit files. It refuses a change that cannot work, before any unit is stopped.</summary>
 public static class DeploySteps
 {
-    /// <summary>
-    /// Returns the steps in their order. New units come first, because the others may need them. Then follows one service after the other,
-    /// with its unhealthy instances first. Templates come last, so that no new instance gets an untested file. <see cref="JobStages"/> and
-    /// <see cref="AfterStages"/> divide this order into stages.
-    /// </summary>
+    /// <summary>Returns the steps in the order of <see cref="StepStages"/>, the unhealthy instances of a service first.</summary>
     /// <param name="files">The new files by unit name. A template stands for each of its instances that has no file of its own.</param>
     /// <param name="isRollback">A template stands only for the instances that have its present file.</param>
     /// <param name="unproven">The units of <see cref="Leftovers.FindUnproven"/>.</param>
@@ -68,9 +65,8 @@ public static class DeploySteps
             return ([], tooMany);
         }
 
-        var preferred = new AfterStages(jobs).Refine([.. new JobStages(jobs).Assign(steps)])
-            .OrderBy(step => step.Target == TargetState.Inactive).ThenBy(step => step.Stage).ThenBy(step => step.From is not null)
-            .ThenBy(step => Instance.ServiceOf(step.Unit), StringComparer.Ordinal).ThenBy(step => step.Machine is null)
+        var preferred = StepStages.Sort(steps, jobs)
+            .ThenBy(step => step.Machine is null)
             .ThenBy(step => !Readiness.IsDown(state, new(step.Unit, step.Machine)));
         return new StepOrder(state, jobs, maxUnavailable).Find(preferred);
     }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -20,7 +21,7 @@ internal static class Leftovers
         return [.. sticky.SelectMany(name => Dependents.NeedsOf(name, NeedsOf).Add(name)).Where(created.Contains).Where(jobs.ContainsKey)];
 
         ImmutableArray<string> NeedsOf(string name) =>
-            jobs.TryGetValue(name, out var job) ? [.. job.Requirements.Needs, .. job.Requirements.Peers] : [];
+            jobs.TryGetValue(name, out var job) ? [.. Dependency.UnitsOf(job, DependencyKinds.Tie)] : [];
     }
 
     /// <summary>Returns the units that a restore has kept, and that no deployment has seen healthy since.</summary>

@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -19,9 +20,15 @@ internal static class Removals
             return new RolloutAction.Wait(new(ReasonCode.Incomplete, $"{busy}, so it is not removed"));
         }
 
-        // A template goes last, because its instances may belong to the application only through it.
-        if (due.GroupBy(job => UnitName.IsTemplate(job.Name)).MinBy(jobs => jobs.Key) is { } next)
+        var destroyed = planned.Select(removal => removal.Unit).Where(unit => !state.Jobs.ContainsKey(unit));
+        if (destroyed.FirstOrDefault(unit => state.HoldersOf(unit).Any(state.HasAgent)) is { } stopping)
         {
+            return new RolloutAction.Wait(new(ReasonCode.Incomplete, $"{stopping} is still stopping", stopping));
+        }
+
+        if (due.Length > 0)
+        {
+            var next = ChooseNext(due, state);
             return new RolloutAction.Change([.. next.Select(job => new VersionChange(job.Name, job.Version, Next: null, job.TargetState))]);
         }
 
@@ -31,12 +38,24 @@ internal static class Removals
             return new RolloutAction.Advance(deployment.Progress.Fail(new(ReasonCode.Incomplete, text, changed.Unit)));
         }
 
-        if (Array.Find(planned, removal => state.HoldersOf(removal.Unit).Any(state.HasAgent)) is { } stopping)
+        return new RolloutAction.Advance(deployment.Progress with { Phase = OperationPhase.Done });
+    }
+
+    /// <summary>
+    /// Returns the units that go now: a unit goes before those that it needs, and a timer with its service. A template goes last, because
+    /// its instances may belong to the application only through it.
+    /// </summary>
+    private static Job[] ChooseNext(Job[] due, ClusterState state)
+    {
+        string[] units = [.. due.Select(job => job.Name).Where(name => !UnitName.IsTemplate(name))];
+        if (units.Length == 0)
         {
-            return new RolloutAction.Wait(new(ReasonCode.Incomplete, $"{stopping.Unit} is still stopping", stopping.Unit));
+            return due;
         }
 
-        return new RolloutAction.Advance(deployment.Progress with { Phase = OperationPhase.Done });
+        var depths = new DependencyGraph(state.Jobs, units).FindDepths(units, need => need.Kind != DependencyKinds.Trigger);
+        int deepest = depths.Values.Max();
+        return Array.FindAll(due, job => !UnitName.IsTemplate(job.Name) && depths[job.Service] == deepest);
     }
 
     private static Job? FindUnchanged(DeployRemoval removal, ClusterState state) =>

@@ -120,11 +120,15 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
         string? machineId = step.Machine ?? state.Jobs.GetValueOrDefault(step.Unit)?.TargetMachine;
         return FirstOf(
             from name in step.Healthy
-            where name != step.Unit && state.Jobs.ContainsKey(name)
+            where name != step.Unit && state.Jobs.ContainsKey(name) && !AwaitsRestore(name)
             let job = state.Jobs[name]
             where !Readiness.IsLeftBehind(state, Instance.Of(job, machineId)) && !(deployment.IsRestoring && HasNoPlace(job))
             select FindTrouble(job, machineId));
     }
+
+    /// <summary>True if a later step of the restore takes the unit's new file away. That file need not work with old versions.</summary>
+    private bool AwaitsRestore(string unit) => deployment.IsRestoring
+        && deployment.Plan.Steps.Take(deployment.Progress.Applied).Any(step => step.Unit == unit && _changes.Changes(step));
 
     private bool HasNoPlace(Job job) => job.TargetMachine is null && Schedule.HasNoPlace(job, state, _board.Value);
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
@@ -93,7 +94,7 @@ internal static class SurgePlan
         var coming = steps.Select(step => DeploySteps.NewJob(step.Unit, FileOf(step, files), step.Target))
             .Select(job => job.With(job.Unit));
         return state.Jobs.Values.Concat(coming).Where(job => job.TargetState != TargetState.Inactive)
-            .SelectMany(job => job.Requirements.Peers.Concat(job.Requirements.Needs), (job, needed) => (Needed: needed, job.Name))
+            .SelectMany(job => Dependency.UnitsOf(job, DependencyKinds.Tie), (job, needed) => (Needed: needed, job.Name))
             .ToLookup(pair => pair.Needed, pair => pair.Name, StringComparer.Ordinal);
     }
 

@@ -118,7 +118,7 @@ public sealed record DeployStep(
     string Unit, string To, ImmutableArray<string> Healthy, TargetState Target, bool RunsOnce, string? From = null, string? Machine = null,
     bool WasSticky = false)
 {
-    /// <summary>No step begins before the steps of lower stages are healthy. Jobs and <c>After=</c> make stages.</summary>
+    /// <summary>No step begins before the steps of lower stages are healthy. Jobs and dependencies make stages.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int Stage { get; init; }
 

@@ -41,7 +41,10 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
         var timeout = deployment.Plan.Pace.Timeout;
         bool isWaitingForMove = action is RolloutAction.WaitForMove;
         bool isDraining = IsDraining(deployment, pass.State);
-        var inStage = pass.Measure("progress", (deployment.Number, deployment.Progress, isWaitingForMove, isDraining));
+
+        // Removals have no batches in the progress, so the timeout begins anew with each unit that goes.
+        int remaining = deployment.Plan.Removals.Count(removal => pass.State.Jobs.ContainsKey(removal.Unit));
+        var inStage = pass.Measure("progress", (deployment.Number, deployment.Progress, isWaitingForMove, isDraining, remaining));
         bool isLate = inStage >= (isDraining ? timeout + ServiceSettings.LongestDrain : timeout) && !isWaitingForMove;
         var steady = pass.Measure("action", (deployment.Number, action));
         return action switch
