@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Applets.Fleetctl.Containers;
+using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Applets.Fleetctl.Shipping;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
@@ -11,9 +12,6 @@ using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl;
 
-/// <summary>A unit of the command line could not be created. The message follows after <c>Error creating units: </c>.</summary>
-internal sealed class UnitCreationException(string message, Exception? inner = null) : Exception(message, inner);
-
 /// <summary>
 /// Creates the units of a command line in the registry (fleet.md §7). An existing unit is kept. Otherwise the unit is created from a local file, a template in
 /// the registry, or a template file in the same directory. If one unit fails, the units before it stay created.
@@ -21,7 +19,7 @@ internal sealed class UnitCreationException(string message, Exception? inner = n
 internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDisposable
 {
     private readonly Shipment _shipment = new(api, context);
-    private readonly UnitFileWarnings _warnings = new(context);
+    private readonly UnitLoader _loader = new(context.Error);
     private readonly HashSet<string> _differing = new(StringComparer.Ordinal);
 
     /// <summary>False for a command without --replace, so that its warnings name another way.</summary>
@@ -29,15 +27,6 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
 
     /// <summary>The arguments as the user has typed them. Only those with the ending .container replace an ordinary service.</summary>
     public IReadOnlyList<string> Typed { get; init; } = [];
-
-    /// <summary>The text of a unit and the path of its local file. The path is empty for a template in the registry.</summary>
-    internal sealed record Source(UnitFile File, string Path = "", TextFile? Text = null)
-    {
-        public bool IsContainer => ContainerPaths.IsContainer(Path);
-
-        /// <summary>The unit or template that the local file stands for.</summary>
-        public string Name => ContainerPaths.AsService(System.IO.Path.GetFileName(Path));
-    }
 
     /// <summary>Makes sure that each unit exists. Returns the names of all units, and of those that were created or replaced.</summary>
     /// <param name="arguments">The names or paths of the units.</param>
@@ -87,7 +76,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
             }
 
             var source = await FindFileAsync(name, path, cancel);
-            await _warnings.TellAsync(name, source, cancel);
+            await _loader.WarnAsync(name, source, cancel);
             if (source.Path.Length > 0)
             {
                 files.Add(new(source.Name, (await ShipAsync(source, cancel)).Serialise()));
@@ -98,9 +87,9 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
     }
 
     /// <exception cref="UnitCreationException">There is neither a local file nor a template.</exception>
-    public async Task<Source> FindFileAsync(string name, string path, CancellationToken cancel)
+    public async Task<UnitSource> FindFileAsync(string name, string path, CancellationToken cancel)
     {
-        if (ReadLocal(name, path) is { } local)
+        if (UnitSource.Read(name, path) is { } local)
         {
             return local;
         }
@@ -112,18 +101,18 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
         }
 
         return await api.FindUnitAsync(template, cancel) is { } known ? new(known.File)
-            : ReadLocal(template, Path.Combine(Path.GetDirectoryName(path) ?? "", template))
+            : UnitSource.Read(template, Path.Combine(Path.GetDirectoryName(path) ?? "", template))
             ?? throw new UnitCreationException(
                 $"failed getting Unit({name}) from template: unable to find template Unit({template}) in Registry or on filesystem{cause}");
     }
 
     /// <summary>Returns the file as the registry would have it, with checksums for its local paths and its image.</summary>
     /// <exception cref="FleetApiException">A path or the image cannot be packed.</exception>
-    public async Task<UnitFile> PackAsync(Source source, CancellationToken cancel) =>
-        source.Path.Length == 0 ? source.File : await _shipment.PinAsync(source.Name, PackPaths(source, cancel), cancel);
+    public async Task<UnitFile> PackAsync(UnitSource source, CancellationToken cancel) =>
+        source.Path.Length == 0 ? source.File : await _shipment.PrepareAsync(_loader.Load(source), cancel);
 
     /// <summary>Like <see cref="PackAsync"/>, and uploads what the members lack.</summary>
-    public async Task<UnitFile> ShipAsync(Source source, CancellationToken cancel)
+    public async Task<UnitFile> ShipAsync(UnitSource source, CancellationToken cancel)
     {
         var file = await PackAsync(source, cancel);
         await _shipment.UploadAsync(file, cancel);
@@ -131,12 +120,6 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
     }
 
     public void Dispose() => _shipment.Dispose();
-
-    private UnitFile PackPaths(Source local, CancellationToken cancel)
-    {
-        var file = local.IsContainer ? ContainerFile.Convert(local.Path, local.Text!.Text) : local.File;
-        return _shipment.Pack(file, Shipment.DirectoryOf(local.Path), cancel);
-    }
 
     /// <summary>Refuses a faulty container before any unit is created.</summary>
     private async Task PrepareContainersAsync(IEnumerable<string> arguments, bool isReplacing, CancellationToken cancel)
@@ -156,7 +139,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
             bool isUsed = present is null
                 ? await api.FindUnitAsync(ContainerPaths.AsService(Path.GetFileName(path)), cancel) is null
                 : isReplacing && TakesContainer(present);
-            if (isUsed && ReadLocal(name, path) is { } local)
+            if (isUsed && UnitSource.Read(name, path) is { } local)
             {
                 await PackAsync(local, cancel);
             }
@@ -167,9 +150,9 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
     private bool TakesContainer(UnitEntry present) => present.File.HasSection(ContainerSection.Stored)
         || Typed.Any(word => ContainerPaths.IsContainer(word) && Path.GetFileName(ContainerPaths.AsService(word)) == present.Name);
 
-    private async Task CreateOneAsync(string name, Source source, CancellationToken cancel)
+    private async Task CreateOneAsync(string name, UnitSource source, CancellationToken cancel)
     {
-        await _warnings.TellAsync(name, source, cancel);
+        await _loader.WarnAsync(name, source, cancel);
         if (UnitName.Refusal(name) is { } badName)
         {
             throw new UnitCreationException(badName);
@@ -200,7 +183,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
         string templatePath = template is null ? "" : Path.Combine(Path.GetDirectoryName(path) ?? "", template);
         string[] paths = [path, templatePath];
         var local = paths.Where(one => TakesContainer(present) || File.Exists(one))
-            .Select(one => ReadLocal(present.Name, one))
+            .Select(one => UnitSource.Read(present.Name, one))
             .FirstOrDefault(source => source is not null);
         if (local is null)
         {
@@ -210,7 +193,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
         bool isSame = await IsSameAsync(local, present, withImage: isReplacing, cancel);
         if (isSame)
         {
-            await _warnings.TellAsync(present.Name, local, cancel);
+            await _loader.WarnAsync(present.Name, local, cancel);
         }
 
         if (!isReplacing)
@@ -243,13 +226,17 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
     private static string ComparedTextOf(UnitFile file) => InstanceCount.Remove(SecretPins.Remove(file)).Serialise();
 
     /// <param name="withImage">Also looks whether the tag has moved, which takes too long for a mere warning.</param>
-    private async Task<bool> IsSameAsync(Source local, UnitEntry present, bool withImage, CancellationToken cancel)
+    private async Task<bool> IsSameAsync(UnitSource local, UnitEntry present, bool withImage, CancellationToken cancel)
     {
         try
         {
-            return withImage
-                ? ComparedTextOf(await PackAsync(local, cancel)) == ComparedTextOf(present.File)
-                : ComparedTextOf(PinnedImage.Remove(PackPaths(local, cancel))) == ComparedTextOf(PinnedImage.Remove(present.File));
+            if (withImage)
+            {
+                return ComparedTextOf(await PackAsync(local, cancel)) == ComparedTextOf(present.File);
+            }
+
+            var packed = _shipment.Pack(_loader.Load(local).File, Shipment.DirectoryOf(local.Path), cancel);
+            return ComparedTextOf(PinnedImage.Remove(packed)) == ComparedTextOf(PinnedImage.Remove(present.File));
         }
         catch (FleetApiException)
         {
@@ -287,38 +274,6 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
         catch (FleetApiException unknown) when (unknown.IsNotOffered)
         {
             throw new FleetApiException($"this fleetd is too old for {setting}=: upgrade it, or use a newer one", unknown);
-        }
-    }
-
-    /// <summary>Reads a local file and follows links. Returns null if it does not exist.</summary>
-    internal static Source? ReadLocal(string name, string path)
-    {
-        path = ContainerPaths.FileOf(path);
-        if (!File.Exists(path))
-        {
-            return null;
-        }
-
-        try
-        {
-            var text = TypedUnitFile.Read(path);
-            return TypedUnitFile.Parse(ContainerPaths.IsContainer(path) ? TypedUnitFile.Tidy(text.Text) : text.WithOwnLineEnds) switch
-            {
-                UnitFileResult.Parsed parsed => new(parsed.File, path, text),
-                UnitFileResult.Refused { Failure: var failure } => throw new UnitCreationException(
-                    $"failed getting Unit({name}) from file: {failure.What} ({path}:{failure.Line}:{failure.Column})"
-                    + (failure.Advice is null ? "" : $"\n{failure.Advice}")),
-                _ => throw new InvalidOperationException("unknown result"),
-            };
-        }
-        catch (IOException dangling) when (dangling is FileNotFoundException or DirectoryNotFoundException)
-        {
-            // File.Exists is true for a link that leads nowhere. Upstream fleetctl then uses the template.
-            return null;
-        }
-        catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
-        {
-            throw new UnitCreationException($"failed getting Unit({name}) from file: {unreadable.Reason()}", unreadable);
         }
     }
 }

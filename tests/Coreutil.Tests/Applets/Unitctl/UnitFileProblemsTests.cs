@@ -1,4 +1,4 @@
-using Coreutil.Applets.Unitctl;
+using Coreutil.Applets.Fleetctl.Loading;
 
 namespace Coreutil.Tests.Applets.Unitctl;
 

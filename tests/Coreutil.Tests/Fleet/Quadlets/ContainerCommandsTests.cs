@@ -1,4 +1,4 @@
-using Coreutil.Applets.Fleetctl.Apps;
+using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;

@@ -1,3 +1,4 @@
+using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Jobs;
@@ -29,9 +30,12 @@ internal sealed class AppNames
     /// <summary>The containers, volumes and networks of the stored units. An adopted unit keeps these names, and so its data.</summary>
     private HashSet<string> NamesInUse { get; init; } = [];
 
+    /// <summary>Like <see cref="Apply"/>, with the names that the application has in the cluster.</summary>
     /// <exception cref="FleetApiException">A file runs already without an application, and would get a twin.</exception>
-    public static async Task<AppNames> ReadAsync(IFleetApi api, string app, string[] files, bool isAdopting, CancellationToken cancel)
+    public static async Task<List<LocalUnit>> ApplyAsync(
+        IFleetApi api, string app, List<LocalUnit> units, bool isAdopting, CancellationToken cancel)
     {
+        string[] files = [.. units.Select(unit => unit.Name)];
         var present = await api.ListUnitsAsync(cancel);
         var apps = await AppUnits.ListAsync(api.Operations, "--app", cancel);
         var owned = Array.Find(apps, one => one.Name == app)?.Units ?? [];
@@ -56,8 +60,12 @@ internal sealed class AppNames
             from option in unit.Options
             where option is { Section: ContainerSection.Stored, Name: "ContainerName" or "Volume" or "Network" }
             select option.Value.Split(':')[0];
-        return new(app, files, [.. owned, .. twins]) { NamesInUse = [.. inUse] };
+        return new AppNames(app, files, [.. owned, .. twins]) { NamesInUse = [.. inUse] }.Apply(units);
     }
+
+    /// <summary>Renames the units, and what their files refer to.</summary>
+    public List<LocalUnit> Apply(List<LocalUnit> units) =>
+        units.ConvertAll(unit => unit with { Name = Of(unit.Name), File = Follow(unit.File) });
 
     public string Of(string file)
     {
@@ -101,7 +109,7 @@ internal sealed class AppNames
         return HasPrefix(bare) ? bare : _prefix + bare;
     }
 
-    /// <summary>A container goes on using the short name as its host.</summary>
+    /// <summary>Renames the service in a word of <c>Connect=</c>. A container goes on using the short name as its host.</summary>
     private string FollowConnection(string word, UnitFile file)
     {
         if (Connection.Parse(word) is not { Service: var service } connection || !_services.Any(name => UnitName.Prefix(name) == service))

@@ -1,3 +1,4 @@
+using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;

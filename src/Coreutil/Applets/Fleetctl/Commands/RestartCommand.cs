@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Coreutil.Applets.Fleetctl.Apps;
+using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Applets.Fleetctl.Older;
 using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Core.CommandLine;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Security.Cryptography;
 using Coreutil.Applets.Fleetctl.Containers;
+using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
@@ -71,7 +72,7 @@ internal static class RunCommand
         try
         {
             // A stored service may have been made from the .container file beside it, so that file must be asked for.
-            bool prefersFile = (namesContainer || File.Exists(path)) && UnitArguments.ReadLocal(name, path) is not null;
+            bool prefersFile = (namesContainer || File.Exists(path)) && UnitSource.Read(name, path) is not null;
             if (!prefersFile && await api.FindUnitAsync(name, cancel) is { } stored)
             {
                 return stored.File;
@@ -79,7 +80,7 @@ internal static class RunCommand
 
             using var arguments = new UnitArguments(api, context);
             var source = await arguments.FindFileAsync(name, path, cancel);
-            await new UnitFileWarnings(context).TellAsync(name, source, cancel);
+            await new UnitLoader(context.Error).WarnAsync(name, source, cancel);
             return await arguments.ShipAsync(source, cancel);
         }
         catch (UnitCreationException unreadable)

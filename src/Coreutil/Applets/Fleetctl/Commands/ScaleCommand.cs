@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using Coreutil.Applets.Fleetctl.Containers;
+using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Applets.Fleetctl.Older;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
@@ -64,7 +65,7 @@ internal static class ScaleCommand
         IFleetApi api, AppletContext context, Request request, string path, int count, CancellationToken cancel)
     {
         string template = Path.GetFileName(path);
-        var local = await api.FindUnitAsync(template, cancel) is null ? UnitArguments.ReadLocal(template, path) : null;
+        var local = await api.FindUnitAsync(template, cancel) is null ? UnitSource.Read(template, path) : null;
         using var arguments = new UnitArguments(api, context);
         var scale = new OperationRequest(OperationKind.Scale)
         {

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.CommandLine;
+using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Units;

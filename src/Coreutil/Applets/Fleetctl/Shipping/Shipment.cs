@@ -1,3 +1,4 @@
+using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Terminals;
@@ -36,8 +37,13 @@ internal sealed class Shipment(IFleetApi api, AppletContext context, bool pushes
             LocalFetch.Of(option) is { } local ? option with { Value = Pack(local, directory, cancel) } : option;
     }
 
-    /// <inheritdoc cref="ImagePins.PinAsync"/>
-    public Task<UnitFile> PinAsync(string unit, UnitFile file, CancellationToken cancel) => _images.PinAsync(unit, file, cancel);
+    /// <summary>Returns the file as the registry will have it, with checksums for its paths and its image. It uploads nothing.</summary>
+    /// <exception cref="FleetApiException">A path or the image cannot be packed.</exception>
+    public async Task<UnitFile> PrepareAsync(LocalUnit unit, CancellationToken cancel)
+    {
+        var packed = Pack(unit.File, DirectoryOf(unit.Path), cancel);
+        return await _images.PinAsync(unit.Name, packed, cancel);
+    }
 
     /// <summary>Completes when a majority of the members has all that was packed.</summary>
     /// <exception cref="FleetApiException">It has not.</exception>

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Supervisor.Loading;

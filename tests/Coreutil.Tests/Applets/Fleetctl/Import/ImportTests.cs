@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
-using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Applets.Fleetctl.Import;
+using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Core.CommandLine;
 using Coreutil.Units.Files;
 

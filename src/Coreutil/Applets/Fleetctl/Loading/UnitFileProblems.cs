@@ -7,7 +7,7 @@ using Coreutil.Fleet.Supplies;
 using Coreutil.Supervisor.Loading;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Unitctl;
+namespace Coreutil.Applets.Fleetctl.Loading;
 
 /// <summary>The problems that systemd and fleet have with a unit file. fleetctl and <c>unitctl verify</c> both report them.</summary>
 internal static partial class UnitFileProblems

@@ -3,7 +3,7 @@ using Coreutil.Core.Files;
 using Coreutil.Fleet.Api;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Apps;
+namespace Coreutil.Applets.Fleetctl.Loading;
 
 /// <summary>Fills <c>@NAME@</c> in the values of a unit file. <c>@@NAME@@</c> stands for the text <c>@NAME@</c>.</summary>
 internal sealed partial class Placeholders

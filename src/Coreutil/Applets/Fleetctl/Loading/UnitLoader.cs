@@ -1,0 +1,113 @@
+using Coreutil.Applets.Fleetctl.Containers;
+using Coreutil.Core.Files;
+using Coreutil.Fleet.Api;
+using Coreutil.Supervisor.Loading;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Applets.Fleetctl.Loading;
+
+/// <summary>A local unit file as the cluster will get it, except that its paths and its image have no checksums yet.</summary>
+internal sealed record LocalUnit(string Name, string Path, UnitFile File);
+
+/// <summary>Turns local files into units for every command: it fills placeholders, converts containers, and warns of mistakes.</summary>
+/// <param name="placeholders">Null leaves each <c>@NAME@</c> as it is.</param>
+internal sealed class UnitLoader(TextWriter warnings, Placeholders? placeholders = null, string? app = null)
+{
+    private readonly UnitVerifier _verifier = new(HostFacts.Specifiers()) { IsForOtherMachines = true };
+    private readonly UnitDirectory _directories = new(readsContainers: app is not null);
+
+    // Several instances may be links to the same template.
+    private readonly HashSet<string> _warnedFiles = new(StringComparer.Ordinal);
+
+    /// <summary>True once a warning was about an invalid line, and not only advice.</summary>
+    public bool HasErrors { get; private set; }
+
+    /// <summary>Loads files and directories, with all their warnings.</summary>
+    /// <exception cref="FleetApiException">A file cannot be read, filled or converted.</exception>
+    public async Task<List<LocalUnit>> LoadAllAsync(string[] paths, CancellationToken cancel)
+    {
+        var units = new List<LocalUnit>();
+        try
+        {
+            await WarnOfSkippedAsync(paths);
+            foreach (string path in paths.SelectMany(_directories.Expand))
+            {
+                units.Add(await LoadFileAsync(path, cancel));
+            }
+        }
+        catch (Exception unreadable) when (unreadable is UnitCreationException or IOException or UnauthorizedAccessException)
+        {
+            throw new FleetApiException(unreadable is UnitCreationException ? unreadable.Message : unreadable.Reason(), unreadable);
+        }
+
+        foreach (string name in placeholders?.Unused ?? [])
+        {
+            await warnings.WriteLineAsync($"WARNING: --set {name} has no effect, because no file has @{name}@");
+        }
+
+        return units;
+    }
+
+    /// <summary>Returns the unit of a local file, without warnings.</summary>
+    /// <exception cref="FleetApiException">The file cannot be filled or converted.</exception>
+    public LocalUnit Load(UnitSource source)
+    {
+        var (file, text) = Fill(source);
+        return new(source.Name, source.Path, source.IsContainer ? ContainerFile.Convert(source.Path, text) : file);
+    }
+
+    /// <summary>Warns once for each file about lines that will have no effect. As in fleet 1.0, the unit is still created.</summary>
+    public async Task WarnAsync(string name, UnitSource source, CancellationToken cancel)
+    {
+        if (source.Text is not { } text || !_warnedFiles.Add(FinalTargetOf(Path.GetFullPath(source.Path))))
+        {
+            return;
+        }
+
+        if (text.Warning is { } warning)
+        {
+            HasErrors |= text.IsDamaged;
+            await warnings.WriteLineAsync(warning.AsMemory(), cancel);
+        }
+
+        foreach (var problem in UnitFileProblems.Find(_verifier, name, source.Path, Fill(source).Text))
+        {
+            HasErrors |= !problem.IsAdvice;
+            await warnings.WriteLineAsync($"{source.Path}:{problem.Line}: {problem.What}".AsMemory(), cancel);
+        }
+
+        if (placeholders is null && source.File.Serialise().Contains($"@{Placeholders.App}@", StringComparison.Ordinal))
+        {
+            await warnings.WriteLineAsync($"WARNING: {source.Path} has @{Placeholders.App}@, which only --app replaces");
+        }
+    }
+
+    private static string FinalTargetOf(string path) => File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path;
+
+    private (UnitFile File, string Text) Fill(UnitSource source)
+    {
+        string typed = source.IsContainer ? TypedUnitFile.Tidy(source.Text!.Text) : source.Text!.WithOwnLineEnds;
+        return placeholders?.Fill(source.Path, typed) ?? (source.File, typed);
+    }
+
+    private async Task<LocalUnit> LoadFileAsync(string path, CancellationToken cancel)
+    {
+        var source = UnitSource.Read(ContainerPaths.AsService(Path.GetFileName(path)), path)
+            ?? throw new FleetApiException($"{path}: {(Permission.Hides(path) ? Permission.Denied : "no such file")}");
+        var unit = Load(source);
+        await WarnAsync(unit.Name, source, cancel);
+        return unit;
+    }
+
+    private async Task WarnOfSkippedAsync(string[] paths)
+    {
+        var named = paths.Where(Path.Exists).Select(FullPathOf);
+        var skipped = paths.Where(Directory.Exists).SelectMany(_directories.FindSkipped);
+        foreach (var (path, reason) in skipped.ExceptBy(named, one => FullPathOf(one.Path)))
+        {
+            await warnings.WriteLineAsync($"WARNING: {path} is skipped, because {reason}");
+        }
+
+        static string FullPathOf(string path) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
+    }
+}
