@@ -28,6 +28,9 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
     /// <summary>The arguments as the user has typed them. Only those with the ending .container replace an ordinary service.</summary>
     public IReadOnlyList<string> Typed { get; init; } = [];
 
+    /// <summary>True with --app. Local files then do not count, because only a deployment fills and renames them.</summary>
+    public bool IsOfApp { get; init; }
+
     /// <summary>Makes sure that each unit exists. Returns the names of all units, and of those that were created or replaced.</summary>
     /// <param name="arguments">The names or paths of the units.</param>
     /// <param name="isReplacing">True with --replace.</param>
@@ -89,7 +92,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
     /// <exception cref="UnitCreationException">There is neither a local file nor a template.</exception>
     public async Task<UnitSource> FindFileAsync(string name, string path, CancellationToken cancel)
     {
-        if (UnitSource.Read(name, path) is { } local)
+        if (ReadLocal(name, path) is { } local)
         {
             return local;
         }
@@ -101,7 +104,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
         }
 
         return await api.FindUnitAsync(template, cancel) is { } known ? new(known.File)
-            : UnitSource.Read(template, Path.Combine(Path.GetDirectoryName(path) ?? "", template))
+            : ReadLocal(template, Path.Combine(Path.GetDirectoryName(path) ?? "", template))
             ?? throw new UnitCreationException(
                 $"failed getting Unit({name}) from template: unable to find template Unit({template}) in Registry or on filesystem{cause}");
     }
@@ -121,6 +124,8 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
 
     public void Dispose() => _shipment.Dispose();
 
+    private UnitSource? ReadLocal(string name, string path) => IsOfApp ? null : UnitSource.Read(name, path);
+
     /// <summary>Refuses a faulty container before any unit is created.</summary>
     private async Task PrepareContainersAsync(IEnumerable<string> arguments, bool isReplacing, CancellationToken cancel)
     {
@@ -139,7 +144,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
             bool isUsed = present is null
                 ? await api.FindUnitAsync(ContainerPaths.AsService(Path.GetFileName(path)), cancel) is null
                 : isReplacing && TakesContainer(present);
-            if (isUsed && UnitSource.Read(name, path) is { } local)
+            if (isUsed && ReadLocal(name, path) is { } local)
             {
                 await PackAsync(local, cancel);
             }
@@ -183,7 +188,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
         string templatePath = template is null ? "" : Path.Combine(Path.GetDirectoryName(path) ?? "", template);
         string[] paths = [path, templatePath];
         var local = paths.Where(one => TakesContainer(present) || File.Exists(one))
-            .Select(one => UnitSource.Read(present.Name, one))
+            .Select(one => ReadLocal(present.Name, one))
             .FirstOrDefault(source => source is not null);
         if (local is null)
         {

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.CommandLine;
 using Coreutil.Fleet.Api;
 
@@ -15,6 +16,27 @@ internal sealed class AppOption(string description = "Only the units of this app
     /// <summary>Returns <see cref="AppUnits.SelectInstances"/>, or the words themselves without the option.</summary>
     public async Task<string[]> SelectAsync(IFleetApi api, ParseResult parsed, string[] words, CancellationToken cancel) =>
         await FindAsync(api, parsed, cancel) is { } app ? [.. app.SelectInstances(words)] : words;
+
+    /// <summary>Returns <see cref="AppUnits.Resolve"/> of each word, or null without the option.</summary>
+    /// <exception cref="FleetApiException">There is no word, or one means no unit of the application.</exception>
+    public async Task<ImmutableArray<string>?> ResolveAsync(IFleetApi api, ParseResult parsed, string[] words, CancellationToken cancel)
+    {
+        if (await FindAsync(api, parsed, cancel) is not { } app)
+        {
+            return null;
+        }
+
+        if (words.Length == 0)
+        {
+            throw new FleetApiException($"name units of {app.Name}, or write '*' for all of them");
+        }
+
+        return words.SelectMany(app.Resolve).Distinct().ToImmutableArray();
+    }
+
+    /// <summary>Returns the full name of the one unit that a word means, with or without the option.</summary>
+    public async Task<string> ResolveOneAsync(IFleetApi api, ParseResult parsed, string word, CancellationToken cancel) =>
+        await FindAsync(api, parsed, cancel) is { } app ? app.ResolveOne(word) : await UnitPatterns.ExpandOneAsync(api, word, cancel);
 
     /// <summary>Returns null without the option.</summary>
     /// <exception cref="FleetApiException">The cluster has no such application.</exception>

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
+using Coreutil.Applets.Fleetctl.Containers;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Apps;
@@ -34,12 +36,56 @@ internal sealed class AppUnits(string app, ImmutableArray<string> units)
     /// <summary>Like <see cref="Select"/>, without templates.</summary>
     public ImmutableArray<string> SelectInstances(IReadOnlyList<string> words) => Select(words).RemoveAll(UnitName.IsTemplate);
 
+    /// <summary>Returns the unit that a word names. A template or a pattern stands for its instances, if it has any.</summary>
+    /// <exception cref="FleetApiException">The word means no unit of the application.</exception>
+    public string[] Resolve(string word)
+    {
+        if (FindExact(word) is { } exact && !UnitName.IsTemplate(exact))
+        {
+            return [exact];
+        }
+
+        string[] meant = FindOfOneType(word);
+        string[] instances = Array.FindAll(meant, unit => !UnitName.IsTemplate(unit));
+        return instances.Length > 0 ? instances : meant;
+    }
+
+    /// <summary>Like <see cref="Resolve"/>, for a command that takes one unit.</summary>
+    public string ResolveOne(string word)
+    {
+        string[] found = Resolve(word);
+        return found is [var only] ? only : throw new FleetApiException($"'{word}' means {found.Length} units of {app}")
+        {
+            Advice = $"This command takes one unit, such as {found[0]}.",
+        };
+    }
+
+    /// <summary>Like <see cref="ResolveOne"/>, but a template stands for itself.</summary>
+    public string ResolveFile(string word) => FindExact(word) ?? FindExact($"{word}@") ?? ResolveOne(word);
+
+    /// <summary>Returns the unit with this short or full name. An instance need not exist yet, because it belongs to its template.</summary>
+    private string? FindExact(string word)
+    {
+        if (UnitPatterns.IsPattern(word) || word.Contains('/', StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        string name = UnitName.Mangle(ContainerPaths.AsService(word));
+        return Array.Find([name, $"{app}-{name}"], unit => Contains(unit) || Contains(Instance.ServiceOf(unit)));
+    }
+
+    /// <summary>As without an application, a name without a type means the services, and not their timers too.</summary>
+    private string[] FindOfOneType(string word) => Find(FindExact($"{word}@") ?? word);
+
     private string[] Find(string word)
     {
         string[] found = [.. units.Where(unit => UnitPatterns.Means(word, unit, app))];
         return found.Length > 0 ? found : throw new FleetApiException($"the application {app} has no unit '{word}'")
         {
-            Advice = $"See 'fleetctl list-units --app {app}'.",
+            Advice = Path.Exists(word)
+                ? $"Only 'fleetctl deploy --app {app}' takes the files of an application."
+                : $"See 'fleetctl list-units --app {app}'.",
         };
     }
 }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Units.Files;
@@ -11,9 +12,16 @@ internal static class CatCommand
     {
         var units = new Argument<string[]>("UNIT") { Arity = ArgumentArity.ZeroOrMore };
         var command = new Command("cat", "Output the contents of a submitted unit") { units };
+        var app = new AppOption();
+        app.AddTo(command);
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed,
-            api => RunAsync(api, session.Context, parsed.GetRequiredValue(units), cancel),
+            async api =>
+            {
+                string[] words = parsed.GetRequiredValue(units);
+                var own = await app.FindAsync(api, parsed, cancel);
+                return await RunAsync(api, session.Context, own is null ? words : Array.ConvertAll(words, own.ResolveFile), cancel);
+            },
             message => $"Error retrieving Unit {UnitName.Mangle(parsed.GetRequiredValue(units).FirstOrDefault() ?? "")}: {message}",
             cancel));
         return command;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.CommandLine;
 using System.Globalization;
+using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
@@ -16,7 +17,10 @@ internal static class JournalCommand
     private const string ShortOutput = "short";
 
     internal sealed record Request(
-        IReadOnlyList<string> Units, int Lines = 10, bool IsFollowing = false, string Output = ShortOutput, bool IsSudo = false, string? Machine = null);
+        IReadOnlyList<string> Units, int Lines = 10, bool IsFollowing = false, string Output = ShortOutput, bool IsSudo = false, string? Machine = null)
+    {
+        public AppUnits? App { get; init; }
+    }
 
     public static Command Create(FleetctlSession session)
     {
@@ -28,14 +32,19 @@ internal static class JournalCommand
         var port = new Option<int>("--ssh-port") { Description = "Connect to remote hosts over SSH using this TCP port", DefaultValueFactory = _ => SshSettings.DefaultPort };
         var machine = new Option<string?>("--machine") { Description = "One machine of a global unit, or the one a unit has left." };
         var command = new Command("journal", "Print the journal of a unit in the cluster to stdout") { units, lines, isFollowing, output, sudo, port, machine };
+        var app = new AppOption();
+        app.AddTo(command);
         command.SetAction((parsed, cancel) => session.RunConnectedAsync(
             parsed,
-            connection => RunAsync(
+            async connection => await RunAsync(
                 connection.Api,
                 session.Context,
                 new(
                     parsed.GetRequiredValue(units), parsed.GetValue(lines), parsed.GetValue(isFollowing), parsed.GetRequiredValue(output),
-                    parsed.GetValue(sudo), parsed.GetValue(machine)),
+                    parsed.GetValue(sudo), parsed.GetValue(machine))
+                {
+                    App = await app.FindAsync(connection.Api, parsed, cancel),
+                },
                 new MachineCommands(connection, session.Context, parsed.GetValue(port)).RunAsync,
                 cancel),
             message => $"Error retrieving journal: {message}",
@@ -52,7 +61,7 @@ internal static class JournalCommand
             return ExitCode.Failure;
         }
 
-        string name = await UnitPatterns.ExpandOneAsync(api, request.Units[0], cancel);
+        string name = request.App?.ResolveOne(request.Units[0]) ?? await UnitPatterns.ExpandOneAsync(api, request.Units[0], cancel);
         var unit = await api.FindUnitAsync(name, cancel);
         var asked = await MachineFilter.ReadAsync(api, request.Machine, cancel);
         var machines = unit is null ? [] : await MachineCommands.FindAsync(api, unit, asked, cancel);

@@ -30,6 +30,8 @@ internal static class ListCommand
 
         /// <summary>A column that only people get, and the default column that it follows. Scripts rely on the default ones.</summary>
         public (string Field, string After)? TerminalColumn { get; init; }
+
+        public bool Lists(string unit) => App is null || App.Contains(unit);
     }
 
     /// <summary>Runs the list command.</summary>
@@ -46,6 +48,20 @@ internal static class ListCommand
         FleetctlSession session, string name, string description, string defaultFields, string? fieldOfAll,
         Func<string, string> describeFailure, Run run) =>
         CreateChoosing(session, name, description, defaultFields, fieldOfAll, describeFailure, _ => run);
+
+    /// <summary>Like <see cref="Create"/>, for a list of units, which --app limits.</summary>
+    public static Command CreateOfUnits(
+        FleetctlSession session, string name, string description, string defaultFields, string? fieldOfAll,
+        Func<string, string> describeFailure, Run run)
+    {
+        var app = new AppOption("Only the units of this application");
+        var command = CreateChoosing(session, name, description, defaultFields, fieldOfAll, describeFailure, WithApp);
+        app.AddTo(command);
+        return command;
+
+        Run WithApp(ParseResult parsed) => async (api, context, request, cancel) =>
+            await run(api, context, request with { App = await app.FindAsync(api, parsed, cancel) }, cancel);
+    }
 
     /// <summary>Like <see cref="Create"/>, for a command with an option of its own that selects the list.</summary>
     public static Command CreateChoosing(

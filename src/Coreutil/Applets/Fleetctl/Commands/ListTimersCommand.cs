@@ -10,13 +10,14 @@ namespace Coreutil.Applets.Fleetctl.Commands;
 /// <summary>Lists the timers with their last result and their next run. This command is an addition of coreutil.</summary>
 internal static class ListTimersCommand
 {
-    public static Command Create(FleetctlSession session) => ListCommand.Create(
+    public static Command Create(FleetctlSession session) => ListCommand.CreateOfUnits(
         session, "list-timers", "List the timers with their last result and their next run", "unit,machine,next,last,result,skipped",
         fieldOfAll: null, message => $"Error listing timers: {message}", RunAsync);
 
     private static async Task<int> RunAsync(IFleetApi api, AppletContext context, ListCommand.Request request, CancellationToken cancel)
     {
-        var timers = (await api.Operations.ListRunsAsync(unit: null, cancel)).Where(report => report.Activates is not null).ToArray();
+        var runs = await api.Operations.ListRunsAsync(unit: null, cancel);
+        var timers = Array.FindAll(runs, report => report.Activates is not null && request.Lists(report.Unit));
         foreach (var timer in timers.Where(timer => timer.Obstacle is not null))
         {
             await context.Error.WriteLineAsync(PlainText.Of($"WARNING: {timer.Unit} {timer.Obstacle}").AsMemory(), cancel);

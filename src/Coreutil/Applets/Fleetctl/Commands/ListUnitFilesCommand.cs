@@ -6,7 +6,7 @@ namespace Coreutil.Applets.Fleetctl.Commands;
 
 internal static class ListUnitFilesCommand
 {
-    public static Command Create(FleetctlSession session) => ListCommand.Create(
+    public static Command Create(FleetctlSession session) => ListCommand.CreateOfUnits(
         session,
         "list-unit-files",
         "List the units that exist in the cluster.",
@@ -20,7 +20,7 @@ internal static class ListUnitFilesCommand
                 await context.Error.WriteLineAsync("WARNING: The \"tmachine\" field is deprecated. Use \"target\" instead".AsMemory(), cancel);
             }
 
-            var units = await api.ListUnitsAsync(cancel);
+            var units = (await api.ListUnitsAsync(cancel)).Where(unit => request.Lists(unit.Name));
             var machines = await api.ListMachinesAsync(cancel);
             request = request with { TerminalColumn = ("host", "target") };
             return await ListCommand.PrintAsync(context, request, Columns(machines, request.IsFull), units, cancel, JsonValues());

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Units;
@@ -18,21 +17,14 @@ internal static class ListUnitsCommand
     private const string Lost = "lost";
     private const string Pending = "pending";
 
-    public static Command Create(FleetctlSession session)
-    {
-        var app = new AppOption("Only the units of this application");
-        var command = ListCommand.CreateChoosing(
-            session,
-            "list-units",
-            "List the current state of units in the cluster",
-            "unit,machine,active,sub",
-            "reason",
-            message => $"Error retrieving list of units from repository: {message}",
-            parsed => async (api, context, request, cancel) =>
-                await RunAsync(api, context, request with { App = await app.FindAsync(api, parsed, cancel) }, cancel));
-        app.AddTo(command);
-        return command;
-    }
+    public static Command Create(FleetctlSession session) => ListCommand.CreateOfUnits(
+        session,
+        "list-units",
+        "List the current state of units in the cluster",
+        "unit,machine,active,sub",
+        "reason",
+        message => $"Error retrieving list of units from repository: {message}",
+        RunAsync);
 
     internal static async Task<int> RunAsync(IFleetApi api, AppletContext context, ListCommand.Request request, CancellationToken cancel)
     {

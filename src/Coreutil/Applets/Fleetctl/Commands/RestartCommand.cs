@@ -20,6 +20,9 @@ internal static class RestartCommand
     internal sealed record Request(IReadOnlyList<string> Units, WaitPolicy Policy)
     {
         public StopLimits Limits { get; init; } = StopLimits.Default;
+
+        /// <inheritdoc cref="UnitArguments.IsOfApp"/>
+        public bool IsOfApp { get; init; }
     }
 
     public static Command Create(FleetctlSession session)
@@ -50,6 +53,7 @@ internal static class RestartCommand
                     new(parsed.GetValue(attempts), IsNotWaiting: false) { Watch = watch.Read(parsed) })
                 {
                     Limits = limits.Read(parsed),
+                    IsOfApp = app.Read(parsed) is not null,
                 },
                 (machine, unit, stop) => new MachineCommands(connection, session.Context, parsed.GetValue(port)).RunAsync(machine, ["systemctl", "restart", unit], stop),
                 cancel),
@@ -68,7 +72,7 @@ internal static class RestartCommand
 
         try
         {
-            using var arguments = new UnitArguments(api, context);
+            using var arguments = new UnitArguments(api, context) { IsOfApp = request.IsOfApp };
             var (names, _) = await arguments.CreateAsync(request.Units, isReplacing: false, [], cancel);
             var availability = await api.ReadAvailabilityAsync(cancel);
             if (availability is not { HasOperations: true } || await HasIdleGlobalAsync(api, names, cancel))

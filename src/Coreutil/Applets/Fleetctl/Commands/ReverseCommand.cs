@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.CommandLine;
+using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
@@ -26,12 +27,21 @@ internal static class ReverseCommand
         var command = new Command(verb, description) { units };
         wait.AddTo(command);
         var force = new ForceOption(command);
+        var app = new AppOption();
+        app.AddTo(command);
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed,
-            async api => await RunAsync(api, session.Context, new(verb, past, targetState, await force.ExpandAsync(api, parsed, units, cancel), wait.Read(parsed)), cancel),
+            async api => await RunAsync(api, session.Context, await ReadAsync(api, parsed, cancel), cancel),
             message => $"Error retrieving units from repository: {message}",
             cancel));
         return command;
+
+        async Task<Request> ReadAsync(IFleetApi api, ParseResult parsed, CancellationToken cancel)
+        {
+            var names = await app.ResolveAsync(api, parsed, parsed.GetRequiredValue(units), cancel)
+                ?? await force.ExpandAsync(api, parsed, units, cancel);
+            return new(verb, past, targetState, names, wait.Read(parsed));
+        }
     }
 
     internal static async Task<int> RunAsync(IFleetApi api, AppletContext context, Request request, CancellationToken cancel)

@@ -1,7 +1,9 @@
 using System.CommandLine;
 using System.Security.Cryptography;
+using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Applets.Fleetctl.Containers;
 using Coreutil.Applets.Fleetctl.Loading;
+using Coreutil.Applets.Fleetctl.Shipping;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
@@ -13,31 +15,57 @@ namespace Coreutil.Applets.Fleetctl.Commands;
 internal static class RunCommand
 {
     private const int NameBytes = 4;
+    private const string Usage = "Give one service, as a file or by its name in the cluster. A template needs an instance.";
 
     public static Command Create(FleetctlSession session)
     {
         var paths = new Argument<string[]>("FILE") { Arity = ArgumentArity.ZeroOrMore };
         var command = new Command("run", "Run a service once, print its output, and exit with its exit code") { paths };
+        var app = new AppOption();
+        app.AddTo(command);
+        var values = new ValueOptions(command);
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed,
-            api => RunAsync(api, session.Context, parsed.GetRequiredValue(paths), cancel),
+            api => ReadAndRunAsync(api, parsed, cancel),
             message => $"Error running the unit: {message}",
             cancel));
         return command;
+
+        async Task<int> ReadAndRunAsync(IFleetApi api, ParseResult parsed, CancellationToken cancel)
+        {
+            var context = session.Context;
+            string[] typed = parsed.GetRequiredValue(paths);
+            string[] words = await ContainerPaths.ResolveAsync(api, typed, cancel);
+            var own = await app.FindAsync(api, parsed, cancel);
+
+            // The files of an application need their values, so only a word with its ending means a file.
+            bool namesFile = typed.Any(File.Exists) && words.Any(UnitName.HasType);
+            bool isFilled = values.AreGiven(parsed) || (own is not null && namesFile);
+            if (own is not null && !isFilled)
+            {
+                words = Array.ConvertAll(words, own.ResolveOne);
+            }
+
+            string name = UnitName.Mangle(words.FirstOrDefault() ?? "");
+            if (words.Length != 1 || UnitName.Suffix(name) != "service" || UnitName.IsTemplate(name))
+            {
+                await context.Error.WriteLineAsync(Usage);
+                return ExitCode.Usage;
+            }
+
+            string path = Path.Combine(Path.GetDirectoryName(words[0]) ?? "", name);
+            var unit = isFilled
+                ? await LoadAsync(api, values.CreateLoader(parsed, own?.Name, context.Error), path, own?.Name, cancel)
+                : await FindAsync(api, context, path, typed.Any(ContainerPaths.IsContainer), own is not null, cancel);
+            return await RunAsync(api, context, unit, cancel);
+        }
     }
 
-    private static async Task<int> RunAsync(IFleetApi api, AppletContext context, string[] paths, CancellationToken cancel)
+    private static async Task<int> RunAsync(IFleetApi api, AppletContext context, LocalUnit unit, CancellationToken cancel)
     {
-        bool namesContainer = paths.Any(ContainerPaths.IsContainer);
-        paths = await ContainerPaths.ResolveAsync(api, paths, cancel);
-        string name = UnitName.Mangle(paths.FirstOrDefault() ?? "");
-        if (paths.Length != 1 || UnitName.Suffix(name) != "service" || UnitName.IsTemplate(name))
-        {
-            await context.Error.WriteLineAsync("Give one service, as a file or by its name in the cluster. A template needs an instance.");
-            return ExitCode.Usage;
-        }
-
-        var file = await ReadAsync(api, context, Path.Combine(Path.GetDirectoryName(paths[0]) ?? "", name), namesContainer, cancel);
+        string name = unit.Name;
+        using var shipment = new Shipment(api, context);
+        var file = unit.Path.Length == 0 ? unit.File : await shipment.PrepareAsync(unit, cancel);
         var options = ContainerFile.ForRun(file).Options
             .Select(option => option with { Value = WithPrefix(option.Value, UnitName.Prefix(name)) });
         var job = new UnitFile([.. options, .. JobOutput.Settings, new(XFleetRequirements.Section, "Once", "true")]);
@@ -51,6 +79,7 @@ internal static class RunCommand
             throw new FleetApiException($"{name}: {refusal}");
         }
 
+        await shipment.UploadAsync(cancel);
         return await new JobRun(api, context, nameOfRun).RunAsync(job, cancel);
     }
 
@@ -65,23 +94,32 @@ internal static class RunCommand
     private static string WithPrefix(string value, string prefix) =>
         string.Join("%%", value.Split("%%").Select(part => part.Replace("%p", prefix, StringComparison.Ordinal)));
 
-    private static async Task<UnitFile> ReadAsync(
-        IFleetApi api, AppletContext context, string path, bool namesContainer, CancellationToken cancel)
+    /// <summary>Loads a file as a deployment would.</summary>
+    private static async Task<LocalUnit> LoadAsync(IFleetApi api, UnitLoader loader, string path, string? app, CancellationToken cancel)
+    {
+        var units = await loader.LoadAllAsync([path], cancel);
+        return app is null ? units[0] : (await AppNames.ApplyAsync(api, app, units, isAdopting: false, cancel))[0];
+    }
+
+    /// <summary>Returns a local file, a stored unit, or an instance of a template. The path is empty unless the text is local.</summary>
+    private static async Task<LocalUnit> FindAsync(
+        IFleetApi api, AppletContext context, string path, bool namesContainer, bool isOfApp, CancellationToken cancel)
     {
         string name = Path.GetFileName(path);
         try
         {
             // A stored service may have been made from the .container file beside it, so that file must be asked for.
-            bool prefersFile = (namesContainer || File.Exists(path)) && UnitSource.Read(name, path) is not null;
+            bool prefersFile = !isOfApp && (namesContainer || File.Exists(path)) && UnitSource.Read(name, path) is not null;
             if (!prefersFile && await api.FindUnitAsync(name, cancel) is { } stored)
             {
-                return stored.File;
+                return new(name, Path: "", stored.File);
             }
 
-            using var arguments = new UnitArguments(api, context);
+            using var arguments = new UnitArguments(api, context) { IsOfApp = isOfApp };
             var source = await arguments.FindFileAsync(name, path, cancel);
-            await new UnitLoader(context.Error).WarnAsync(name, source, cancel);
-            return await arguments.ShipAsync(source, cancel);
+            var loader = new UnitLoader(context.Error);
+            await loader.WarnAsync(name, source, cancel);
+            return new(name, source.Path, source.Text is null ? source.File : loader.Load(source).File);
         }
         catch (UnitCreationException unreadable)
         {

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Applets.Fleetctl.Containers;
 using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Applets.Fleetctl.Older;
@@ -15,7 +16,10 @@ internal static class ScaleCommand
 {
     private const int MostInstances = OperationRequest.MaxUnits;
 
-    internal sealed record Request(IReadOnlyList<string> Words, WaitPolicy Policy, bool IsDryRun);
+    internal sealed record Request(IReadOnlyList<string> Words, WaitPolicy Policy, bool IsDryRun)
+    {
+        public AppUnits? App { get; init; }
+    }
 
     public static Command Create(FleetctlSession session)
     {
@@ -26,12 +30,21 @@ internal static class ScaleCommand
         var command = new Command("scale", "Run a number of instances of a template") { words, isDryRun };
         wait.AddTo(command);
         watch.AddTo(command);
+        var app = new AppOption();
+        app.AddTo(command);
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed,
-            api => RunAsync(api, session.Context, new(parsed.GetRequiredValue(words), wait.Read(parsed) with { Watch = watch.Read(parsed) }, parsed.GetValue(isDryRun)), cancel),
+            async api => await RunAsync(api, session.Context, await ReadAsync(api, parsed, cancel), cancel),
             message => $"Error scaling units: {message}",
             cancel));
         return command;
+
+        async Task<Request> ReadAsync(IFleetApi api, ParseResult parsed, CancellationToken cancel)
+        {
+            var policy = wait.Read(parsed) with { Watch = watch.Read(parsed) };
+            var own = await app.FindAsync(api, parsed, cancel);
+            return new(parsed.GetRequiredValue(words), policy, parsed.GetValue(isDryRun)) { App = own };
+        }
     }
 
     internal static async Task<int> RunAsync(IFleetApi api, AppletContext context, Request request, CancellationToken cancel)
@@ -46,7 +59,8 @@ internal static class ScaleCommand
 
         try
         {
-            return await ScaleAsync(api, context, request, Path.Combine(Path.GetDirectoryName(path) ?? "", template), count, cancel);
+            string place = Path.Combine(Path.GetDirectoryName(path) ?? "", template);
+            return await ScaleAsync(api, context, request, request.App?.ResolveFile(place) ?? place, count, cancel);
         }
         catch (UnitCreationException failure)
         {
@@ -66,7 +80,7 @@ internal static class ScaleCommand
     {
         string template = Path.GetFileName(path);
         var local = await api.FindUnitAsync(template, cancel) is null ? UnitSource.Read(template, path) : null;
-        using var arguments = new UnitArguments(api, context);
+        using var arguments = new UnitArguments(api, context) { IsOfApp = request.App is not null };
         var scale = new OperationRequest(OperationKind.Scale)
         {
             Units = [template],

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
@@ -8,7 +9,10 @@ namespace Coreutil.Applets.Fleetctl.Commands;
 /// <summary>Opens a shell or runs a command on a machine. The machine is given directly, or by a unit that runs on it.</summary>
 internal static class SshCommand
 {
-    internal sealed record Request(string? Machine, string? Unit, IReadOnlyList<string> Words, int Port, bool IsForwardingAgent);
+    internal sealed record Request(string? Machine, string? Unit, IReadOnlyList<string> Words, int Port, bool IsForwardingAgent)
+    {
+        public AppUnits? App { get; init; }
+    }
 
     public static Command Create(FleetctlSession session)
     {
@@ -18,12 +22,17 @@ internal static class SshCommand
         var forward = new Option<bool>("--forward-agent", "-A") { Description = "Forward local ssh-agent to target machine." };
         var port = new Option<int>("--ssh-port") { Description = "Connect to remote hosts over SSH using this TCP port.", DefaultValueFactory = _ => SshSettings.DefaultPort };
         var command = new Command("ssh", "Open interactive shell on a machine in the cluster") { words, machine, unit, forward, port };
+        var app = new AppOption();
+        app.AddTo(command);
         command.SetAction((parsed, cancel) => session.RunConnectedAsync(
             parsed,
-            connection => RunAsync(
+            async connection => await RunAsync(
                 connection,
                 session.Context,
-                new(parsed.GetValue(machine), parsed.GetValue(unit), parsed.GetRequiredValue(words), parsed.GetValue(port), parsed.GetValue(forward)),
+                new(parsed.GetValue(machine), parsed.GetValue(unit), parsed.GetRequiredValue(words), parsed.GetValue(port), parsed.GetValue(forward))
+                {
+                    App = await app.FindAsync(connection.Api, parsed, cancel),
+                },
                 cancel),
             message => $"Unable to proceed: {message}",
             cancel));
@@ -59,6 +68,11 @@ internal static class SshCommand
         }
 
         string target = request.Machine ?? request.Unit ?? request.Words[0];
+        if (request is { App: { } app, Machine: null })
+        {
+            target = app.ResolveOne(target);
+        }
+
         var machines = await api.ListMachinesAsync(cancel);
         var named = request.Unit is null ? MachineDirectory.Of(machines, absences: null).Find(target) : new(target, []);
         bool isById = named.Machine?.Id.StartsWith(target, StringComparison.Ordinal) == true;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.CommandLine;
+using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
@@ -18,6 +19,9 @@ internal static class TargetCommand
 
         /// <inheritdoc cref="UnitArguments.Typed"/>
         public IReadOnlyList<string> Typed { get; init; } = [];
+
+        /// <inheritdoc cref="UnitArguments.IsOfApp"/>
+        public bool IsOfApp { get; init; }
     }
 
     public static Command CreateSubmit(FleetctlSession session) => Create(
@@ -48,6 +52,8 @@ internal static class TargetCommand
         }
 
         var force = new ForceOption(command);
+        var app = new AppOption();
+        app.AddTo(command);
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed,
             async api => await RunAsync(api, session.Context, await ReadAsync(api, parsed, cancel), cancel),
@@ -57,9 +63,19 @@ internal static class TargetCommand
 
         async Task<Request> ReadAsync(IFleetApi api, ParseResult parsed, CancellationToken cancel)
         {
-            var names = await force.ExpandAsync(api, parsed, units, cancel);
+            if (app.Read(parsed) is { } name && parsed.GetValue(isReplacing))
+            {
+                throw new FleetApiException($"--replace does not work with --app: use 'fleetctl deploy --app {name}'");
+            }
+
+            string[] words = parsed.GetRequiredValue(units);
+            var names = await app.ResolveAsync(api, parsed, words, cancel) ?? await force.ExpandAsync(api, parsed, units, cancel);
             var policy = wait.Read(parsed) with { Watch = watch.Read(parsed) };
-            return new(verb, targetState, names, parsed.GetValue(isReplacing), policy) { Typed = parsed.GetValue(units) ?? [] };
+            return new(verb, targetState, names, parsed.GetValue(isReplacing), policy)
+            {
+                Typed = words,
+                IsOfApp = app.Read(parsed) is not null,
+            };
         }
     }
 
@@ -75,7 +91,12 @@ internal static class TargetCommand
         {
             var (before, sent) = await UnitTargets.KeepLaunchedAsync(api, context, await FindReplacedAsync(api, request, cancel), async () =>
             {
-                using var arguments = new UnitArguments(api, context) { OffersReplace = request.OffersReplace, Typed = request.Typed };
+                using var arguments = new UnitArguments(api, context)
+                {
+                    OffersReplace = request.OffersReplace,
+                    Typed = request.Typed,
+                    IsOfApp = request.IsOfApp,
+                };
                 var (names, created) = await arguments.CreateAsync(
                     request.Units, request.IsReplacing, ReplaceableStates(request.TargetState), cancel);
                 await new UnitWaiter(api, context).WaitForCreationAsync(created, cancel);

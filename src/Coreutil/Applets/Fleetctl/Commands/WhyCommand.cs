@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
@@ -18,9 +19,15 @@ internal static class WhyCommand
     {
         var units = new Argument<string[]>("UNIT...") { Arity = ArgumentArity.ZeroOrMore };
         var command = new Command("why", "Explain why units are on their machine, or have none") { units };
+        var app = new AppOption();
+        app.AddTo(command);
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed,
-            api => RunAsync(api, session.Context, parsed.GetRequiredValue(units), cancel),
+            async api =>
+            {
+                string[] names = await app.SelectAsync(api, parsed, parsed.GetRequiredValue(units), cancel);
+                return await RunAsync(api, session.Context, names, cancel);
+            },
             message => $"Error asking for reasons: {message}",
             cancel));
         return command;
