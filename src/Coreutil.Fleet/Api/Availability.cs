@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 
@@ -9,8 +10,11 @@ namespace Coreutil.Fleet.Api;
 /// <param name="HasRestarts">False: a fleetd is too old for the restarts of the engine.</param>
 public sealed record Availability(ImmutableArray<UnavailableInstance> Unavailable, bool HasRestarts)
 {
-    /// <summary>False: no engine knows <c>x-operations</c>.</summary>
-    public bool HasOperations { get; init; }
+    /// <summary>False: no engine knows <c>x-operations</c>. Null from a fleetd of 0.3.0.</summary>
+    public bool? HasOperations { get; init; }
+
+    /// <summary>The revision of the fleetd that answers. Null before 0.5.0.</summary>
+    public int? Revision { get; init; }
 
     internal static Availability Of(RegistrySnapshot snapshot)
     {
@@ -19,7 +23,11 @@ public sealed record Availability(ImmutableArray<UnavailableInstance> Unavailabl
 
         // After an outage no machine may be registered. That is no older cluster, where a client would restart units by itself.
         bool hasRestarts = snapshot.Machines.IsEmpty ? !snapshot.Assignments.IsEmpty : OperationRules.HasRestarts(snapshot);
-        return new([.. instances], hasRestarts) { HasOperations = OperationRules.HasOperations(snapshot) };
+        return new([.. instances], hasRestarts)
+        {
+            HasOperations = OperationRules.HasOperations(snapshot),
+            Revision = MachineState.CurrentRevision,
+        };
     }
 }
 

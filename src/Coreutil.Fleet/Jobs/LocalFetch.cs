@@ -20,6 +20,9 @@ public sealed partial record LocalFetch(string Path, string Options)
     public static LocalFetch? Of(UnitOption option) =>
         option.Section == XFleetRequirements.Section && option.Name == XFleetTable.Fetch.Name ? Parse(option.Value) : null;
 
+    /// <summary>Replaces each local path by its <see cref="Sample"/>.</summary>
+    public static UnitFile AsUploaded(UnitFile file) => new([.. file.Options.Select(AsUploaded)]);
+
     public string LineFor(string name, string sum) =>
         $"{FetchItem.UploadPrefix}{Uri.EscapeDataString(name)} sha256:{sum} {Options}".TrimEnd();
 

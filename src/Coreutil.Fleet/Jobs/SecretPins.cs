@@ -15,8 +15,13 @@ public static class SecretPins
         file.Values(XFleetRequirements.Section, Setting).Select(SecretVersion.Parse).OfType<SecretVersion>();
 
     /// <summary>Returns the file as its author has written it.</summary>
-    public static UnitFile Remove(UnitFile file) => new(file.Options.RemoveAll(option =>
-        option.Section == XFleetRequirements.Section && (option.Name == Setting || RevisionMark.IsMet(option.Value))));
+    public static UnitFile Remove(UnitFile file)
+    {
+        return new([.. RevisionMark.WithRoutes(file).Where(option => !IsAdded(option))]);
+
+        static bool IsAdded(UnitOption option) =>
+            option.Section == XFleetRequirements.Section && (option.Name == Setting || RevisionMark.IsMet(option.Value));
+    }
 
     /// <summary>Returns the unit with other versions of its secrets.</summary>
     /// <param name="find">Returns the version for the name of a secret, or null if that secret is not set.</param>

@@ -10,7 +10,8 @@ internal sealed class XFleetSection(string unit, UnitFile file)
 {
     private const int LongestList = 100;
 
-    private readonly Dictionary<string, string[]> _lines = file.Options.Where(option => option.Section == XFleetRequirements.Section)
+    private readonly Dictionary<string, string[]> _lines = RevisionMark.WithRoutes(file)
+        .Where(option => option.Section == XFleetRequirements.Section)
         .GroupBy(option => option.Name, option => option.Value, StringComparer.Ordinal)
         .ToDictionary(lines => lines.Key, lines => lines.ToArray(), StringComparer.Ordinal);
 
@@ -33,7 +34,19 @@ internal sealed class XFleetSection(string unit, UnitFile file)
     {
         (int Revision, string? Setting) needed =
             file.HasSection(ContainerSection.Stored) ? (ContainerSection.Revision, "Image") : (XFleetSetting.AnyRevision, null);
-        foreach (var setting in XFleetTable.Rows)
+        return FindHighestRevision(XFleetTable.Rows, needed);
+    }
+
+    /// <summary>Like <see cref="FindNeededRevision"/>, for <c>Route=</c> and the settings that need it, which every ingress reads.</summary>
+    public (int Revision, string? Setting) FindRevisionOfIngress()
+    {
+        var ofRoutes = XFleetTable.Rows.Where(row => row.DependsOn(XFleetTable.Route));
+        return FindHighestRevision(Has(XFleetTable.Route) ? ofRoutes : [], (XFleetSetting.AnyRevision, null));
+    }
+
+    private (int Revision, string? Setting) FindHighestRevision(IEnumerable<XFleetSetting> rows, (int Revision, string? Setting) needed)
+    {
+        foreach (var setting in rows)
         {
             foreach (string line in LinesOf(setting))
             {

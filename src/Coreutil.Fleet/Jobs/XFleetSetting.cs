@@ -45,7 +45,7 @@ internal abstract class XFleetSetting(string name)
 
     public bool EmptyFitsNoMachine { get; init; }
 
-    /// <summary>The setting without which this one has no effect.</summary>
+    /// <summary>The setting without which this one has no effect. If that is <c>Route=</c>, each ingress needs the revision too.</summary>
     public XFleetSetting? Needs { get; init; }
 
     /// <summary>Returns a warning about a value that does not mean what it seems to, or null.</summary>
@@ -53,6 +53,9 @@ internal abstract class XFleetSetting(string name)
 
     /// <summary>Names the kind of the unit if the setting has no effect on it, or returns null.</summary>
     public Func<XFleetRequirements, string?>? UselessOn { get; init; }
+
+    /// <summary>True for the setting itself, and for those that need it, also through another one.</summary>
+    public bool DependsOn(XFleetSetting other) => this == other || Needs?.DependsOn(other) == true;
 
     public abstract bool IsValid(string value);
 }

@@ -152,7 +152,7 @@ internal static class RegistryJson
             return;
         }
 
-        json.WriteString(TextMember, new UnitFile(UnitText.Read(unit.Text).Add(RevisionMark.Of(revision))).Serialise());
+        json.WriteString(TextMember, RevisionMark.AddTo(new(UnitText.Read(unit.Text))).Serialise());
         json.WriteNumber(RevisionMember, revision);
         json.WriteString(SourceMember, unit.Text);
     });

@@ -27,9 +27,8 @@ public sealed partial class FleetApiClient : IFilesApi, IImagesApi
         return await FileRequests.IsFoundAsync(reply, cancel);
     }
 
-    public async Task<ImageAnswer> ResolveImageAsync(ImageRequest request, CancellationToken cancel) =>
-        await TryCallAsync<ImageAnswer>(HttpMethod.Post, "x-images", request, cancel)
-        ?? throw new FleetApiException("this fleetd is too old for containers: upgrade it, or use a newer one");
+    public Task<ImageAnswer> ResolveImageAsync(ImageRequest request, CancellationToken cancel) =>
+        CallAsync<ImageAnswer>(HttpMethod.Post, "x-images", request, cancel);
 
     /// <inheritdoc cref="IFileHolder.KeepAsync"/>
     public async Task KeepFileAsync(string sum, CancellationToken cancel)

@@ -42,7 +42,7 @@ public sealed partial class FleetApiClient : IInspectionApi
         try
         {
             using var document = JsonDocument.Parse(body);
-            message = FleetJson.Text(FleetJson.Member(document.RootElement, "error") ?? default, "message");
+            message = FleetJson.Member(document.RootElement, "error") is { } error ? FleetJson.Text(error, "message") ?? "" : null;
         }
         catch (JsonException)
         {
@@ -51,7 +51,7 @@ public sealed partial class FleetApiClient : IInspectionApi
 
         return (status, message) switch
         {
-            (_, null) => new($"the answer has the HTTP status {(int)status}, and is not fleetd's"),
+            (_, null) or (not HttpStatusCode.NotFound, "") => new($"the answer has the HTTP status {(int)status}, and is not fleetd's"),
             (HttpStatusCode.NotFound, "") => new("this fleetd, or that of the unit's machine, is older than coreutil 0.4.0")
             {
                 Advice = "Upgrade it, or use 'fleetctl ssh'.",

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Agent.Inspection;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units;
 using Microsoft.AspNetCore.Http;
@@ -36,6 +37,12 @@ internal sealed class ExecHandler(
         }
 
         string where = http.Request.Query["machineID"].ToString() is { Length: > 0 } asked ? asked : job.TargetMachine ?? machineId;
+        if (registry.Snapshot.Machines.GetValueOrDefault(where) is { Revision: < Revisions.Release04 } old)
+        {
+            string reason = $"Machine({where}) has {Revisions.Describe(old.Revision)}, which is too old for exec";
+            return ApiReply.RefuseAsync(http, StatusCodes.Status404NotFound, $"{reason}: upgrade it, or use 'fleetctl ssh'");
+        }
+
         return _requests.AdmitAsync(http, () => ConnectAsync(http, name, where));
     }
 

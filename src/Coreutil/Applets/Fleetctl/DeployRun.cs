@@ -3,6 +3,7 @@ using Coreutil.Applets.Fleetctl.Older;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Output;
@@ -26,7 +27,12 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
     {
         if (request.WithTexts || request.Remove.Length > 0)
         {
-            await AppUnits.ListAsync(api.Operations, request.WithTexts ? "--diff" : "removing units", cancel);
+            await new FleetdRevision(api).RequireAsync(Revisions.Release04, request.WithTexts ? "--diff" : "removing units", cancel);
+        }
+
+        if (request.IsSurge)
+        {
+            await new FleetdRevision(api).RequireAsync(Revisions.Release03, "--surge", cancel);
         }
 
         return await ShowAsync(await BeginAsync(request, cancel), request, cancel);
@@ -111,10 +117,7 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         {
             try
             {
-                // A fleetd that knows applications knows --surge too.
-                return request is { IsSurge: true, App: null }
-                    ? await SurgeRun.BeginAsync(api.Operations.DeployAsync, request, cancel)
-                    : await api.Operations.DeployAsync(request, cancel);
+                return await api.Operations.DeployAsync(request, cancel);
             }
             catch (FleetApiException refused) when (refused.IsBusy && request.App is not null)
             {

@@ -1,34 +1,13 @@
 using Coreutil.Core.CommandLine;
-using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl;
 
-/// <summary>Begins a deployment with --surge, and tells the user which units it protects.</summary>
+/// <summary>Tells the user which units a deployment with --surge protects.</summary>
 internal static class SurgeRun
 {
-    /// <summary>A fleetd ignores the fields that it does not know, so a dry run must show first that it plans a surge.</summary>
-    public static async Task<Deployment> BeginAsync(
-        Func<DeployRequest, CancellationToken, Task<Deployment>> deploy, DeployRequest request, CancellationToken cancel)
-    {
-        var planned = await deploy(request with { IsDryRun = true }, cancel);
-        if (planned.Plan.Surge is null)
-        {
-            throw new FleetApiException("this fleetd is too old for --surge: upgrade it, or deploy without --surge");
-        }
-
-        var deployment = request.IsDryRun ? planned : await deploy(request, cancel);
-        if (deployment.Plan is { Surge: null, Steps.IsEmpty: false })
-        {
-            throw new FleetApiException(
-                $"an older fleetd has begun deployment {deployment.Number} without --surge: see 'fleetctl history'");
-        }
-
-        return deployment;
-    }
-
     /// <summary>Names the extra instances, and the running units that are replaced without one.</summary>
     public static async Task TellAsync(DeployPlan plan, AppletContext context)
     {

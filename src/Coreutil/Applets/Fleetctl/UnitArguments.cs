@@ -20,6 +20,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
 {
     private readonly Shipment _shipment = new(api, context);
     private readonly UnitLoader _loader = new(context.Error);
+    private readonly Dictionary<string, Lazy<UnitSource?>> _sources = new(StringComparer.Ordinal);
     private readonly HashSet<string> _differing = new(StringComparer.Ordinal);
 
     /// <summary>False for a command without --replace, so that its warnings name another way.</summary>
@@ -42,7 +43,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
     {
         var names = ImmutableArray.CreateBuilder<string>();
         var created = ImmutableArray.CreateBuilder<string>();
-        await PrepareContainersAsync(arguments, isReplacing, cancel);
+        await CheckAheadAsync(arguments, isReplacing, cancel);
         foreach (string argument in arguments)
         {
             string name = UnitName.Mangle(argument);
@@ -124,10 +125,24 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
 
     public void Dispose() => _shipment.Dispose();
 
-    private UnitSource? ReadLocal(string name, string path) => IsOfApp ? null : UnitSource.Read(name, path);
+    /// <summary>Reads each file only once, because it may be a pipe.</summary>
+    private UnitSource? ReadLocal(string name, string path)
+    {
+        if (IsOfApp)
+        {
+            return null;
+        }
 
-    /// <summary>Refuses a faulty container before any unit is created.</summary>
-    private async Task PrepareContainersAsync(IEnumerable<string> arguments, bool isReplacing, CancellationToken cancel)
+        if (!_sources.TryGetValue(path, out var source))
+        {
+            _sources[path] = source = new(() => UnitSource.Read(name, path));
+        }
+
+        return source.Value;
+    }
+
+    /// <summary>Refuses a faulty container, and a file that the fleetd is too old for, before any unit is created.</summary>
+    private async Task CheckAheadAsync(IEnumerable<string> arguments, bool isReplacing, CancellationToken cancel)
     {
         foreach (string argument in arguments)
         {
@@ -135,7 +150,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
             string? path = ((string[])[name, Instance.ServiceOf(name)])
                 .Select(unit => ContainerPaths.FileOf(Path.Combine(Path.GetDirectoryName(argument) ?? "", unit)))
                 .FirstOrDefault(File.Exists);
-            if (path is null || !ContainerPaths.IsContainer(path))
+            if (path is null || !(ContainerPaths.IsContainer(path) || await IsTooNewAsync(path, cancel)))
             {
                 continue;
             }
@@ -143,11 +158,34 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
             var present = await api.FindUnitAsync(name, cancel);
             bool isUsed = present is null
                 ? await api.FindUnitAsync(ContainerPaths.AsService(Path.GetFileName(path)), cancel) is null
-                : isReplacing && TakesContainer(present);
-            if (isUsed && ReadLocal(name, path) is { } local)
+                : isReplacing && (!ContainerPaths.IsContainer(path) || TakesContainer(present));
+            if (!isUsed || ReadLocal(name, path) is not { } local)
+            {
+                continue;
+            }
+
+            try
             {
                 await PackAsync(local, cancel);
             }
+            catch (FleetApiException refused) when (!local.IsContainer)
+            {
+                throw new UnitCreationException($"failed creating unit {name}: {refused.Message}", refused);
+            }
+        }
+    }
+
+    private async Task<bool> IsTooNewAsync(string path, CancellationToken cancel)
+    {
+        try
+        {
+            var local = ReadLocal(Path.GetFileName(path), path);
+            return local is not null && !await _shipment.Revision.HasAsync(RevisionMark.FindNeeded(local.File).Revision, cancel);
+        }
+        catch (UnitCreationException)
+        {
+            // As in fleet 1.0, an unreadable file fails only after the units before it are created.
+            return false;
         }
     }
 
@@ -171,7 +209,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
                 throw new UnitCreationException(contradiction);
             }
 
-            await RefuseOlderFleetdAsync(api, requirements.Application.Used, cancel);
+            await _shipment.Revision.RequireAsync(source.File, cancel);
             var file = await ShipAsync(source, cancel);
             await api.PutUnitAsync(name, "inactive", file.Options, cancel);
         }
@@ -259,26 +297,6 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
             string advice = OffersReplace ? "Add --replace to override." : $"Use 'fleetctl deploy {path}' to replace it.";
             await context.Error.WriteLineAsync(
                 $"WARNING: Unit {name} in registry differs from local unit file {Path.GetFileName(path)}. {advice}".AsMemory(), cancel);
-        }
-    }
-
-    /// <summary>An older fleetd would store the unit like any other, and older machines would run it without the setting.</summary>
-    /// <param name="setting">One of the unit's <see cref="ApplicationSettings"/>, or null.</param>
-    /// <exception cref="FleetApiException">The fleetd does not know the setting.</exception>
-    internal static async Task RefuseOlderFleetdAsync(IFleetApi api, string? setting, CancellationToken cancel)
-    {
-        if (setting is null)
-        {
-            return;
-        }
-
-        try
-        {
-            await api.Secrets.ListSecretsAsync(cancel);
-        }
-        catch (FleetApiException unknown) when (unknown.IsNotOffered)
-        {
-            throw new FleetApiException($"this fleetd is too old for {setting}=: upgrade it, or use a newer one", unknown);
         }
     }
 }

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Coreutil.Applets.Fleetctl;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
@@ -242,19 +241,6 @@ public sealed class SurgeTests : IDisposable
 
         var refusal = Assert.Throws<FleetApiException>(() => _fleet.Do(cancel => operations.DeployAsync(request, cancel)));
         Assert.StartsWith("the fleetd of Machine(m3) is too old for --surge", refusal.Message, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void A_fleetd_that_ignores_the_field_begins_no_deployment()
-    {
-        StartOne();
-        var request = Request(("w@", Text("v2")));
-        Task<Deployment> IgnoreAsync(DeployRequest sent, CancellationToken cancel) =>
-            _fleet.Operations.DeployAsync(sent with { IsSurge = false }, cancel);
-
-        var refusal = Assert.Throws<FleetApiException>(() => _fleet.Do(cancel => SurgeRun.BeginAsync(IgnoreAsync, request, cancel)));
-        Assert.Contains("too old for --surge", refusal.Message, StringComparison.Ordinal);
-        Assert.Empty(_fleet.Registry.Deployments);
     }
 
     [Fact]

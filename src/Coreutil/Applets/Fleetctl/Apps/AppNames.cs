@@ -37,7 +37,7 @@ internal sealed class AppNames
     {
         string[] files = [.. units.Select(unit => unit.Name)];
         var present = await api.ListUnitsAsync(cancel);
-        var apps = await AppUnits.ListAsync(api.Operations, "--app", cancel);
+        var apps = await AppUnits.ListAsync(api, cancel);
         var owned = Array.Find(apps, one => one.Name == app)?.Units ?? [];
         var names = new AppNames(app, files, owned);
         var existing = owned.Select(Instance.ServiceOf).ToHashSet(StringComparer.Ordinal);

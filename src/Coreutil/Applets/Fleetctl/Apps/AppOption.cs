@@ -47,7 +47,7 @@ internal sealed class AppOption(string description = "Only the units of this app
             return null;
         }
 
-        var apps = await AppUnits.ListAsync(api.Operations, "--app", cancel);
+        var apps = await AppUnits.ListAsync(api, cancel);
         if (Array.Find(apps, app => app.Name == name) is { } found)
         {
             return new(name, found.Units);

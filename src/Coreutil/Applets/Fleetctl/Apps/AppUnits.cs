@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Applets.Fleetctl.Containers;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Apps;
@@ -13,18 +14,11 @@ internal sealed class AppUnits(string app, ImmutableArray<string> units)
 
     public string Name => app;
 
-    /// <summary>The answer also proves that the fleetd knows all fields of a <see cref="DeployRequest"/>.</summary>
-    /// <param name="feature">What the user has asked for.</param>
-    public static async Task<AppEntry[]> ListAsync(IOperationsApi operations, string feature, CancellationToken cancel)
+    /// <exception cref="FleetApiException">The fleetd knows no applications.</exception>
+    public static async Task<AppEntry[]> ListAsync(IFleetApi api, CancellationToken cancel)
     {
-        try
-        {
-            return await operations.ListAppsAsync(cancel);
-        }
-        catch (FleetApiException unknown) when (unknown.IsNotOffered)
-        {
-            throw new FleetApiException($"this fleetd is too old for {feature}: upgrade it, or use a newer one", unknown);
-        }
+        await new FleetdRevision(api).RequireAsync(Revisions.Release04, "--app", cancel);
+        return await api.Operations.ListAppsAsync(cancel);
     }
 
     public bool Contains(string unit) => _units.Contains(unit);

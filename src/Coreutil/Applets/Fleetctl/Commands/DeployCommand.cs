@@ -5,6 +5,7 @@ using Coreutil.Applets.Fleetctl.Shipping;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
@@ -67,14 +68,13 @@ internal static class DeployCommand
     {
         if (request.IsPruning || units.Exists(unit => InstanceCount.Read(unit.File) is not null))
         {
-            await AppUnits.ListAsync(api.Operations, request.IsPruning ? "--prune" : "Instances=", cancel);
+            await new FleetdRevision(api).RequireAsync(Revisions.Release04, request.IsPruning ? "--prune" : "Instances=", cancel);
         }
 
         await WarnAsync(api, context, units, request.App, cancel);
         var files = new List<DeployFile>();
         foreach (var unit in units)
         {
-            await UnitArguments.RefuseOlderFleetdAsync(api, XFleetRequirements.Read(unit.Name, unit.File).Application.Used, cancel);
             files.Add(new(unit.Name, (await shipment.PrepareAsync(unit, cancel)).Serialise()));
         }
 

@@ -4,6 +4,7 @@ using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units.Files;
@@ -44,7 +45,7 @@ internal static class HistoryCommand
 
         if (hasDiff || app is not null)
         {
-            await AppUnits.ListAsync(api.Operations, hasDiff ? "--diff" : "--app", cancel);
+            await new FleetdRevision(api).RequireAsync(Revisions.Release04, hasDiff ? "--diff" : "--app", cancel);
         }
 
         Row[] rows =

@@ -4,6 +4,7 @@ using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Machines;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
@@ -39,6 +40,7 @@ internal static class ExecCommand
             async Task<int> RunAsync(FleetctlConnection connection)
             {
                 var inspection = connection.DemandInspection();
+                await new FleetdRevision(connection.Api).RequireAsync(Revisions.Release04, "exec", cancel);
                 byte[] start = WriteStart(program, hasTerminal, context);
                 var machines = await MachineFilter.ReadAsync(connection.Api, parsed.GetValue(machine), cancel);
                 string unit = await app.FindAsync(connection.Api, parsed, cancel) is { } own ? FindService(own, all[0]) : all[0];

@@ -17,6 +17,8 @@ internal sealed class Shipment(IFleetApi api, AppletContext context, bool pushes
     private readonly OrderedDictionary<(string Directory, string Path), Parcel> _parcels = [];
     private readonly HashSet<string> _delivered = new(StringComparer.Ordinal);
 
+    public FleetdRevision Revision { get; } = new(api);
+
     private IEnumerable<Parcel> Parcels => _parcels.Values.Concat(_images.Parcels);
 
     /// <summary>Returns the directory where a unit file's paths begin. An instance that links to its template has that one's.</summary>
@@ -38,9 +40,10 @@ internal sealed class Shipment(IFleetApi api, AppletContext context, bool pushes
     }
 
     /// <summary>Returns the file as the registry will have it, with checksums for its paths and its image. It uploads nothing.</summary>
-    /// <exception cref="FleetApiException">A path or the image cannot be packed.</exception>
+    /// <exception cref="FleetApiException">The fleetd is too old for the file, or a path or the image cannot be packed.</exception>
     public async Task<UnitFile> PrepareAsync(LocalUnit unit, CancellationToken cancel)
     {
+        await Revision.RequireAsync(unit.File, cancel);
         var packed = Pack(unit.File, DirectoryOf(unit.Path), cancel);
         return await _images.PinAsync(unit.Name, packed, cancel);
     }
