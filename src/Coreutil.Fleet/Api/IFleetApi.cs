@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Overview;
@@ -134,6 +135,9 @@ public interface IFleetApi
 
     /// <summary>Returns false if the unit did not exist.</summary>
     Task<bool> DeleteUnitAsync(string name, CancellationToken cancel);
+
+    /// <summary>Returns what the cluster would say of a command, and changes nothing. An older fleetd has no objection.</summary>
+    Task<Verdict> JudgeAsync(AdmissionRequest request, CancellationToken cancel);
 
     /// <summary>Returns the output of <c>systemctl status</c> for the unit on that machine, and its exit code.</summary>
     Task<(string Text, int ExitCode)?> ReadStatusAsync(string name, string machineId, CancellationToken cancel);

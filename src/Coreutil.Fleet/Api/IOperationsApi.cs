@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Engine.Moves;
@@ -122,6 +123,8 @@ public sealed record MoveReport(
 [JsonSerializable(typeof(SecretsRequest))]
 [JsonSerializable(typeof(DeployRequest))]
 [JsonSerializable(typeof(Deployment[]))]
+[JsonSerializable(typeof(AdmissionRequest))]
+[JsonSerializable(typeof(Verdict))]
 [JsonSerializable(typeof(AppEntry[]))]
 [JsonSerializable(typeof(ClusterEvent[]))]
 [JsonSerializable(typeof(DeployStatus))]

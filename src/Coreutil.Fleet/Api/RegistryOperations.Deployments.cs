@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Fetching.Uploads;
@@ -36,7 +37,13 @@ internal sealed partial class RegistryOperations
         ThrowIfRefused(OperationRules.WhyTooMany(request.Files.Length));
         ThrowIfRefused(request.Files.IsEmpty || secrets.Length == 0 ? null : "a deployment changes either files or a secret");
         var given = await ReadFilesAsync(request.Files, cancel);
-        ThrowIfRefused(request.IsDryRun ? null : await UploadRule.EnforceAsync(Files, given.Values, read, cancel));
+        if (!request.IsDryRun)
+        {
+            // The copies may take long, so they come before the look at the cluster.
+            string? missingUpload = await UploadRule.EnforceAsync(Files, given.Values, read, cancel);
+            ThrowIfRefused(missingUpload);
+        }
+
         var snapshot = await ReadNativeAsync(cancel);
         bool hasOperations = OperationRules.HasOperations(snapshot);
         if (request is { App: not null, IsDryRun: false } && OperationRules.WhyBusy(ClusterState.Of(snapshot)) is { } busy)
@@ -44,7 +51,8 @@ internal sealed partial class RegistryOperations
             throw new FleetApiException(busy) { IsBusy = true };
         }
 
-        var scope = secrets.Length == 0 ? DeployScope.OfFiles(request, given, snapshot) : DeployScope.OfSecrets(secrets, snapshot);
+        var scope = secrets.Length == 0 ? ScopeOf(request, given, snapshot) : DeployScope.OfSecrets(secrets, snapshot);
+        string[]? warnings = Enforce(AdmissionRules.Judge(scope.Proposal));
         bool needsOperations = secrets.Length > 1 || request.App is not null || scope.Removals.Length > 0;
         ThrowIfRefused(needsOperations && !hasOperations ? OperationRules.TooOld : null);
         var files = scope.Files;
@@ -52,6 +60,7 @@ internal sealed partial class RegistryOperations
         var deployment = new Deployment(snapshot.Deployments.Keys.LastOrDefault() + 1, plan, DeployProgress.Start)
         {
             Notes = scope.Notes,
+            Warnings = warnings,
             Texts = request.WithTexts ? TextsOf(plan, files.Values, snapshot) : null,
         };
         if (request.IsDryRun)
@@ -154,7 +163,7 @@ internal sealed partial class RegistryOperations
         var wanted = files.Concat(leaving.Select(job => KeyValuePair.Create(job.Name, job.Unit))).ToDictionary();
         var (steps, refusal) = OperationRules.PlanDeployment(
             snapshot, wanted, isRollback: !plan.IsOfGivenFiles, request.IsDryRun, request.Pace.MaxUnavailable);
-        ThrowIfRefused(refusal ?? (secrets.Length == 0 ? WhyLoginMissing(files, snapshot) : null));
+        ThrowIfRefused(refusal);
         ThrowIfRefused(OperationRules.WhyTooMany(steps.Length + scope.Removals.Length));
         steps = secrets.Length > 0 ? DeploySteps.ExcuseDown(steps, ClusterState.Of(snapshot)) : steps;
         if (!request.IsSurge)
@@ -164,6 +173,7 @@ internal sealed partial class RegistryOperations
 
         var (extras, obstacle) = SurgePlan.Plan(snapshot, steps, files, request.Pace);
         ThrowIfRefused(obstacle);
+        AdmitExtras(extras, scope);
         return plan with { Steps = steps, Surge = extras };
     }
 
@@ -193,18 +203,16 @@ internal sealed partial class RegistryOperations
         }
     }
 
-    /// <summary>A machine that has the download asks for no login, so the fault would show only in a failover.</summary>
-    private static string? WhyLoginMissing(Dictionary<string, StoredUnit> files, RegistrySnapshot snapshot)
+    private static DeployScope ScopeOf(DeployRequest request, Dictionary<string, StoredUnit> given, RegistrySnapshot snapshot)
     {
-        // A template's login may have %i, so its instances are judged in its place.
-        var reasons =
-            from name in files.Keys.Union(snapshot.Jobs.Keys).Where(name => !UnitName.IsTemplate(name))
-            let file = files.GetValueOrDefault(name) ?? files.GetValueOrDefault(Instance.ServiceOf(name))
-            where file is not null
-            from login in ApplicationSettings.Read(name, new(UnitText.Read(file.Text))).Settings.Logins
-            where snapshot.CurrentSecret(login) is null
-            select $"{name}: {SecretVersion.WhyMissing(login)}";
-        return reasons.FirstOrDefault();
+        var order = new DeployOrder(given, request.App)
+        {
+            IsWhole = request.IsWhole,
+            IsPruning = request.IsPruning,
+            Remove = request.Remove,
+        };
+        var (scope, refusal) = DeployScope.OfFiles(order, snapshot);
+        return scope ?? throw new FleetApiException(refusal!);
     }
 
     private static Dictionary<string, string> TextsOf(DeployPlan plan, IEnumerable<StoredUnit> given, RegistrySnapshot snapshot) =>

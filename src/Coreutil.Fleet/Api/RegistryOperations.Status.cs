@@ -41,16 +41,17 @@ internal sealed partial class RegistryOperations
 
         var files = await ReadFilesAsync(request.Files, cancel);
         var planned = Foresee(request, state);
+        string[]? warnings = request.Kind == OperationKind.Scale ? AdmitScale(planned, files, snapshot) : null;
         if (request.IsDryRun)
         {
-            return (new(id, request.Kind, OperationPhase.Done, planned), []);
+            return (new(id, request.Kind, OperationPhase.Done, planned) { Warnings = warnings }, []);
         }
 
         ThrowIfRefused(await UploadRule.EnforceAsync(Files, files.Values, read, cancel));
         var stored = request with { Files = [.. files.Select(file => new DeployFile(file.Key, Hash: file.Value.Hash))] };
         var operation = new Operation(id, stored, OperationPhase.Running, Finished: [], Pending: [], time.GetUtcNow());
         await RegistryCall.RunAsync(() => registry.BeginOperationAsync(operation, files.Values.Distinct(), cancel));
-        return (StatusOf(operation, snapshot), planned);
+        return (StatusOf(operation, snapshot) with { Warnings = warnings }, planned);
     }
 
     public async Task<OperationStatus[]> ListAsync(CancellationToken cancel)
@@ -140,6 +141,7 @@ internal sealed partial class RegistryOperations
         foreach (var move in moves)
         {
             ThrowIfRefused(MoveStages.WhyLast(move, state, rule) ?? MoveSurge.WhyImpossible(move, state));
+            AdmitExtra(move, state, snapshot);
         }
 
         if (request.IsDryRun)

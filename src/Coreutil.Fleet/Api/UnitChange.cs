@@ -1,7 +1,5 @@
-using Coreutil.Fleet.Deployments;
-using Coreutil.Fleet.Deployments.Planning;
+using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Fetching.Uploads;
-using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units.Files;
@@ -59,13 +57,6 @@ internal sealed record UnitChange(StoredUnit? Unit, TargetState Target)
             }
 
             unit = SecretPins.Apply(name, unit, snapshot.CurrentSecret);
-            var job = DeploySteps.NewJob(name, unit, TargetState.Inactive).With(unit);
-            var planned = snapshot.Jobs.SetItem(name, job).Values;
-            if ((RouteRules.WhyTaken([job], planned) ?? new ContainerRules([job], planned).WhyNameIsTaken()) is { } taken)
-            {
-                refusal = new(StatusCodes.Status409Conflict, taken);
-                return null;
-            }
         }
 
         bool isNew = unit is not null && unit.Hash != existing?.Unit.Hash;
@@ -81,7 +72,22 @@ internal sealed record UnitChange(StoredUnit? Unit, TargetState Target)
             return null;
         }
 
-        return new(isNew ? unit : null, target ?? TargetState.Inactive);
+        var change = new UnitChange(isNew ? unit : null, target ?? TargetState.Inactive);
+        refusal = change.Admit(name, snapshot);
+        return refusal is null ? change : null;
+    }
+
+    /// <summary>Returns the refusal of <see cref="AdmissionRules"/>, or null. A unit can always be stopped and unloaded.</summary>
+    public Refusal? Admit(string name, RegistrySnapshot snapshot)
+    {
+        if (Unit is null && Target <= snapshot.Jobs[name].TargetState)
+        {
+            return null;
+        }
+
+        var job = Proposal.UnitOf(name, Unit ?? snapshot.Jobs[name].Unit, Target, snapshot);
+        var verdict = AdmissionRules.Judge(new(snapshot, [job]) { Kind = ProposalKind.SingleUnit });
+        return verdict.Refusal is { } reason ? new(StatusCodes.Status409Conflict, reason) : null;
     }
 
     /// <inheritdoc cref="UploadRule.EnforceAsync"/>

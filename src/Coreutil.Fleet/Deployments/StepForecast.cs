@@ -144,11 +144,14 @@ internal sealed class StepForecast(ClusterState state)
     {
         var before = GlobalInstances();
         Change(next.Name, next, effect);
-
-        // A global unit may choose other machines by their metadata.
         effect.Homeless.AddRange(before.Except(GlobalInstances())
-            .Where(lost => lost.Unit != next.Name || Placement.FindMismatch(next, _state.Machines[lost.Machine!], []) is null));
+            .Where(lost => lost.Unit != next.Name || !MayLeave(next, lost.Machine!)));
     }
+
+    /// <summary>A restore also takes a global unit off the machines that only its new file fits.</summary>
+    private bool MayLeave(Job global, string machineId) => _state.Deployment is { IsRestoring: true }
+        ? Placement.FindMismatch(global, _state.Machines[machineId], []) is not null
+        : Placement.ChoosesOthers(global, _state.Machines[machineId]);
 
     private Instance[] GlobalInstances() =>
         [.. _state.Machines.Keys.SelectMany(id => _board.UnitsOn(id).Where(job => job.IsGlobal).Select(job => Instance.Of(job, id)))];

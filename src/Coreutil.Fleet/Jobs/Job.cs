@@ -65,6 +65,10 @@ public sealed record Job
     /// <summary>The unit is a command that fleet itself starts, such as a migration.</summary>
     public bool RunsOnce => TargetState == TargetState.Launched && Requirements.IsOneTime;
 
+    /// <summary>Returns a job that is not in the registry yet. It counts as later than all others.</summary>
+    public static Job Planned(string name, StoredUnit file, TargetState target) =>
+        new Job { Name = name, Unit = file, CreatedIndex = ulong.MaxValue, TargetState = target }.With(file);
+
     /// <summary>Returns the job with this file on all its machines.</summary>
     public Job With(StoredUnit file) => this with
     {

@@ -17,6 +17,9 @@ public sealed record Deployment(int Number, DeployPlan Plan, DeployProgress Prog
     /// <summary>In the answer to a request: the units that it adopts, and those that stay although their files are gone.</summary>
     public OperationStep[]? Notes { get; init; }
 
+    /// <summary>In the answer to a request: the warnings of the rules of admission.</summary>
+    public string[]? Warnings { get; init; }
+
     /// <summary>In the answer to a request for them: the texts of <see cref="DeployPlan.Hashes"/>.</summary>
     public Dictionary<string, string>? Texts { get; init; }
 

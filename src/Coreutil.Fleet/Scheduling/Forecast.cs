@@ -23,8 +23,9 @@ internal static class Forecast
             where obstacle is not null && boardBefore.On(machine.Id).FindObstacle(old) is null
             let loss = job switch
             {
-                // A global unit may choose other machines by their metadata.
-                { IsGlobal: true } when Placement.FindMismatch(job, machine, []) is not null => boardAfter.MachinesOf(job).Any() ? null : "would have no machine",
+                { IsGlobal: true } when Placement.FindMismatch(job, machine, []) is not null && !boardAfter.MachinesOf(job).Any() =>
+                    "would have no machine",
+                { IsGlobal: true } when Placement.ChoosesOthers(job, machine) => null,
                 { IsGlobal: true } => $"would lose Machine({machine.Id})",
                 { Requirements.IsSticky: true } => StickyMisfit,
                 { TargetMachine: null, TargetState: not TargetState.Inactive } => "would have no machine",

@@ -86,6 +86,10 @@ public static class Placement
             : null;
     }
 
+    /// <summary>True if the file itself chooses other machines. Only for this reason may a deployment take a global unit off one.</summary>
+    public static bool ChoosesOthers(Job job, MachineState machine) =>
+        job.Requirements.FirstUnmetMetadata(machine.Metadata) is not null || (job.Requirements.NeedsMember && !machine.IsMember);
+
     /// <summary>True if a pattern of either job matches the other.</summary>
     public static bool IsConflict(Job one, Job other) => Matches(one.Requirements.Conflicts, other) || Matches(other.Requirements.Conflicts, one);
 

@@ -147,6 +147,7 @@ internal static class FleetTour
             GET /fleet/v1/x-deployments
             GET /fleet/v1/x-deployments/1
             GET /fleet/v1/x-apps
+            POST /fleet/v1/x-admission {"units":["a.service"]}
             POST /fleet/v1/x-deployments/1/abort
             POST /fleet/v1/x-units/a.service/stop
             POST /fleet/v1/x-units/a.service/start

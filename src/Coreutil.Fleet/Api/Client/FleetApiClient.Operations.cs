@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json;
+using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -77,6 +78,21 @@ public sealed partial class FleetApiClient : IOperationsApi, ISecretsApi
     public Task<Availability?> ReadAvailabilityAsync(CancellationToken cancel) =>
         TryCallAsync<Availability>(HttpMethod.Get, "x-availability", null, cancel);
 
+    public async Task<Verdict> JudgeAsync(AdmissionRequest request, CancellationToken cancel)
+    {
+        using var body = JsonBody(request);
+        using var reply = await SendAsync(HttpMethod.Post, "x-admission", body, cancel);
+
+        // The requests of the command are judged again, and they report a failure of the server in the form that scripts know.
+        var verdict = reply.StatusCode == HttpStatusCode.OK ? await ReadAnswerAsync<Verdict>(reply, cancel) : null;
+        if (verdict?.Refusal is not { } refusal)
+        {
+            return verdict ?? new();
+        }
+
+        return verdict with { Refusal = $"googleapi: Error 409: {refusal}" };
+    }
+
     private async Task<T> CallAsync<T>(HttpMethod method, string path, object? request, CancellationToken cancel)
         where T : class =>
         await TryCallAsync<T>(method, path, request, cancel)
@@ -91,6 +107,12 @@ public sealed partial class FleetApiClient : IOperationsApi, ISecretsApi
     {
         using var body = request is null ? null : JsonBody(request);
         using var reply = await SendAsync(method, path, body, cancel);
+        return await ReadAnswerAsync<T>(reply, cancel);
+    }
+
+    private async Task<T?> ReadAnswerAsync<T>(HttpResponseMessage reply, CancellationToken cancel)
+        where T : class
+    {
         try
         {
             if (reply.StatusCode != HttpStatusCode.Conflict && !await IsOfferedAsync(reply, cancel))

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Core.Tls;
 using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Overview;
@@ -105,6 +106,8 @@ public sealed class RegistryApi : IFleetApi, IDisposable
         FleetApiException.ThrowIfRefused(await change.ReplicateUploadsAsync(Files, snapshot, cancel));
         await RegistryCall.RunAsync(() => change.WriteAsync(name, _registry, snapshot, cancel));
     }
+
+    public async Task<Verdict> JudgeAsync(AdmissionRequest request, CancellationToken cancel) => request.Judge(await ReadAsync(cancel));
 
     public async Task<bool> StopLoadedAsync(string name, CancellationToken cancel)
     {

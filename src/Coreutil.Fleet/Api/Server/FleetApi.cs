@@ -128,7 +128,7 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
             ["x-units", { Length: > 0 } name, "why"] => PlanAsync(http, () => parts.Placement.ExplainAsync(http, name)),
             ["x-absences"] => PlanAsync(http, () => parts.Placement.ListAbsencesAsync(http)),
             ["x-machines", { Length: > 0 } id] => parts.Placement.ForgetAsync(http, id),
-            ["x-apps"] words => PlanAsync(http, () => _operations.AnswerAsync(http, words)),
+            ["x-apps" or "x-admission"] words => PlanAsync(http, () => _operations.AnswerAsync(http, words)),
             ["x-availability"] => PlanAsync(http, () => parts.Placement.ListUnavailableAsync(http)),
             ["x-operations" or "x-deployments" or "x-changes" or "x-moves" or "x-drained" or "x-restarts" or "x-runs" or "x-secrets", ..]
                 words => PlanAsync(http, () => _operations.AnswerAsync(http, words)),

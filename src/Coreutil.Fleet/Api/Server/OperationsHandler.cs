@@ -31,6 +31,8 @@ internal sealed class OperationsHandler(IRegistry registry, RegistryOperations o
                 ("GET", ["x-deployments", var number]) => await operations.ReadDeploymentAsync(Number(number), cancel),
                 ("POST", ["x-deployments", var number, "abort"]) => await Recorded().AbortAsync(Number(number), cancel),
                 ("GET", ["x-deployments", var number, "texts"]) => await operations.ReadTextsAsync(Number(number), cancel),
+                ("POST", ["x-admission"]) =>
+                    await WithBodyAsync(http, json.AdmissionRequest, (request, _) => Task.FromResult(request.Judge(registry.Snapshot))),
                 ("GET", ["x-apps"]) => await operations.ListAppsAsync(cancel),
                 ("GET", ["x-changes"]) => await operations.ListChangesAsync(cancel),
                 ("GET", ["x-moves"]) => await PlanMovesAsync(query, cancel),

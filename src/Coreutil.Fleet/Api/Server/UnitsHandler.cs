@@ -41,11 +41,14 @@ internal sealed class UnitsHandler(IRegistry registry, IFilesApi files, int toke
     /// <summary>Serves <c>/x-units/NAME/start</c> and <c>/stop</c> for the buttons of the web page. They accept no unit file.</summary>
     public async Task SwitchAsync(HttpContext http, string name, bool isStart)
     {
-        var job = registry.Snapshot.Jobs.GetValueOrDefault(name);
+        var snapshot = registry.Snapshot;
+        var change = isStart ? new(Unit: null, TargetState.Launched) : UnitChange.Stop;
+        var job = snapshot.Jobs.GetValueOrDefault(name);
         var refusal = http.Request.Method != "POST" ? new(StatusCodes.Status405MethodNotAllowed, "only POST supported against this resource")
             : job is null ? new(StatusCodes.Status404NotFound, "unit does not exist")
             : UnitName.IsTemplate(name) ? Refusal.BadRequest($"cannot activate template \"{name}\"")
             : null;
+        refusal ??= isStart ? change.Admit(name, snapshot) : null;
         if (refusal is not null)
         {
             await ApiReply.RefuseAsync(http, refusal.Status, refusal.Message);
@@ -55,7 +58,6 @@ internal sealed class UnitsHandler(IRegistry registry, IFilesApi files, int toke
         bool isRunning = registry.Snapshot.StatesOf(name).Any(state => !state.State.Activity.IsDown());
         if (isStart || job is { TargetState: TargetState.Launched } || (isRunning && job is { TargetState: TargetState.Loaded }))
         {
-            var change = isStart ? new(Unit: null, TargetState.Launched) : UnitChange.Stop;
             await change.WriteAsync(name, registry, registry.Snapshot, http.RequestAborted);
             log.TargetStateSet(name, change.Target.ToWireName());
             Caller.Of(http).Record(isStart ? "start" : "stop", name);

@@ -14,7 +14,7 @@ internal sealed record RoutedService(Route Route, bool AllowsHttp, Job[] Units);
 /// <param name="isRecovering">The store has been away lately, so the absence of a machine proves nothing yet.</param>
 internal sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering = false)
 {
-    /// <summary>If two services name one address despite <see cref="RouteRules"/>, the older one keeps it.</summary>
+    /// <summary>If two services name one address despite the rules of admission, the older one keeps it.</summary>
     public IEnumerable<RoutedService> Routes =>
         from job in snapshot.Jobs.Values
         where job.TargetState != TargetState.Inactive

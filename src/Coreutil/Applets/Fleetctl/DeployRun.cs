@@ -41,6 +41,7 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
     /// <summary>Prints the answer to a request, follows the deployment, and returns the exit code.</summary>
     public async Task<int> ShowAsync(Deployment deployment, DeployRequest request, CancellationToken cancel)
     {
+        await AdmissionCheck.WarnAsync(context, deployment.Warnings);
         await TellNotesAsync(deployment, request);
         if (!deployment.Plan.HasChanges)
         {

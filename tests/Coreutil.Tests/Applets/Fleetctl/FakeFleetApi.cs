@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Machines;
@@ -82,6 +83,8 @@ internal sealed class FakeFleetApi : IFleetApi
     }
 
     public Task<bool> StopLoadedAsync(string name, CancellationToken cancel) => Task.FromResult(false);
+
+    public Task<Verdict> JudgeAsync(AdmissionRequest request, CancellationToken cancel) => Task.FromResult(new Verdict());
 
     public Task<bool> DeleteUnitAsync(string name, CancellationToken cancel) => Task.FromResult(_units.Remove(name));
 

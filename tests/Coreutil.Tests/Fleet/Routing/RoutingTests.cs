@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Ingress.Certificates;
 using Coreutil.Fleet.Ingress.Routing;
@@ -42,7 +43,7 @@ public sealed class RoutingTests
     {
         Job[] jobs = [JobOf("a", present), JobOf("b@1", added), JobOf("b@2", added)];
 
-        Assert.Equal(isRefused, RouteRules.WhyTaken(jobs[1..], jobs) is not null);
+        Assert.Equal(isRefused, AdmissionRules.Judge(new(RegistrySnapshot.Empty, jobs)).Refusal is not null);
     }
 
     [Theory]
@@ -69,8 +70,9 @@ public sealed class RoutingTests
     public void An_application_reaches_another_one_only_by_its_full_name(string service, string reason)
     {
         Job[] shop = [JobOf("db", "Port=auto") with { App = "shop" }, JobOf("shop-cache", "Port=auto") with { App = "shop" }];
+        var web = JobOf("web", $"Connect={service}:2000") with { App = "test" };
 
-        string? refusal = RouteRules.WhyIncomplete([JobOf("web", $"Connect={service}:2000")], shop, "test", RegistrySnapshot.Empty);
+        string? refusal = AdmissionRules.Judge(new(RegistrySnapshot.Empty, [web, .. shop]) { Kind = ProposalKind.Deployment }).Refusal;
 
         Assert.Matches(reason, refusal ?? "");
     }

@@ -18,7 +18,7 @@ internal static class ComposeProject
         }
 
         var plan = new ImportPlan(project["name"].RequiredText, directory);
-        if (AppRules.WhyBadName(plan.App) is { } reason)
+        if (AppName.WhyBad(plan.App) is { } reason)
         {
             plan.Refuse(project["name"], reason);
         }

@@ -27,7 +27,7 @@ internal sealed class ValueOptions
             return new(warnings);
         }
 
-        if (app is not null && AppRules.WhyBadName(app) is { } refusal)
+        if (app is not null && AppName.WhyBad(app) is { } refusal)
         {
             throw new FleetApiException(refusal);
         }

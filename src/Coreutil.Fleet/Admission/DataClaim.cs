@@ -1,0 +1,32 @@
+using Coreutil.Fleet.Jobs;
+
+namespace Coreutil.Fleet.Admission;
+
+/// <summary>A directory, a volume or a key to which a unit writes, whether the unit is sticky or not.</summary>
+/// <param name="Data">Null for a key.</param>
+internal sealed record DataClaim(string Setting, string Path, DataPlace? Data)
+{
+    public const string Volume = "Volume";
+    public const string Key = "Announce";
+
+    /// <summary>The same for all settings that can name it.</summary>
+    public string Place { get; } = Data?.Key ?? Path;
+
+    /// <summary>The same for claims that can overlap.</summary>
+    public string Root => Data?.Root ?? Path;
+
+    /// <summary>True for a state directory or a named volume. A path of the machine may be a socket or a network file system.</summary>
+    public bool IsData => Data?.Kind is DataKind.StateDirectory or DataKind.Volume;
+
+    public static IEnumerable<DataClaim> Of(Job job)
+    {
+        var claims = job.Requirements.Data.Where(data => data.IsWritable).Select(one => new DataClaim(one.Setting, one.Value, one.Place));
+        return job.Requirements.Service.Key is { } key ? claims.Append(new(Key, key, Data: null)) : claims;
+    }
+
+    public static IEnumerable<DataClaim> DataOf(Job job) => Of(job).Where(claim => claim.IsData);
+
+    public bool Overlaps(DataClaim other) => Place == other.Place || (other.Data is not null && Data?.Overlaps(other.Data) == true);
+
+    public override string ToString() => $"{Setting}={Path}";
+}

@@ -1,0 +1,39 @@
+using Coreutil.Fleet.Jobs;
+
+namespace Coreutil.Fleet.Admission;
+
+/// <summary>
+/// The data of an application stays its own after its units are destroyed. The same file without <c>--app</c> is refused. Any other unit
+/// gets a warning, because that is the way to hand data over.
+/// </summary>
+internal sealed class FormerAppRule : IAdmissionRule
+{
+    public IEnumerable<Violation> Find(Outcome outcome)
+    {
+        foreach (var job in outcome.Changed.Where(job => AppDataRule.IsJudged(job, outcome.Proposal)))
+        {
+            foreach (var claim in DataClaim.Of(job).Where(claim => !outcome.HasUsed(job, claim)))
+            {
+                foreach (var use in outcome.UsesOf(claim).Where(use => use.App is not null && use.App != job.App))
+                {
+                    if (!outcome.Units.ContainsKey(use.Unit))
+                    {
+                        yield return Describe(job, claim, use.Unit, use.App!);
+                    }
+                }
+            }
+        }
+    }
+
+    private static Violation Describe(Job job, DataClaim claim, string user, string app)
+    {
+        string key = $"{job.Name} {claim.Place}";
+        string cause = $"{job.Name}: {claim} has the data of the application {app}";
+        if (job.App is null && Instance.ServiceOf(user) == $"{app}-{job.Service}")
+        {
+            return new(key, $"{cause}: add --app {app}, or give the file another name to take the data over", job.Name);
+        }
+
+        return new(key, $"{cause}, and the unit will use it") { Weight = Weight.Warning };
+    }
+}

@@ -1,0 +1,30 @@
+namespace Coreutil.Fleet.Admission;
+
+/// <summary>One condition for the units of a cluster. <see cref="AdmissionRules"/> has the list.</summary>
+internal interface IAdmissionRule
+{
+    /// <summary>
+    /// Returns the violations in which a changed unit takes part. Each submit calls this, so it looks at the other units only if a changed
+    /// one has a setting of the rule.
+    /// </summary>
+    IEnumerable<Violation> Find(Outcome outcome);
+}
+
+/// <param name="Key">Identifies the violation within its rule. It is the same before and after a command that does not worsen it.</param>
+/// <param name="Text">Names the units, the cause and the next step.</param>
+/// <param name="Unit">The changed unit that takes part.</param>
+internal sealed record Violation(string Key, string Text, string? Unit = null)
+{
+    public Weight Weight { get; init; }
+}
+
+internal enum Weight
+{
+    /// <summary>Refuses the command, unless the cluster has the violation already. Then it is a warning.</summary>
+    IfNew,
+
+    /// <summary>Refuses the command, because the change itself does the harm.</summary>
+    Always,
+
+    Warning,
+}

@@ -1,0 +1,49 @@
+using System.Text.RegularExpressions;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Fleet.Admission;
+
+/// <summary><c>fleetctl run</c> starts no second copy of a service on its live data. Another command, such as a dump, may use it.</summary>
+internal sealed partial class LiveDataRule : IAdmissionRule
+{
+    public IEnumerable<Violation> Find(Outcome outcome)
+    {
+        foreach (var run in outcome.Changed.Where(job => job.Application.IsJob && MarkOfRun().IsMatch(job.Name)))
+        {
+            foreach (var claim in DataClaim.Of(run).Where(claim => claim.Data is { IsLasting: true }))
+            {
+                var users = outcome.FindSharing(run, claim).Select(use => use.Job).Where(job => claim.IsData || job.Requirements.IsSticky);
+                if (users.FirstOrDefault(job => IsLive(job) && IsCopy(run, job)) is { } service)
+                {
+                    string text = $"{service.Name} uses {claim}, and this would be a second copy on the same data: "
+                        + $"use 'fleetctl exec {service.Name} COMMAND', or stop it first";
+                    yield return new(run.Name, text, run.Name);
+                }
+            }
+        }
+    }
+
+    /// <summary>A socket may start a loaded service at any time, unless a user has stopped it.</summary>
+    private static bool IsLive(Job job) => job is { TargetState: not TargetState.Inactive, IsStopped: false, Requirements.IsOneTime: false }
+        && FileOf(job).Value("Service", "Type") != "oneshot";
+
+    private static bool IsCopy(Job run, Job service)
+    {
+        string origin = MarkOfRun().Replace(run.Name, "");
+        return origin == service.Name || TwinRule.IsTwin(origin, service) || CommandOf(run).SequenceEqual(CommandOf(service));
+    }
+
+    private static IEnumerable<string> CommandOf(Job job) =>
+        from option in FileOf(job).Options
+        where option is { Section: "Service", Name: "ExecStart" }
+            or { Section: ContainerSection.Stored, Name: "Image" or "Entrypoint" or "Exec" }
+        select option.Value;
+
+    private static UnitFile FileOf(Job job) => new(UnitText.Read(job.Unit.Text));
+
+    /// <summary>Matches what the fleetctl of each release adds to the name of a run.</summary>
+    [GeneratedRegex("-run-[0-9a-f]{8}(?=[@.])")]
+    private static partial Regex MarkOfRun();
+}

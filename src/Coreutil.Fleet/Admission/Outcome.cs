@@ -1,0 +1,89 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry.Data;
+using Coreutil.Fleet.Scheduling;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Fleet.Admission;
+
+/// <summary>The units of the cluster in one state, with the indexes that several rules need.</summary>
+internal sealed class Outcome
+{
+    private readonly Dictionary<string, string> _groups = new(StringComparer.Ordinal);
+    private ILookup<string, (Job Job, DataClaim Claim)>? _claims;
+    private ILookup<string, string>? _ties;
+
+    private Outcome(Proposal proposal, IReadOnlyDictionary<string, Job> units, IReadOnlyCollection<Job> changed) =>
+        (Proposal, Units, Changed) = (proposal, units, changed);
+
+    public Proposal Proposal { get; }
+
+    public IReadOnlyDictionary<string, Job> Units { get; }
+
+    public IReadOnlyCollection<Job> Changed { get; }
+
+    /// <summary>Returns the state that the command would produce.</summary>
+    public static Outcome After(Proposal proposal) => new(proposal, proposal.UnitsAfter, proposal.Changed);
+
+    /// <summary>Returns the present state. The present units of the command's services take the place of the changed ones.</summary>
+    public static Outcome Before(Proposal proposal)
+    {
+        var services = proposal.Changed.Select(job => job.Service).ToHashSet(StringComparer.Ordinal);
+        var units = proposal.Before.Jobs;
+        return new(proposal, units, [.. units.Values.Where(job => services.Contains(job.Service))]);
+    }
+
+    /// <summary>False for a template, and for an extra instance, which an operation removes soon.</summary>
+    public static bool CanRun(Job job) => !job.IsExtra && !UnitName.IsTemplate(job.Name);
+
+    /// <summary>True if the files keep the units on different machines, so that their author means each to have its own data.</summary>
+    public static bool NeverMeet(Job one, Job other)
+    {
+        var (own, others) = (one.Requirements, other.Requirements);
+        if (own.MachineId is { } id && others.MachineId is { } otherId)
+        {
+            return !own.IsMetBy(otherId) && !others.IsMetBy(id);
+        }
+
+        return Placement.IsConflict(one, other)
+            || own.Metadata.Any(wanted => others.Metadata.TryGetValue(wanted.Key, out var values) && !values.Overlaps(wanted.Value));
+    }
+
+    /// <summary>True if <c>MachineOf=</c> or <c>MachineID=</c> keeps the units on one machine, also through other units.</summary>
+    public bool AreTied(Job one, Job other) => GroupOf(one.Name) == GroupOf(other.Name);
+
+    /// <summary>Returns the other units that name the place of a claim, or a directory above or below it.</summary>
+    public IEnumerable<(Job Job, DataClaim Claim)> FindSharing(Job job, DataClaim claim)
+    {
+        _claims ??= Units.Values.Where(unit => !unit.IsExtra).SelectMany(DataClaim.Of, (unit, one) => (Job: unit, Claim: one))
+            .ToLookup(use => use.Claim.Root);
+        return _claims[claim.Root].Where(use => use.Job.Name != job.Name && use.Claim.Overlaps(claim));
+    }
+
+    /// <summary>Returns who has used the data of a claim, including units that are destroyed.</summary>
+    public IEnumerable<DataUse> UsesOf(DataClaim claim) =>
+        claim.Data is null ? [] : Proposal.Before.Data.Overlapping(claim.Data).SelectMany(record => record.Uses);
+
+    /// <summary>True if a unit of this name has had the data, so that its start only brings back an earlier state.</summary>
+    public bool HasUsed(Job job, DataClaim claim) => UsesOf(claim).Any(use => use.Unit == job.Name);
+
+    private string GroupOf(string unit)
+    {
+        if (!_groups.ContainsKey(unit))
+        {
+            var ties = _ties ??= FindTies();
+            foreach (string member in Dependents.Of(unit, name => ties[name]).Add(unit))
+            {
+                _groups[member] = unit;
+            }
+        }
+
+        return _groups[unit];
+    }
+
+    /// <summary>Links each unit with its peers and its fixed machine, in both directions.</summary>
+    private ILookup<string, string> FindTies() => (
+        from job in Units.Values
+        from other in job.Requirements.Peers.Append(job.Requirements.MachineId).OfType<string>()
+        from link in ((string From, string To)[])[(job.Name, other), (other, job.Name)]
+        select link).ToLookup(link => link.From, link => link.To);
+}

@@ -1,0 +1,51 @@
+using System.Collections.Immutable;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Fleet.Admission;
+
+/// <summary>What a command would do to the units of the cluster.</summary>
+/// <param name="Changed">The units that it creates, replaces or starts, as they would be.</param>
+public sealed record Proposal(RegistrySnapshot Before, IReadOnlyCollection<Job> Changed)
+{
+    public IReadOnlyCollection<string> Removed { get; init; } = [];
+
+    public ProposalKind Kind { get; init; }
+
+    /// <summary>The application of a deployment, or null.</summary>
+    public string? App { get; init; }
+
+    public bool IsDeployment => Kind is ProposalKind.Deployment or ProposalKind.FilesOnly;
+
+    internal ImmutableSortedDictionary<string, Job> UnitsAfter =>
+        Before.Jobs.RemoveRange(Removed).SetItems(Changed.Select(job => KeyValuePair.Create(job.Name, job)));
+
+    /// <summary>Returns a unit as a command outside a deployment leaves it. A new instance has the application of its template.</summary>
+    /// <param name="target">Null: the command sets no desired state.</param>
+    internal static Job UnitOf(string name, StoredUnit file, TargetState? target, RegistrySnapshot snapshot)
+    {
+        if (snapshot.Jobs.TryGetValue(name, out var present))
+        {
+            return present.With(file) with { TargetState = target ?? present.TargetState };
+        }
+
+        string? app = snapshot.Jobs.GetValueOrDefault(Instance.ServiceOf(name))?.App;
+        return Job.Planned(name, file, target ?? TargetState.Inactive) with { App = app };
+    }
+}
+
+/// <summary>How much of the user's intention a proposal shows. A rule demands only what cannot follow in a later request.</summary>
+public enum ProposalKind
+{
+    /// <summary>All units of one command line. Units that they need may follow.</summary>
+    Command,
+
+    /// <summary>One request of fleet's v1 API. Its command line may have further units.</summary>
+    SingleUnit,
+
+    /// <summary>The files of a deployment or a rollback. They must work as they are.</summary>
+    Deployment,
+
+    /// <summary>The files of a deployment without a cluster, so the other units, the secrets and the machines are unknown.</summary>
+    FilesOnly,
+}

@@ -1,0 +1,52 @@
+using Coreutil.Fleet.Jobs;
+
+namespace Coreutil.Fleet.Admission;
+
+/// <summary>
+/// Sticky services write to the same data only if their files say whether they share it or have one copy each. A command, such as a
+/// dump, needs no such setting, because the scheduler brings it to the data.
+/// </summary>
+internal sealed class SharedDataRule : IAdmissionRule
+{
+    public static string Describe(string unit, string line, string other) =>
+        $"{unit} shares {line} with {other}, but each machine has its own: "
+        + "tie them with MachineOf= in [X-Fleet], or give each its own, with %i in a template";
+
+    public static bool IsWriter(Job job) => job is { IsGlobal: false, Requirements: { IsSticky: true, IsOneTime: false } }
+        && job.TargetState != TargetState.Inactive;
+
+    public IEnumerable<Violation> Find(Outcome outcome)
+    {
+        var changed = outcome.Changed.Select(job => job.Name).ToHashSet(StringComparer.Ordinal);
+        foreach (var job in outcome.Changed.Where(IsWriter))
+        {
+            foreach (var claim in DataClaim.DataOf(job))
+            {
+                var rivals = outcome.FindSharing(job, claim).Where(use => use.Claim.Place == claim.Place).Select(use => use.Job)
+                    .Where(other => IsWriter(other) && !Outcome.NeverMeet(job, other) && !outcome.AreTied(job, other));
+
+                // A unit that was destroyed or unloaded may return to what it has shared before.
+                var harmed = outcome.HasUsed(job, claim)
+                    ? null
+                    : rivals.FirstOrDefault(other => !MayBeMeant(job, other, changed.Contains(other.Name), outcome.Proposal));
+                if ((harmed ?? rivals.FirstOrDefault()) is { } rival)
+                {
+                    var weight = harmed is null ? Weight.Warning : Weight.IfNew;
+                    yield return new($"{job.Name} {claim.Place}", Describe(job.Name, $"{claim}", rival.Name), job.Name) { Weight = weight };
+                }
+            }
+        }
+    }
+
+    private static bool MayBeMeant(Job job, Job other, bool isInSameCommand, Proposal proposal)
+    {
+        // A user hands data over by stopping one unit and starting another.
+        if (other.IsStopped)
+        {
+            return true;
+        }
+
+        // Two files that come together both ask for the data. One file for two instances does not.
+        return job.Service != other.Service && (isInSameCommand || proposal.Kind == ProposalKind.SingleUnit);
+    }
+}

@@ -1,0 +1,58 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Fleet.Admission;
+
+/// <summary>
+/// The clients of one route or one name of <c>Connect=</c> do not alternate between separate copies of data. The instances of a template
+/// get only a warning, because their program may replicate its data.
+/// </summary>
+internal sealed class SplitDataRule : IAdmissionRule
+{
+    public IEnumerable<Violation> Find(Outcome outcome)
+    {
+        var changed = outcome.Changed.Where(ServesData).ToLookup(job => UnitName.Prefix(job.Name));
+        if (changed.Count == 0)
+        {
+            yield break;
+        }
+
+        var servers = outcome.Units.Values.Where(ServesData).ToLookup(job => UnitName.Prefix(job.Name));
+        var connected = outcome.Units.Values.SelectMany(job => job.Application.Connections).Select(one => one.Service).ToHashSet();
+        foreach (var job in changed.Select(units => units.First()))
+        {
+            string name = UnitName.Prefix(job.Name);
+            foreach (var other in servers[name].Where(other => AreSeparate(job, other, outcome)).DistinctBy(other => other.Service))
+            {
+                string? route = job.Application.Routes.Intersect(other.Application.Routes).Select(one => $"Route={one}").FirstOrDefault();
+                if (route is not null || connected.Contains(name))
+                {
+                    bool isReturning = DataClaim.DataOf(job).Any(claim => outcome.HasUsed(job, claim));
+                    var violation = Describe(job, other, route ?? $"Connect={name}");
+                    yield return isReturning ? violation with { Weight = Weight.Warning } : violation;
+                }
+            }
+        }
+    }
+
+    private static bool ServesData(Job job) => SharedDataRule.IsWriter(job) && !job.IsStopped
+        && job.Requirements.Service.EndpointPort is not null && DataClaim.DataOf(job).Any();
+
+    private static bool AreSeparate(Job job, Job other, Outcome outcome)
+    {
+        bool namesSameData = DataClaim.DataOf(job).Intersect(DataClaim.DataOf(other)).Any();
+        return job.Name != other.Name && !(namesSameData && outcome.AreTied(job, other));
+    }
+
+    private static Violation Describe(Job job, Job other, string line)
+    {
+        string cause = $"{job.Name} and {other.Name} have separate data in {DataClaim.DataOf(job).First().Setting}=, "
+            + $"and the clients of {line} alternate between them";
+        if (job.Service == other.Service)
+        {
+            return new(job.Service, $"{cause}: unless the program replicates its data, run one instance") { Weight = Weight.Warning };
+        }
+
+        return new(UnitName.Prefix(job.Name), $"{cause}: choose another name, or destroy {other.Name} first", job.Name);
+    }
+}

@@ -1,0 +1,108 @@
+using Coreutil.Fleet.Admission;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Scheduling;
+
+namespace Coreutil.Fleet.Deployments.Planning;
+
+/// <summary>The units that a deployment concerns: those that get files, and those that go.</summary>
+/// <param name="Proposal">The same change for <see cref="AdmissionRules"/>.</param>
+public sealed record DeployScope(string? App, Dictionary<string, StoredUnit> Files, Proposal Proposal)
+{
+    public DeployRemoval[] Removals { get; init; } = [];
+
+    /// <summary>The units that are adopted, and those that stay although their files are gone.</summary>
+    public OperationStep[] Notes { get; init; } = [];
+
+    public IEnumerable<string> Adopted => Notes.Where(note => note.Action == StepAction.Adopt).Select(note => note.Unit);
+
+    /// <summary>Returns what a deployment would say of the files in any cluster.</summary>
+    public static Verdict JudgeFiles(IReadOnlyDictionary<string, StoredUnit> files, string? app)
+    {
+        var (scope, refusal) = OfFiles(new(files, app), RegistrySnapshot.Empty);
+        return scope is null ? new(refusal) : AdmissionRules.Judge(scope.Proposal with { Kind = ProposalKind.FilesOnly });
+    }
+
+    internal static DeployScope OfSecrets(SecretVersion[] secrets, RegistrySnapshot snapshot)
+    {
+        var files = DeployFiles.WithSecrets(secrets, snapshot);
+        Job[] changed = [.. files.Select(file => snapshot.Jobs[file.Key].With(file.Value))];
+        return new(AppHistory.FindOwner(files.Keys, snapshot), files, new(snapshot, changed));
+    }
+
+    /// <summary>Returns the scope, or the reason why the order makes no sense.</summary>
+    internal static (DeployScope? Scope, string? Refusal) OfFiles(DeployOrder order, RegistrySnapshot snapshot)
+    {
+        if (order.WhyMalformed() is { } malformed)
+        {
+            return (null, malformed);
+        }
+
+        var (instances, badCount) = InstancePlan.For(order.Files, ClusterState.Of(snapshot));
+        if (badCount is not null)
+        {
+            return (null, badCount);
+        }
+
+        var files = DeployFiles.Pin(instances.Files, snapshot);
+        var covered = FindCovered(files, order.App, snapshot);
+        var (removed, kept) = ChooseRemoved(order, instances, covered, snapshot);
+        var proposal = new Proposal(snapshot, [.. covered.ExceptBy(removed, job => job.Name)])
+        {
+            Kind = ProposalKind.Deployment,
+            App = order.App,
+            Removed = removed,
+        };
+        var scope = new DeployScope(order.App, files.ExceptBy(removed, file => file.Key).ToDictionary(), proposal)
+        {
+            Removals = [.. removed.Select(name => Pruning.RemovalOf(snapshot.Jobs[name]))],
+            Notes = [.. FindAdopted(covered, snapshot), .. kept],
+        };
+        return (scope, null);
+    }
+
+    /// <summary>Returns the new and the present units that the files cover, as they would be.</summary>
+    private static List<Job> FindCovered(Dictionary<string, StoredUnit> files, string? app, RegistrySnapshot snapshot)
+    {
+        var covered = new List<Job>();
+        foreach (string name in files.Keys.Union(snapshot.Jobs.Keys))
+        {
+            var present = snapshot.Jobs.GetValueOrDefault(name);
+            var file = files.GetValueOrDefault(name) ?? files.GetValueOrDefault(Instance.ServiceOf(name));
+            if (file is not null && (present is not { IsExtra: true } || files.ContainsKey(name)))
+            {
+                var job = present?.With(file) ?? Job.Planned(name, file, TargetState.Launched);
+                covered.Add(job with { App = app });
+            }
+        }
+
+        return covered;
+    }
+
+    private static IEnumerable<OperationStep> FindAdopted(List<Job> covered, RegistrySnapshot snapshot) => covered
+        .Where(job => snapshot.Jobs.TryGetValue(job.Name, out var present) && present.App != job.App)
+        .OrderBy(job => job.Name, StringComparer.Ordinal)
+        .Select(job => new OperationStep(StepAction.Adopt, [job.Name]));
+
+    /// <summary>Divides the units that the order does not want into those that go, and those that stay for a reason.</summary>
+    private static (string[] Removed, OperationStep[] Kept) ChooseRemoved(
+        DeployOrder order, InstancePlan instances, List<Job> covered, RegistrySnapshot snapshot)
+    {
+        // Surplus instances and named units go in any case. Units without a file go only with --prune.
+        string[] surplus = [.. instances.Surplus.Union(order.Remove.Where(snapshot.Jobs.ContainsKey))];
+        var withoutFile = order is { App: { } app, IsWhole: true } ? Pruning.FindDropped(app, instances, snapshot) : [];
+        string[] unwanted = [.. surplus.Union(withoutFile)];
+
+        var wanted = covered.ExceptBy(unwanted, job => job.Name).ToDictionary(job => job.Name);
+        var needed = Pruning.FindKept(unwanted, snapshot.Jobs.SetItems(wanted));
+        string[] removable = [.. unwanted.Except(needed.Select(step => step.Unit))];
+        if (order.IsPruning)
+        {
+            return (removable, needed);
+        }
+
+        var unpruned = removable.Except(surplus).Select(name => OperationStep.Skip(name, "only --prune removes it"));
+        return ([.. removable.Intersect(surplus)], [.. needed, .. unpruned]);
+    }
+}

@@ -1,0 +1,30 @@
+using Coreutil.Core.CommandLine;
+using Coreutil.Fleet.Admission;
+using Coreutil.Fleet.Api;
+
+namespace Coreutil.Applets.Fleetctl.Apps;
+
+/// <summary>Asks the cluster about a whole command, before that uploads or changes anything.</summary>
+internal static class AdmissionCheck
+{
+    /// <summary>Prints the warnings.</summary>
+    /// <exception cref="FleetApiException">The command is refused.</exception>
+    public static async Task AskAsync(IFleetApi api, AppletContext context, AdmissionRequest request, CancellationToken cancel)
+    {
+        var verdict = await api.JudgeAsync(request, cancel);
+        if (verdict.Refusal is { } refusal)
+        {
+            throw new FleetApiException(refusal);
+        }
+
+        await WarnAsync(context, verdict.Warnings);
+    }
+
+    public static async Task WarnAsync(AppletContext context, string[]? warnings)
+    {
+        foreach (string warning in warnings ?? [])
+        {
+            await context.Error.WriteLineAsync($"WARNING: {warning}");
+        }
+    }
+}

@@ -1,0 +1,146 @@
+using Coreutil.Fleet.Admission;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Tests.Fleet.Simulation.Applications;
+using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
+
+namespace Coreutil.Tests.Fleet.Simulation.Apps;
+
+// docs/reference/admission.md
+public sealed class AdmissionTests : IDisposable
+{
+    private static readonly string _image = $"[Container]\nImage=web@sha256:{new string('a', 64)}\n";
+    private static readonly string _database = Text("db", "Sticky=true", "StateDirectory=db\n");
+
+    // Templates whose second instance breaks a rule, by the words of the refusal.
+    private static readonly Dictionary<string, (string File, string Text)> _templates = new()
+    {
+        ["collides with"] = ("t@.service", Text("t", "Port=800%i")),
+        ["shares StateDirectory=db"] = ("t@.service", _database),
+        ["shares Volume=data"] = ("t@.container", $"{_image}Volume=data:/d\n"),
+        ["each other's container"] = ("t@.container", $"{_image}ContainerName=name%i\n"),
+        ["of the application shop"] = ("t@.service", Text("t", "Sticky=true", "StateDirectory=data%i\n")),
+    };
+
+    private readonly ScriptedFleet _fleet = new();
+
+    public static TheoryData<string> Rules => [.. _templates.Keys];
+
+    public void Dispose() => _fleet.Dispose();
+
+    [Theory]
+    [MemberData(nameof(Rules))]
+    public void Each_command_is_refused_by_each_rule(string reason)
+    {
+        var (file, text) = _templates[reason];
+        _fleet.Type($"deploy --app shop {_fleet.Folder(("db", Text("db", "Sticky=true", "StateDirectory=data2\n")))}");
+        _fleet.Type($"submit {_fleet.Write("other.service", Text("o", "Port=8002"))} {_fleet.Write(file, text)}");
+        _fleet.Type($"submit {_fleet.Write("named.container", $"{_image}ContainerName=name2")}");
+        _fleet.Type("start --no-block t@1");
+        string counted = _fleet.Write(file, $"{text}[X-Fleet]\nInstances=2\n");
+        var template = _fleet.Registry.Jobs["t@.service"].Unit;
+        string[] before = [.. _fleet.Registry.Jobs.Keys];
+
+        var pace = new DeployPace(Batch: 1, MaxUnavailable: 1, TimeSpan.Zero, TimeSpan.FromMinutes(1));
+        var rollback = new DeployRequest([new("t@2.service", Hash: template.Hash)], pace, Undoes: 1);
+        Assert.Throws<FleetApiException>(() => _fleet.Do(cancel => _fleet.Operations.DeployAsync(rollback, cancel))).Message.Says(reason);
+        Assert.Null(UnitChange.Judge("t@2.service", new(null, "launched", UnitText.Read(template.Text)), _fleet.Registry, out var put));
+        put!.Message.Says(reason);
+        foreach (string command in new[] { $"deploy {counted}", "scale t 2", "scale --dry-run t 2" })
+        {
+            _fleet.Expect(1, command).Says(reason);
+            Assert.Equal(before, _fleet.Registry.Jobs.Keys);
+        }
+    }
+
+    [Fact]
+    public void An_extra_instance_takes_no_port_of_another_service()
+    {
+        _fleet.Type($"submit {_fleet.Write("other.service", Text("o", "Port=8002"))}");
+        _fleet.Start(Text("t", "Port=800%i\nCheck=/"), "t@1");
+
+        _fleet.Expect(1, $"deploy --surge {_fleet.Write("t@.service", Text("new", "Port=800%i"))}").Says("Port=8002 collides");
+        _fleet.Expect(1, $"drain --surge {_fleet.MachineOf("t@1").Id}").Says("Port=8002 collides");
+    }
+
+    [Fact]
+    public void A_violation_that_exists_can_be_deployed_and_repaired_but_not_worsened()
+    {
+        _fleet.Start(_database, "db@1", "db@2");
+
+        _fleet.Type($"deploy {_fleet.Folder(("db@", $"{_database}Memory=1M\n"))}").Says("WARNING: db@1.service shares StateDirectory=db");
+        _fleet.Expect(1, "scale db 3").Says("db@3.service shares");
+        _fleet.Type("stop db@2");
+        _fleet.Type("start db@2");
+        Assert.DoesNotContain("shares", _fleet.Type($"deploy {_fleet.Folder(("db@", $"{_database}Conflicts=db@*\n"))}"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_forgotten_app_starts_nothing_on_its_data()
+    {
+        string folder = _fleet.Folder(("db", _database), ("job", Text("j", "Once=true")));
+        _fleet.Type($"deploy --app shop {folder}");
+
+        _fleet.Expect(1, $"deploy {folder}").Says("add --app shop");
+        _fleet.Type($"deploy --dry-run {folder}/job.service").Says("WARNING: job.service is a new unit beside shop-job.service");
+    }
+
+    [Theory]
+    [InlineData("start", "")]
+    [InlineData("deploy", "Once=true")]
+    [InlineData("deploy", "Sticky=true\nMachineOf=shop-db.service")]
+    public void A_unit_of_fleet_1_a_job_and_a_tied_unit_may_use_the_data_of_an_application(string command, string settings)
+    {
+        string folder = _fleet.Folder(("db", _database));
+        _fleet.Type($"deploy --app shop {folder}");
+
+        string output = _fleet.Type($"{command} {_fleet.Write("dump.service", Text("dump", settings, "StateDirectory=db\n"))}");
+
+        Assert.DoesNotContain("WARNING", output + _fleet.Type($"deploy --app shop {folder}/db.service"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Run_starts_no_second_copy_on_live_data()
+    {
+        _fleet.Start(_database, "db");
+
+        _fleet.Expect(1, "run db").Says("a second copy");
+        _fleet.Expect(1, $"run {_fleet.Write("copy.service", _database)}").Says("a second copy");
+        Assert.Null(JudgeStart("dump-run-0123abcd", Text("dump", "Once=true", "StateDirectory=db\n")).Refusal);
+        _fleet.Type("stop db");
+        Assert.Null(JudgeStart("db-run-0123abcd", $"{_database}Once=true\n").Refusal);
+    }
+
+    [Fact]
+    public void Clients_do_not_alternate_between_separate_data_unnoticed()
+    {
+        string apart = $"{_database}Port=auto\nConflicts=db*\n";
+        string routed = Text("web", "Sticky=true\nPort=auto\nRoute=http://a.test\nConflicts=web@*", "StateDirectory=uploads\n");
+        _fleet.Start(apart, "db");
+        _fleet.Start(routed, "web@1");
+        _fleet.Start(Text("c", "Connect=db:5432"), "client");
+
+        JudgeStart("db@1", apart).Refusal!.Says("the clients of Connect=db alternate");
+        Assert.Single(JudgeStart("web@2", routed).Warnings).Says("the clients of Route=http://a.test alternate");
+    }
+
+    [Fact]
+    public void A_global_unit_leaves_no_machine_that_is_too_old_for_its_new_file()
+    {
+        _fleet.Start(Text("g", "Global=true"), "g");
+        var registry = _fleet.Registry;
+        var old = registry.Machines.Values.Last() with { Revision = 4 };
+        var operations = _fleet.OperationsOn(() => registry with { Machines = registry.Machines.SetItem(old.Id, old) });
+        var pace = new DeployPace(Batch: 1, MaxUnavailable: 1, TimeSpan.Zero, TimeSpan.FromMinutes(1));
+        var request = new DeployRequest([new("g.service", Text("g", "Global=true\nPort=auto"))], pace);
+
+        Assert.Throws<FleetApiException>(() => _fleet.Do(cancel => operations.DeployAsync(request, cancel))).Message.Says("too old");
+    }
+
+    private Verdict JudgeStart(string unit, string text)
+    {
+        string name = $"{unit}.service";
+        return new AdmissionRequest { Units = [name], Files = [new(name, text)], DesiredState = "launched" }.Judge(_fleet.Registry);
+    }
+}
