@@ -54,6 +54,8 @@ internal sealed record MemberGround(IKeysApi Keys, IUnitManager Manager, Machine
     /// <inheritdoc cref="FetchCache.CopyUpload"/>
     public Func<FetchItem, Stream, CancellationToken, Task>? CopyUpload { get; init; }
 
+    public DiskSpace Space { get; init; } = new();
+
     public Random Random { get; init; } = Random.Shared;
 
     /// <summary>Answers a <c>Check=</c> with its failure or null. Null: request the URL.</summary>
@@ -136,10 +138,12 @@ internal sealed class FleetMember
         };
         var cache = new FetchCache(Path.GetFullPath(config.FetchDirectory), config.FetchLimit, _time)
         {
+            Space = ground.Space,
             CopyUpload = ground.CopyUpload,
             ReadSecret = async (name, cancel) =>
                 await Registry.ReadCurrentSecretAsync(name, cancel) is { } version ? await secrets.ReadAsync(version, cancel) : null,
         };
+        ground.Space.Add(Path.GetFullPath(config.FetchDirectory), _ => Task.FromResult(cache.ListSpare()));
         if (ground.HasProxies)
         {
             Proxies = new(config, ground.Manager, secrets, NewView, Presence.OnChanged, _time, _log);

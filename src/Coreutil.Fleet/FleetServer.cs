@@ -85,6 +85,7 @@ public sealed class FleetServer : IAsyncDisposable
             HasProxies = true,
             Engine = engine,
             SecretKeys = secretKeys,
+            Space = _files.Space,
             CopyUpload = _files.Cluster.DownloadAsync,
             Members = worker is null ? null : new MemberSecrets(roster!, tls),
         });

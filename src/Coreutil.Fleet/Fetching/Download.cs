@@ -18,6 +18,9 @@ internal sealed class Download(FetchItem item, Login? login, ulong limit, TimePr
     // Once a redirect has left the server, the other server chooses the URLs, so the login does not come back either.
     private bool _hasLeftServer;
 
+    /// <summary>Called before that many bytes are written.</summary>
+    public Func<long, Task> MakeRoom { get; init; } = _ => Task.CompletedTask;
+
     public async Task CopyToAsync(Stream file, CancellationToken cancel)
     {
         // The handler decompresses nothing, because some servers label a .tar.gz with "Content-Encoding: gzip".
@@ -41,6 +44,7 @@ internal sealed class Download(FetchItem item, Login? login, ulong limit, TimePr
             size += count;
             CheckSize(size);
             hash.AppendData(buffer, 0, count);
+            await MakeRoom(count);
             await file.WriteAsync(buffer.AsMemory(0, count), cancel);
         }
 

@@ -18,6 +18,11 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
     private readonly Lock _lock = new();
     private readonly List<CacheEntry> _held = [];
 
+    // The entries that the last cleaning had to keep, and the trees that were asked for since. Null before the first cleaning.
+    private HashSet<CacheEntry>? _needed;
+
+    public DiskSpace Space { get; init; } = new();
+
     /// <summary>Returns the present value of a secret, or null if it is not set. Only a download with a login asks for it.</summary>
     public Func<string, CancellationToken, Task<byte[]?>> ReadSecret { get; init; } = (_, _) => Task.FromResult<byte[]?>(null);
 
@@ -32,6 +37,11 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
     public Task ProvideAsync(ImmutableArray<FetchItem> items, CancellationToken cancel)
     {
         var tree = CacheEntry.TreeOf(_directory, items);
+        lock (_lock)
+        {
+            _needed?.Add(tree);
+        }
+
         if (TryUse(tree))
         {
             return Task.CompletedTask;
@@ -44,6 +54,12 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
     /// <exception cref="FetchException">The disk refused a step. The next call continues.</exception>
     public void Clean(IEnumerable<ImmutableArray<FetchItem>> inUse)
     {
+        var needed = NoteUses(inUse);
+        lock (_lock)
+        {
+            _needed = [.. needed];
+        }
+
         if (!Directory.Exists(_directory))
         {
             return;
@@ -51,12 +67,30 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
 
         try
         {
-            RemoveSurplus(NoteUses(inUse));
+            RemoveSurplus(needed);
         }
         catch (Exception failure) when (Disk.IsFailure(failure))
         {
             string message = $"cannot clean {_directory}: {SystemError.TextOf(failure)}. Check that directory and its disk";
             throw new FetchException(message, isFinal: false, failure);
+        }
+    }
+
+    /// <summary>Lists the entries that may give way on a full disk, the oldest first.</summary>
+    internal SpareFile[] ListSpare()
+    {
+        lock (_lock)
+        {
+            var spare = new List<SpareFile>();
+            var unused = CacheEntry.List(_directory).Where(entry => _needed?.Contains(entry) == false && !_held.Contains(entry));
+            foreach (var entry in unused.Where(entry => entry.IsComplete).OrderBy(entry => entry.LastUse))
+            {
+                var lastUse = entry.LastUse;
+                var kind = entry.IsTree ? SpareKind.Tree : SpareKind.Download;
+                spare.Add(new(kind, (long)entry.ReadSize(), () => Remove(entry, mayBeHeld: false, lastUse)));
+            }
+
+            return [.. spare];
         }
     }
 
@@ -125,7 +159,8 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
         await MakeAsync(download, async path =>
         {
             await using var file = File.Create(path);
-            await (item.IsUpload ? CopyUpload!(item, file, cancel) : new Download(item, login, limit, time).CopyToAsync(file, cancel));
+            var fromUrl = new Download(item, login, limit, time) { MakeRoom = Space.BeginTransfer(_directory, cancel) };
+            await (item.IsUpload ? CopyUpload!(item, file, cancel) : fromUrl.CopyToAsync(file, cancel));
             return file.Length;
         });
     }
@@ -133,7 +168,8 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
     private long Unpack(FetchItem[] items, string root, CancellationToken cancel)
     {
         Directory.CreateDirectory(root, Disk.Private);
-        var writer = new TreeWriter(root, limit, cancel);
+        var makeRoom = Space.BeginTransfer(_directory, cancel);
+        var writer = new TreeWriter(root, limit, cancel) { MakeRoom = bytes => makeRoom(bytes).GetAwaiter().GetResult() };
         foreach (var item in items)
         {
             Unpacker.Unpack(item, DownloadOf(item).Content, writer);

@@ -39,6 +39,9 @@ internal sealed class TreeWriter(string root, ulong limit, CancellationToken can
     /// <summary>An estimate of the space on the disk, where each entry takes whole blocks.</summary>
     public long DiskBytes { get; private set; }
 
+    /// <summary>Called before that many bytes are written.</summary>
+    public Action<long>? MakeRoom { get; init; }
+
     public static FetchException Refusal(FetchItem item, string content) =>
         Final(item, $"the archive has {content}", "Build the archive without that");
 
@@ -245,6 +248,7 @@ internal sealed class TreeWriter(string root, ulong limit, CancellationToken can
     private void Reserve(FetchItem item, long bytes)
     {
         CheckRoom(item, bytes);
+        MakeRoom?.Invoke(bytes + BlockBytes);
         _bytes += (ulong)bytes;
     }
 

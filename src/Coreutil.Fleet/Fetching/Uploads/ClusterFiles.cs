@@ -7,6 +7,9 @@ namespace Coreutil.Fleet.Fetching.Uploads;
 /// <param name="ended">Cancelled when fleetd ends. The copies beyond a majority continue until then.</param>
 internal sealed class ClusterFiles(IFileHolder? own, OtherHolders others, TimeProvider time, CancellationToken ended) : IFilesApi
 {
+    /// <summary>Called with the length of a download, before it is written.</summary>
+    public Func<long, CancellationToken, Task> MakeRoom { get; init; } = (_, _) => Task.CompletedTask;
+
     public async Task UploadAsync(string sum, Stream content, long length, CancellationToken cancel)
     {
         var receiver = own ?? (await SearchAsync(await others(cancel), sum, cancel)).Holder;
@@ -60,10 +63,11 @@ internal sealed class ClusterFiles(IFileHolder? own, OtherHolders others, TimePr
             throw FetchException.Temporary(item, failure.Message, "Check the members, or ship the unit's directory again", failure);
         }
 
-        Task ReceiveAsync(Stream content, long length)
+        async Task ReceiveAsync(Stream content, long length)
         {
             file.SetLength(0);
-            return CheckedCopy.RunAsync(content, file, item.Sha256, length, time, cancel);
+            await MakeRoom(length, cancel);
+            await CheckedCopy.RunAsync(content, file, item.Sha256, length, time, cancel);
         }
     }
 

@@ -9,9 +9,6 @@ internal sealed record StoredFile(string Sum, long Length, TimeSpan Idle);
 /// <summary>The uploads on the disk of a member. A file gets its checksum as its name only when it is checked and on the disk.</summary>
 public sealed class FileStore(string stateDirectory, TimeProvider time)
 {
-    /// <summary>The space that stays free, because etcd often shares the disk, and stops when that is full.</summary>
-    internal const long Reserve = 128 << 20;
-
     private const string Unfinished = ".part";
 
     /// <summary>One deployment asks for a file several times.</summary>
@@ -24,7 +21,9 @@ public sealed class FileStore(string stateDirectory, TimeProvider time)
     private readonly Dictionary<string, long> _uses = new(StringComparer.Ordinal);
     private readonly Dictionary<string, (long Stamp, DateTime Written)> _checks = new(StringComparer.Ordinal);
 
-    internal Func<string, long> ReadFreeBytes { get; init; } = directory => new DriveInfo(directory).AvailableFreeSpace;
+    internal DiskSpace Space { get; init; } = new();
+
+    internal string Location => _directory;
 
     public static bool IsSum(string text) => text.Length == FetchItem.SumDigits && text.All(char.IsAsciiHexDigitLower);
 
@@ -188,12 +187,12 @@ public sealed class FileStore(string stateDirectory, TimeProvider time)
                 Disk.Sync(stateDirectory);
             }
 
-            long free = ReadFreeBytes(_directory);
-            if (length > free - Reserve)
+            long free = Space.Measure(_directory).Free;
+            if (length > free - DiskSpace.Reserve)
             {
                 throw new UploadException(
                     $"the disk of {_directory} is too full for {Resources.Size(length)}, because it has {Resources.Size(free)} free, "
-                    + $"of which {Resources.Size(Reserve)} must stay: make room there");
+                    + $"of which {Resources.Size(DiskSpace.Reserve)} must stay: make room there");
             }
 
             return new(path, new FileStreamOptions

@@ -30,14 +30,21 @@ internal sealed class MachineFiles : IDisposable
         if (roster is { Own.IsWorker: false })
         {
             var paths = new RegistryKeys(config.EtcdKeyPrefix);
-            var store = new FileStore(config.StateDirectory, time);
+            var store = new FileStore(config.StateDirectory, time) { Space = Space };
             Own = new(roster.Own.Address, store, config.UploadLimit, ListOthersAsync, stop => FileUses.ReadAsync(keys, paths, stop));
+            Space.Add(store.Location, Own.ListSpareAsync);
             var care = new FileCare(Own, keys, paths, time, log);
             Loops = [care.RunAsync, care.WatchAsync];
         }
 
-        Cluster = new(Own, ListOthersAsync, time, ended);
+        Loops = [.. Loops, cancel => Space.RunAsync(time, cancel)];
+        Cluster = new(Own, ListOthersAsync, time, ended)
+        {
+            MakeRoom = (length, cancel) => Space.BeginTransfer(Path.GetFullPath(config.FetchDirectory), cancel)(length),
+        };
     }
+
+    public DiskSpace Space { get; } = new();
 
     /// <summary>Null if this machine is no member.</summary>
     public OwnFiles? Own { get; }

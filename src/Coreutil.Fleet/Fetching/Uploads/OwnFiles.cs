@@ -23,8 +23,9 @@ internal sealed class OwnFiles(
 
     public async Task StoreAsync(string sum, Stream content, long length, CancellationToken cancel)
     {
-        // The first call only refuses early. Files give way after the transfer, so that a cut one changes nothing.
+        // The first call only refuses early. At the limit, files give way after the transfer, so that a cut one changes nothing.
         await ChooseReplacedAsync(sum, length, cancel);
+        await store.Space.MakeRoomAsync(store.Location, length, cancel);
         await store.AddAsync(sum, content, length, cancel);
         foreach (var file in await ChooseReplacedAsync(sum, length, cancel))
         {
@@ -49,6 +50,26 @@ internal sealed class OwnFiles(
         catch (Exception failure) when (ExpectedFailure.Is(failure))
         {
             throw new UploadException($"cannot read from etcd which files are in use: {failure.Message}", failure);
+        }
+    }
+
+    /// <summary>Lists the files that may give way on a full disk. Without etcd there are none, because any may be in use.</summary>
+    public async Task<SpareFile[]> ListSpareAsync(CancellationToken cancel)
+    {
+        StoredFile[] idle = [.. store.List().Where(file => file.Idle >= Hold)];
+        if (idle.Length == 0)
+        {
+            return [];
+        }
+
+        try
+        {
+            var spare = (await ReadUsesAsync(cancel)).FindSpare(idle);
+            return [.. spare.Select(file => new SpareFile(SpareKind.Upload, file.Length, () => store.RemoveIfIdle(file.Sum, Hold)))];
+        }
+        catch (UploadException)
+        {
+            return [];
         }
     }
 

@@ -8,8 +8,8 @@ public static class UploadRule
 {
     public const string NeedsFleetd = "etcd does not have the files, so this needs a fleetd: leave out --driver=etcd";
 
-    private const string Missing = "no member that answers has this file. It was never uploaded, has given way at the upload_limit, "
-        + "or is not in a restored backup: deploy that version from its directory";
+    private const string Missing = "no member that answers has this file. It was never uploaded, has given way at the upload_limit "
+        + "or on a full disk, or is not in a restored backup: deploy that version from its directory";
 
     /// <summary>Lets the members copy the uploads that no stored unit has yet. Returns why that has failed, or null.</summary>
     /// <param name="files">Null without a fleetd.</param>

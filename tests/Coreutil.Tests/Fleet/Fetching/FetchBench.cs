@@ -15,10 +15,11 @@ internal sealed class FetchBench : IDisposable
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly ConcurrentDictionary<string, Func<Stream, Task>> _answers = new();
 
-    public FetchBench(ulong limit = 1_000_000)
+    public FetchBench(ulong limit = 1_000_000, DiskSpace? space = null)
     {
         Cache = new FetchCache(CacheDirectory, limit, Time)
         {
+            Space = space ?? new(),
             ReadSecret = (_, _) => Task.FromResult(Secret is null ? null : Encoding.UTF8.GetBytes(Secret)),
         };
         _listener.Start();

@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using System.Security.Cryptography;
 using System.Text;
+using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Tests.Fleet.Registry;
@@ -69,7 +70,7 @@ public sealed class OwnFilesTests : IDisposable
     [Fact]
     public async Task An_upload_leaves_room_for_etcd()
     {
-        var store = new FileStore(_root, _time) { ReadFreeBytes = _ => FileStore.Reserve + 1 };
+        var store = new FileStore(_root, _time) { Space = new() { Measure = _ => new(1L << 40, DiskSpace.Reserve + 1) } };
 
         await AssertRefusedAsync(store.AddAsync(SumOf("v1"), StreamOf("v1"), 2, Cancel), "128M must stay");
     }

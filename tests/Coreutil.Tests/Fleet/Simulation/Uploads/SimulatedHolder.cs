@@ -26,7 +26,7 @@ internal sealed class SimulatedHolder(SimulatedCluster cluster, SimulatedMachine
     public void Start()
     {
         machine.Start();
-        var store = new FileStore(_state, cluster.Time) { ReadFreeBytes = _ => IsFull ? 0 : long.MaxValue };
+        var store = new FileStore(_state, cluster.Time) { Space = new() { Measure = _ => new(1L << 40, IsFull ? 0 : 1L << 40) } };
         _own = new(Address, store, ulong.MaxValue, others, cancel => FileUses.ReadAsync(machine.Link, cluster.Paths, cancel));
         var care = new FileCare(_own, machine.Link, cluster.Paths, cluster.Time, NullLogger.Instance);
         _loops = cluster.Plan.Mistake == Mistake.NeverCatchUp ? [] : [care.RunAsync(machine.Ended), care.WatchAsync(machine.Ended)];
