@@ -25,7 +25,11 @@ public interface ISecretsApi
 /// <param name="Version">Null if units name the secret, and it is not set.</param>
 /// <param name="Time">When the current value was set.</param>
 /// <param name="Units">The units that name the secret.</param>
-public sealed record SecretEntry(string Name, ImmutableArray<string> Units, string? Version = null, DateTimeOffset? Time = null);
+public sealed record SecretEntry(string Name, ImmutableArray<string> Units, string? Version = null, DateTimeOffset? Time = null)
+{
+    /// <summary>The units that do not have the current value. Null in the answer of a fleetd of an earlier release.</summary>
+    public IReadOnlyList<string>? Stale { get; init; }
+}
 
 /// <param name="Values">The values by the names of their secrets.</param>
 public sealed record SecretsRequest(Dictionary<string, byte[]> Values, DeployPace Pace, bool IsSurge = false);

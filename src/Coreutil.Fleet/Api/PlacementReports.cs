@@ -3,6 +3,7 @@ using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Engine.Moves;
 using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
@@ -25,6 +26,7 @@ internal static class PlacementReports
             state.StateOf(job, job.TargetMachine)?.Trouble is { } trouble ? $"it {trouble}" : null,
             DrainRules.FindDraining(snapshot).Contains(job.Name) ? "it may still have requests under way" : null,
             .. new InstanceWarnings(snapshot).Of(job.Name).Select(warning => $"it {warning}"),
+            .. UnitWarnings.Of(job, snapshot).Select(warning => $"it {warning}"),
             ExplainRuns(state, job),
             Repairs.Explain(state, job),
             state.Deployment is { } deployment ? new Rollout(deployment, state).Explain(job.Name) : null,

@@ -25,7 +25,10 @@ internal sealed class RegistrySecrets(
         [
             .. from name in snapshot.Secrets.Keys.Union(users.Select(units => units.Key)).Order(StringComparer.Ordinal)
                let version = snapshot.CurrentSecret(name)?.Id
-               select new SecretEntry(name, [.. users[name]], version, version is null ? null : snapshot.Secrets[name].Times[version]),
+               select new SecretEntry(name, [.. users[name]], version, version is null ? null : snapshot.Secrets[name].Times[version])
+               {
+                   Stale = [.. users[name].Where(unit => StaleSecrets.Of(snapshot.Jobs[unit], snapshot).Contains(name))],
+               },
         ];
     }
 

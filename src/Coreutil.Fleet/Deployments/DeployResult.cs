@@ -24,7 +24,7 @@ public static class DeployResult
         string? destroyed = plan.IsOfGivenFiles ? files.Keys.FirstOrDefault(name => !state.Jobs.ContainsKey(name)) : null;
         var staying = state.Jobs.RemoveRange(plan.Removals.Select(removal => removal.Unit));
         string? missed = destroyed ?? staying.Values.FirstOrDefault(HasOtherFile)?.Name;
-        return missed is null ? null : Missed(missed);
+        return FindOldSecret(plan, state) ?? (missed is null ? null : Missed(missed));
 
         bool HasOtherFile(Job job)
         {
@@ -76,6 +76,20 @@ public static class DeployResult
         }
 
         return found.OfType<WaitReason>().MaxBy(down => down.IsFinal);
+    }
+
+    /// <summary>Finds a unit that was created during the change of a secret, and so has got the old value.</summary>
+    private static OperationReason? FindOldSecret(DeployPlan plan, ClusterState state)
+    {
+        foreach (var change in plan.AllSecrets)
+        {
+            if (state.Jobs.Values.FirstOrDefault(job => StaleSecrets.Lacks(job, change.To)) is { } missed)
+            {
+                return new(ReasonCode.Incomplete, $"{missed.Name} {StaleSecrets.Describe(change.To.Name)}", missed.Name);
+            }
+        }
+
+        return null;
     }
 
     private static WaitReason? FindDown(Job job, string? machineId, ClusterState state, bool hasNoPlace)

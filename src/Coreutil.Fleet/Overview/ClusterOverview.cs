@@ -42,7 +42,7 @@ public sealed record MachineRow(
 /// <summary>A unit on one machine, or a unit without a machine. A global unit has one row for each of its machines.</summary>
 public sealed record UnitRow(
     string Name, string Machine, [property: JsonPropertyName("wanted")] bool IsWanted, string State, int Restarts, string Detail,
-    string App = "")
+    string App = "", string Warning = "")
 {
     public const string Running = "running";
     public const string Pending = "pending";

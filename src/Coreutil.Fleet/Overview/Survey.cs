@@ -33,7 +33,7 @@ internal static class Survey
         ImmutableArray<UnitRow> units =
         [
             .. UnitsOf(snapshot, lost)
-                .Select(unit => snapshot.Jobs.GetValueOrDefault(unit.Name)?.App is { } app ? unit with { App = app } : unit)
+                .Select(unit => snapshot.Jobs.TryGetValue(unit.Name, out var job) ? WithJob(unit, job, snapshot) : unit)
                 .OrderBy(unit => unit.Name, StringComparer.Ordinal).ThenBy(unit => unit.Machine, StringComparer.Ordinal),
         ];
         var byMachine = units.ToLookup(unit => unit.Machine, StringComparer.Ordinal);
@@ -66,6 +66,9 @@ internal static class Survey
 
         return overview with { Machines = [.. machines.Values], Etcd = etcd };
     }
+
+    private static UnitRow WithJob(UnitRow row, Job job, RegistrySnapshot snapshot) =>
+        row with { App = job.App ?? "", Warning = string.Join("; ", UnitWarnings.Of(job, snapshot)) };
 
     private static MachineRow MachineOf(RegistrySnapshot snapshot, string id, UnitRow[] units)
     {

@@ -17,6 +17,7 @@ internal static class SecretCommand
         ListCommand.Create(
             session, "list", "List the secrets and the units that use them", "secret,version,time,units", fieldOfAll: null,
             message => $"Error listing secrets: {message}", ListAsync),
+        SecretDeployCommand.Create(session),
         CreateRemove(session),
     };
 
@@ -80,6 +81,11 @@ internal static class SecretCommand
             await (failed.Contains(name)
                 ? context.Error.WriteLineAsync($"Secret {name} keeps its old value.")
                 : context.Out.WriteLineAsync($"Secret {name} is set."));
+        }
+
+        if (failed.Length > 0)
+        {
+            await SecretDeployCommand.WarnOfStaleAsync(context, await api.Secrets.ListSecretsAsync(cancel));
         }
 
         return failed.Length == 0 ? ExitCode.Success : ExitCode.Failure;
@@ -185,7 +191,9 @@ internal static class SecretCommand
         {
             ["units"] = secret => new JsonArray([.. secret.Units.Select(ListCommand.OrNull)]),
         };
-        return await ListCommand.PrintAsync(context, request, columns, await api.Secrets.ListSecretsAsync(cancel), cancel, values);
+        var secrets = await api.Secrets.ListSecretsAsync(cancel);
+        await SecretDeployCommand.WarnOfStaleAsync(context, secrets);
+        return await ListCommand.PrintAsync(context, request, columns, secrets, cancel, values);
     }
 
     private static async Task<int> RemoveAsync(ISecretsApi secrets, AppletContext context, string[] names, CancellationToken cancel)

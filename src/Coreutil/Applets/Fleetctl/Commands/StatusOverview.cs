@@ -101,6 +101,7 @@ internal sealed partial class StatusOverview(AppOption app)
             + (overview.Deployment is { Length: > 0 } last ? $"Last deployment: {Cell(last)}\n" : "")
             + string.Concat((overview.HaltedDrains ?? []).Select(drain => Cell($"Halted drain of {drain.Machine}: {drain.Reason}") + "\n"))
             + $"etcd: {PlainText.Of(etcd.Summary)}\n"
+            + WarningsOf(overview)
             + Table(["MEMBER", "NAME", "ADDRESS", "STATE", "DETAIL"], [.. members], terminal)
             + Table(["MACHINE", "IP", .. hasHosts ? (string[])["HOST"] : [], "STATE", "RUNNING", "LASTSEEN"], [.. machines], terminal)
             + Table(["UNIT", "MACHINE", "STATE", "RESTARTS", "DETAIL"], [.. units], terminal)
@@ -109,6 +110,17 @@ internal sealed partial class StatusOverview(AppOption app)
 
         string NameOf(string id) => names.GetValueOrDefault(id, id);
     }
+
+    /// <summary>Gives the warnings lines of their own, because a table would cut off the command at their end.</summary>
+    private static string WarningsOf(ClusterOverview overview)
+    {
+        var warned = overview.Units.Where(unit => unit.Warning.Length > 0).DistinctBy(unit => unit.Name).ToList();
+        var lines = warned.Take(LongestTable).Select(unit => PlainText.Of($"Warning: {unit.Name} {unit.Warning}") + "\n");
+        return string.Concat(lines) + DescribeRest(warned.Count);
+    }
+
+    private static string DescribeRest(int rows) =>
+        rows > LongestTable ? $"and {rows - LongestTable} more: see 'fleetctl status -o json'\n" : "";
 
     private static string RouteTables(ClusterOverview overview, Terminal? terminal, DateTimeOffset now)
     {
@@ -148,7 +160,7 @@ internal sealed partial class StatusOverview(AppOption app)
     private static string Table(string[] heading, string[][] rows, Terminal? terminal)
     {
         string[][] shown = [heading, .. rows.Take(LongestTable).Select(row => row.Select(Cell).ToArray())];
-        string rest = rows.Length > LongestTable ? $"and {rows.Length - LongestTable} more: see 'fleetctl status -o json'\n" : "";
+        string rest = DescribeRest(rows.Length);
         return rows.Length == 0 ? "" : $"\n{terminal?.Table(shown, hasHeading: true) ?? ColumnWriter.Format(shown)}{rest}";
     }
 

@@ -44,6 +44,40 @@ public sealed class SecretTests : IDisposable
     }
 
     [Fact]
+    public void A_unit_that_is_created_during_a_change_is_named_until_it_has_the_new_value()
+    {
+        const string Advice = "the current value of the secret pw: run 'fleetctl secret deploy pw'";
+        StartInstances();
+        var (exit, screen) = _fleet.Begin($"secret set pw {_fleet.Write("value", "two")}");
+        _fleet.Until(() => Values.Contains("two", StringComparison.Ordinal));
+        _fleet.Type($"start {Web("v1")}");
+        Assert.DoesNotContain(Advice, _fleet.Type("status"), StringComparison.Ordinal);
+        _fleet.Until(() => exit.IsCompleted);
+
+        Assert.Equal(ReasonCode.Incomplete, _fleet.Progress.Error?.Code);
+        Assert.All([screen.Error, _fleet.Type("status"), _fleet.Type("secret list"), _fleet.Why("web")], text => text.Says(Advice));
+
+        _fleet.Stops.Clear();
+        _fleet.Type("secret deploy pw");
+        Assert.Equal(("two two two two", 1), (Values, _fleet.Stops.Count));
+        Assert.DoesNotContain(Advice, _fleet.Type("status"), StringComparison.Ordinal);
+        _fleet.Type("secret deploy pw").Says("All units have the current value of pw");
+    }
+
+    [Fact]
+    public void A_secret_that_an_older_fleetd_has_removed_while_in_use_is_named_and_can_be_set_again()
+    {
+        StartInstances();
+        _fleet.Do(cancel => _fleet.User.RemoveSecretAsync("pw", cancel));
+
+        _fleet.Type("status").Says("web@1.service needs the secret pw, which is not set");
+        _fleet.Expect(1, "secret deploy pw").Says("the secret pw is not set");
+
+        _fleet.SetSecret("pw", "two");
+        _fleet.Until(() => Values == "two two two");
+    }
+
+    [Fact]
     public void The_same_value_stops_nothing()
     {
         StartInstances();

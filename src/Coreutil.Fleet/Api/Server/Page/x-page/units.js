@@ -17,7 +17,7 @@ const table = new Table('units', {
     { text: machineName(unit.machine) },
     { text: number(unit.restarts), style: unit.restarts ? 'busy' : 'minor' },
     ...usageCells(unitUsage(unit)),
-    { text: withNames(unit.detail), style: 'detail' },
+    { text: withNames([unit.detail, unit.warning].filter(Boolean).join('; ')), style: unit.warning ? 'detail bad' : 'detail' },
   ],
 });
 

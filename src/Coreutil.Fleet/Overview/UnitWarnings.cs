@@ -1,0 +1,25 @@
+using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Fleet.Overview;
+
+/// <summary>Says what a user must know about a unit although it may be healthy. <c>status</c>, <c>why</c> and the web page show it.</summary>
+internal static class UnitWarnings
+{
+    /// <summary>Each text continues a sentence that begins with the unit's name.</summary>
+    public static IEnumerable<string> Of(Job job, RegistrySnapshot snapshot)
+    {
+        foreach (string secret in StaleSecrets.Of(job, snapshot))
+        {
+            yield return StaleSecrets.Describe(secret);
+        }
+
+        // Only an older fleetd removes a secret that is in use. A unit without a machine names the secret as its reason to wait.
+        bool isPlaced = job.TargetMachine is not null || job.IsGlobal;
+        foreach (string secret in job.Application.SecretNames.Where(name => isPlaced && snapshot.CurrentSecret(name) is null))
+        {
+            yield return $"needs the secret {secret}, which is not set: run 'fleetctl secret set {secret}'";
+        }
+    }
+}
