@@ -20,7 +20,7 @@ public static class DeploymentStatus
         var finished = plan.Steps.Take(progress.Checked).Select(step => StepOf(step, jobs.GetValueOrDefault(step.Unit)));
         if (progress is { IsOver: true, Failure: not null })
         {
-            finished = finished.Concat(Leftovers.FindKept(plan, jobs).Order(StringComparer.Ordinal).Select(name => KeptStepOf(jobs[name])));
+            finished = finished.Concat(FindKeptSteps(plan, jobs));
         }
 
         var removed = plan.Removals.Where(removal => progress.IsCommitted && !jobs.ContainsKey(removal.Unit));
@@ -51,7 +51,10 @@ public static class DeploymentStatus
         };
         string? note = step switch
         {
-            { Target: TargetState.Loaded } when job is { HasRun: true } => "it has run, and does not run again",
+            { IsDemoting: true } => "stopped, and now only loaded",
+            { FromTarget: not null } => "now launched",
+            { Target: TargetState.Loaded } or { Runs: not null, RunsOnce: false } when job is { HasRun: true } =>
+                "it has run, and does not run again",
             { Target: TargetState.Loaded } => "only loaded, so not tested",
             { Target: TargetState.Inactive } when !UnitName.IsTemplate(step.Unit) => "not loaded, so not tested",
             { IsExcused: true } => "down before, so not tested",
@@ -66,6 +69,14 @@ public static class DeploymentStatus
             ? new(ReasonCode.Incomplete, $"an older engine has ended it, so {first.Unit} is not removed: deploy again", first.Unit)
             : null;
 
-    private static OperationStep KeptStepOf(Job job) => OperationStep.Skip(
-        job.Name, job.Requirements.IsSticky ? "it has Sticky=true, and its data is on its machine" : "a sticky unit needs it");
+    private static IEnumerable<OperationStep> FindKeptSteps(DeployPlan plan, IReadOnlyDictionary<string, Job> jobs)
+    {
+        var ofJobs = Leftovers.FindKeptForJobs(plan, jobs);
+        foreach (string name in Leftovers.FindKept(plan, jobs).Order(StringComparer.Ordinal))
+        {
+            string need = ofJobs.Contains(name) ? "a failed job needs it" : "a sticky unit needs it";
+            bool isSticky = jobs[name].Requirements.IsSticky;
+            yield return OperationStep.Skip(name, isSticky ? "it has Sticky=true, and its data is on its machine" : need);
+        }
+    }
 }

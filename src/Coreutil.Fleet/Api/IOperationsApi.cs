@@ -30,6 +30,9 @@ public interface IOperationsApi
     /// <summary>Returns the plan. The deployment has begun, unless the request is a dry run or the plan has no steps.</summary>
     Task<Deployment> DeployAsync(DeployRequest request, CancellationToken cancel);
 
+    /// <summary>Plans the deployment that undoes <see cref="DeployRequest.Undoes"/>, and begins it in the same way.</summary>
+    Task<Deployment> RollBackAsync(DeployRequest request, CancellationToken cancel);
+
     /// <summary>Returns the deployments, oldest first.</summary>
     Task<Deployment[]> ListDeploymentsAsync(CancellationToken cancel);
 
@@ -66,6 +69,9 @@ public interface IOperationsApi
     /// <summary>Returns the last restart of the unit on the machine.</summary>
     Task<Restart> ReadRestartAsync(string unit, string machineId, CancellationToken cancel);
 
+    /// <summary>Turns the failed or unknown run of a job into a success.</summary>
+    Task<RunReport> MarkDoneAsync(string unit, CancellationToken cancel);
+
     /// <summary>Returns the jobs and timers with their last runs.</summary>
     /// <param name="unit">Selects one of them. Null: all.</param>
     Task<RunReport[]> ListRunsAsync(string? unit, CancellationToken cancel);
@@ -95,6 +101,9 @@ public sealed record DeployRequest(ImmutableArray<DeployFile> Files, DeployPace 
 
     /// <summary>Further units to remove after success.</summary>
     public string[] Remove { get => field ?? []; init; }
+
+    /// <summary>The units that <see cref="IOperationsApi.RollBackAsync"/> takes back. Null: all.</summary>
+    public string[]? Units { get; init; }
 
     /// <summary>Asks for <see cref="Deployment.Texts"/>.</summary>
     public bool WithTexts { get; init; }

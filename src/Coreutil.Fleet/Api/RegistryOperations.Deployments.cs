@@ -3,6 +3,7 @@ using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
@@ -51,16 +52,29 @@ internal sealed partial class RegistryOperations
             throw new FleetApiException(busy) { IsBusy = true };
         }
 
+        var undone = snapshot.Deployments.GetValueOrDefault(request.Undoes ?? 0);
+        if (undone is not null)
+        {
+            new RollbackRules(undone, snapshot).AddNeeded(given);
+        }
+
         var scope = secrets.Length == 0 ? ScopeOf(request, given, snapshot) : DeployScope.OfSecrets(secrets, snapshot);
         string[]? warnings = Enforce(AdmissionRules.Judge(scope.Proposal));
         bool needsOperations = secrets.Length > 1 || request.App is not null || scope.Removals.Length > 0;
         ThrowIfRefused(needsOperations && !hasOperations ? OperationRules.TooOld : null);
         var files = scope.Files;
-        var plan = Plan(request, [.. secrets.Select(secret => ChangeOf(secret, snapshot))], scope, snapshot) with { By = by };
+        var overrides = FindOverrides(scope, undone, isOfFiles: secrets.Length == 0, snapshot);
+        var plan = Plan(request, [.. secrets.Select(secret => ChangeOf(secret, snapshot))], scope, overrides, snapshot) with { By = by };
+        if (plan is { HasChanges: false, Secret: null, Undoes: { } number } && overrides.Kept.Count > 0)
+        {
+            throw new FleetApiException(RollbackPlan.NothingGoesBack(number, overrides.Remarks));
+        }
+
         var deployment = new Deployment(snapshot.Deployments.Keys.LastOrDefault() + 1, plan, DeployProgress.Start)
         {
             Notes = scope.Notes,
             Warnings = warnings,
+            Remarks = overrides.Remarks.Count > 0 ? [.. overrides.Remarks] : null,
             Texts = request.WithTexts ? TextsOf(plan, files.Values, snapshot) : null,
         };
         if (request.IsDryRun)
@@ -145,9 +159,34 @@ internal sealed partial class RegistryOperations
         throw new FleetApiException($"deployment {number} has continued meanwhile: run the command again");
     }
 
-    private DeployPlan Plan(DeployRequest request, SecretChange[] secrets, DeployScope scope, RegistrySnapshot snapshot)
+    private static StepOverrides FindOverrides(DeployScope scope, Deployment? undone, bool isOfFiles, RegistrySnapshot snapshot)
     {
-        var files = scope.Files;
+        var overrides = new StepOverrides
+        {
+            Removed = [.. scope.Removals.Select(removal => removal.Unit)],
+            Runs = PrunedRuns.Find(scope.Files, snapshot),
+        };
+
+        // An older engine would change the files, and leave the desired states as they are.
+        if (isOfFiles && OperationRules.HasEngine(snapshot, Revisions.Release05))
+        {
+            TriggeredStates.AddTo(overrides, scope, undone?.Plan, snapshot);
+        }
+
+        if (undone is not null)
+        {
+            var rules = new RollbackRules(undone, snapshot);
+            rules.HoldCommands(overrides, scope);
+            ThrowIfRefused(rules.WhyRefused(scope, overrides));
+        }
+
+        return overrides;
+    }
+
+    private DeployPlan Plan(
+        DeployRequest request, SecretChange[] secrets, DeployScope scope, StepOverrides overrides, RegistrySnapshot snapshot)
+    {
+        var files = scope.Files.ExceptBy(overrides.Kept, file => file.Key).ToDictionary();
         ulong knownIndex = snapshot.Jobs.Values.Select(job => job.CreatedIndex).DefaultIfEmpty().Max();
         var plan = new DeployPlan(time.GetUtcNow(), request.Pace, Steps: [], request.Undoes, knownIndex)
         {
@@ -161,8 +200,15 @@ internal sealed partial class RegistryOperations
         // An instance that goes keeps its present file, in place of its template's new one.
         var leaving = scope.Removals.Select(removal => snapshot.Jobs[removal.Unit]).Where(job => files.ContainsKey(job.Service));
         var wanted = files.Concat(leaving.Select(job => KeyValuePair.Create(job.Name, job.Unit))).ToDictionary();
+
+        // So does a unit that only gets another desired state.
+        foreach (string name in overrides.Targets.Keys.Where(name => !files.ContainsKey(Instance.ServiceOf(name))).Except(files.Keys))
+        {
+            wanted[name] = snapshot.Jobs[name].Unit;
+        }
+
         var (steps, refusal) = OperationRules.PlanDeployment(
-            snapshot, wanted, isRollback: !plan.IsOfGivenFiles, request.IsDryRun, request.Pace.MaxUnavailable);
+            snapshot, wanted, isRollback: !plan.IsOfGivenFiles, request.IsDryRun, request.Pace.MaxUnavailable, overrides);
         ThrowIfRefused(refusal);
         ThrowIfRefused(OperationRules.WhyTooMany(steps.Length + scope.Removals.Length));
         steps = secrets.Length > 0 ? DeploySteps.ExcuseDown(steps, ClusterState.Of(snapshot)) : steps;
@@ -171,7 +217,7 @@ internal sealed partial class RegistryOperations
             return plan with { Steps = steps };
         }
 
-        var (extras, obstacle) = SurgePlan.Plan(snapshot, steps, files, request.Pace);
+        var (extras, obstacle) = SurgePlan.Plan(snapshot, steps, wanted, request.Pace);
         ThrowIfRefused(obstacle);
         AdmitExtras(extras, scope);
         return plan with { Steps = steps, Surge = extras };

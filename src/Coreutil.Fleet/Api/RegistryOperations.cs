@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Engine.Moves;
 using Coreutil.Fleet.Fetching.Uploads;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -105,6 +106,30 @@ internal sealed partial class RegistryOperations(
         var state = ClusterState.Of(await read(cancel));
         var jobs = state.Jobs.Values.Where(job => unit is null || job.Name == unit);
         return [.. jobs.Select(job => RunReport.Of(job, state)).OfType<RunReport>()];
+    }
+
+    public async Task<RunReport> MarkDoneAsync(string unit, CancellationToken cancel)
+    {
+        var state = ClusterState.Of(await read(cancel));
+        var job = state.Jobs.GetValueOrDefault(unit) ?? throw new FleetApiException($"{unit} does not exist");
+        string hash = job.Application.OnceHash ?? throw new FleetApiException($"{unit} is no job, which is a service with Once=true");
+        var run = job.OnlyRun ?? throw new FleetApiException($"{unit} has not run with this file, so there is no run to mark");
+        if (state.AsSeen(job, run)?.Result == RunResult.Running)
+        {
+            throw new FleetApiException($"{unit} is running: wait for its end, or stop it");
+        }
+
+        var done = run.Result == RunResult.Succeeded ? run : run.MarkDone(time.GetUtcNow());
+        var record = await RegistryCall.RunAsync(registry.ChangeRunsAsync(unit, Mark, cancel));
+        if (record?.RunOf(hash)?.Result != RunResult.Succeeded)
+        {
+            throw new FleetApiException($"the run of {unit} has changed meanwhile: see 'fleetctl why {unit}'");
+        }
+
+        return RunReport.Of(job with { Runs = record }, state)!;
+
+        // A damaged record has no hash, and would count for every later file.
+        RunRecord Mark(RunRecord found) => found.Last == run ? found with { Last = done, Hash = hash } : found;
     }
 
     private static MoveReport PlanDrain(ClusterState state, string[] machineIds, int most, StopLimits limits)

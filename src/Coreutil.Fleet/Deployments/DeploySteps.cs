@@ -16,21 +16,22 @@ public static class DeploySteps
     /// <param name="isRollback">A template stands only for the instances that have its present file.</param>
     /// <param name="unproven">The units of <see cref="Leftovers.FindUnproven"/>.</param>
     public static (ImmutableArray<DeployStep> Steps, string? Refusal) Plan(
-        ClusterState state, IReadOnlyDictionary<string, StoredUnit> files, bool isRollback, int maxUnavailable, ISet<string> unproven)
+        ClusterState state, IReadOnlyDictionary<string, StoredUnit> files, bool isRollback, int maxUnavailable, ISet<string> unproven,
+        StepOverrides overrides)
     {
         var board = new Board(state);
         var steps = new List<DeployStep>();
         var jobs = state.Jobs.ToBuilder();
-        var triggered = FindTriggered(state, files);
-        var instances = state.Jobs.Values.Where(job => files.ContainsKey(job.Service))
-            .Where(job => !isRollback || job.Unit == state.Jobs.GetValueOrDefault(job.Service)?.Unit);
-        foreach (string name in files.Keys.Union(instances.Select(job => job.Name)).Order(StringComparer.Ordinal))
+        var triggered = FindTriggered(state.Jobs, files, overrides.Removed);
+        var names = FindCovered(state.Jobs, files, isRollback).Except(overrides.Kept);
+        foreach (string name in names.Order(StringComparer.Ordinal))
         {
-            var file = files.GetValueOrDefault(name) ?? files[Instance.ServiceOf(name)];
             var old = state.Jobs.GetValueOrDefault(name);
-            var changed = (old ?? NewJob(name, file, FirstTarget(name, triggered))).With(file);
+            var file = files.GetValueOrDefault(name) ?? files[Instance.ServiceOf(name)];
+            var target = overrides.Targets.GetValueOrDefault(name, old?.TargetState ?? FirstTarget(name, triggered));
+            var changed = old is null ? Job.Planned(name, file, target) : old.With(file) with { TargetState = target };
             string? refusal = changed.Requirements.FindContradiction() ?? WhyUnusable(changed, triggered);
-            if ((refusal ?? WhyImpossible(old, changed, state)) is { } reason)
+            if ((refusal ?? WhyImpossible(old, changed, state, files)) is { } reason)
             {
                 return ([], $"{name}: {reason}");
             }
@@ -38,7 +39,11 @@ public static class DeploySteps
             jobs[name] = old?.Requirements.IsSticky == true ? changed.AsSticky() : changed;
             if (old is null)
             {
-                steps.Add(new(name, file.Hash, Healthy: [], changed.TargetState, changed.RunsOnce));
+                steps.Add(Creating(changed, overrides.Runs.GetValueOrDefault(name)));
+            }
+            else if (old.TargetState != target)
+            {
+                steps.AddRange(Switching(old, changed, board));
             }
             else if (old.Version != changed.Version && !(isRollback && old.RunsOnce && !files.ContainsKey(name)))
             {
@@ -117,15 +122,42 @@ public static class DeploySteps
         return changed.OnlyRun is null ? step with { RunsOnce = true } : step with { RunsOnce = false, Target = TargetState.Loaded };
     }
 
-    /// <summary>Returns the units that a timer, socket or path of the cluster or of the files starts.</summary>
-    private static HashSet<string> FindTriggered(ClusterState state, IReadOnlyDictionary<string, StoredUnit> files)
+    /// <summary>A job that has succeeded before it was pruned does not run, so its step is like that of any new unit.</summary>
+    private static DeployStep Creating(Job job, string? runs)
     {
-        var present = state.Jobs.Values.Where(job => !files.ContainsKey(job.Name)).Select(job => job.Requirements.Triggered);
-        var coming = files.Select(file => Dependents.ReadTriggered(file.Key, new(UnitText.Read(file.Value.Text))));
-        return [.. present.Concat(coming).OfType<string>()];
+        bool isDone = (job with { Runs = OperationJson.ReadRuns(runs) }).OnlyRun?.Result == RunResult.Succeeded;
+        return new(job.Name, job.Unit.Hash, Healthy: [], job.TargetState, job.RunsOnce && !isDone) { Runs = runs };
     }
 
-    private static TargetState FirstTarget(string name, HashSet<string> triggered)
+    /// <summary>Returns the steps that give a unit another desired state together with its file.</summary>
+    private static IEnumerable<DeployStep> Switching(Job old, Job changed, Board board)
+    {
+        bool runsOnce = old.RunsOnce || changed.Application.IsJob;
+        return OnMachines(old, changed, board).Append(DeployStep.Replacing(old, changed.Unit.Hash))
+            .Select(step => step with { FromTarget = old.TargetState, Target = changed.TargetState, RunsOnce = runsOnce });
+    }
+
+    /// <summary>Returns the units of the files, and the instances that their templates stand for.</summary>
+    internal static IEnumerable<string> FindCovered(
+        IReadOnlyDictionary<string, Job> jobs, IReadOnlyDictionary<string, StoredUnit> files, bool isRollback)
+    {
+        var instances = jobs.Values.Where(job => files.ContainsKey(job.Service))
+            .Where(job => !isRollback || job.Unit == jobs.GetValueOrDefault(job.Service)?.Unit);
+        return files.Keys.Union(instances.Select(job => job.Name));
+    }
+
+    /// <summary>Returns the units that a timer, socket or path starts after the deployment.</summary>
+    internal static HashSet<string> FindTriggered(
+        IReadOnlyDictionary<string, Job> jobs, IReadOnlyDictionary<string, StoredUnit> files, HashSet<string> removed)
+    {
+        return [.. jobs.Keys.Union(files.Keys).Except(removed).Select(TriggeredBy).OfType<string>()];
+
+        string? TriggeredBy(string name) => files.TryGetValue(name, out var file)
+            ? Dependents.ReadTriggered(name, new(UnitText.Read(file.Text)))
+            : jobs[name].Requirements.Triggered;
+    }
+
+    internal static TargetState FirstTarget(string name, HashSet<string> triggered)
     {
         if (UnitName.IsTemplate(name))
         {
@@ -160,7 +192,7 @@ public static class DeploySteps
         return job.Application.IsJob && triggered.Contains(job.Name) ? Ties.WhyNoTriggerStartsAJob : null;
     }
 
-    private static string? WhyImpossible(Job? old, Job changed, ClusterState state)
+    private static string? WhyImpossible(Job? old, Job changed, ClusterState state, IReadOnlyDictionary<string, StoredUnit> files)
     {
         if (old is null or { TargetState: TargetState.Inactive })
         {
@@ -174,12 +206,18 @@ public static class DeploySteps
 
         if (old.Version == changed.Version && old is { RunsOnce: true, OnlyRun: { Result: RunResult.Failed or RunResult.Unknown } run })
         {
-            return $"it {run.Outcome}; change the file, or run it again with 'fleetctl restart'";
+            // A restart cannot work while only the files have a unit that the job needs.
+            var missing = Dependency.UnitsOf(old, DependencyKinds.All).Where(files.ContainsKey).Except(state.Jobs.Keys)
+                .Except(state.Jobs.Keys.Select(Instance.ServiceOf));
+            string again = missing.Any() ? $"'fleetctl destroy {old.Name}' and this command" : "'fleetctl restart'";
+            return $"it {run.Outcome}; change the file, or run it again with {again}. "
+                + $"If its work is done, run 'fleetctl mark-done {old.Name}'";
         }
 
         if (old.Version == changed.Version)
         {
-            bool hasFailed = old.RunsOnce && state.HoldersOf(old.Name).Any(id => Readiness.FindFailure(state, old, id) is not null);
+            bool hasFailed = changed.RunsOnce && old.RunsOnce
+                && state.HoldersOf(old.Name).Any(id => Readiness.FindFailure(state, old, id) is not null);
             return hasFailed ? "the command has failed with this file: change the file, or run it again with 'fleetctl restart'" : null;
         }
 

@@ -10,11 +10,28 @@ namespace Coreutil.Fleet.Deployments;
 /// <summary>Knows what a failed deployment leaves behind, and what the next attempt must therefore wait for.</summary>
 internal static class Leftovers
 {
-    /// <summary>
-    /// Returns the units that a restore does not destroy: each new sticky unit that has a machine, because its data is there, and the
-    /// units that it cannot do without.
-    /// </summary>
-    public static HashSet<string> FindKept(DeployPlan plan, IReadOnlyDictionary<string, Job> jobs)
+    /// <summary>Returns the new units that a restore does not destroy, apart from the commands that have begun.</summary>
+    public static HashSet<string> FindKept(DeployPlan plan, IReadOnlyDictionary<string, Job> jobs) =>
+        [.. FindKeptForData(plan, jobs), .. FindKeptForJobs(plan, jobs)];
+
+    /// <summary>Returns the new units that a failed job needs. The job stays, and could not be restarted without them.</summary>
+    public static HashSet<string> FindKeptForJobs(DeployPlan plan, IReadOnlyDictionary<string, Job> jobs)
+    {
+        string[] failed = [.. plan.Steps.Where(HasFailed).Select(step => step.Unit)];
+        if (failed.Length == 0)
+        {
+            return [];
+        }
+
+        var created = plan.Steps.Where(step => step is { From: null, RunsOnce: false }).Select(step => step.Unit);
+        return [.. new DependencyGraph(jobs, failed).OrderJobs(failed).Intersect(created).Where(jobs.ContainsKey)];
+
+        bool HasFailed(DeployStep step) => step.RunsOnce && jobs.TryGetValue(step.Unit, out var job)
+            && job.Unit.Hash == step.To && job.OnlyRun?.Result is RunResult.Failed or RunResult.Unknown;
+    }
+
+    /// <summary>Returns each new sticky unit that has a machine, because its data is there, and the units that it needs.</summary>
+    private static HashSet<string> FindKeptForData(DeployPlan plan, IReadOnlyDictionary<string, Job> jobs)
     {
         var created = plan.Steps.Where(step => step.From is null).Select(step => step.Unit).ToHashSet(StringComparer.Ordinal);
         var sticky = created.Where(name => jobs.GetValueOrDefault(name) is { Requirements.IsSticky: true, TargetMachine: not null });

@@ -17,7 +17,8 @@ internal static class OperationRules
     /// <summary>Returns the steps of a deployment, or the reason why it cannot begin.</summary>
     /// <param name="isDryRun">True: another deployment may be under way.</param>
     public static (ImmutableArray<DeployStep> Steps, string? Refusal) PlanDeployment(
-        RegistrySnapshot snapshot, IReadOnlyDictionary<string, StoredUnit> files, bool isRollback, bool isDryRun, int maxUnavailable)
+        RegistrySnapshot snapshot, IReadOnlyDictionary<string, StoredUnit> files, bool isRollback, bool isDryRun, int maxUnavailable,
+        StepOverrides overrides)
     {
         if (files.Keys.FirstOrDefault(snapshot.BrokenJobs.ContainsKey) is { } broken)
         {
@@ -25,7 +26,7 @@ internal static class OperationRules
         }
 
         var state = Surge.WithoutExtras(ClusterState.Of(snapshot));
-        var (steps, impossible) = DeploySteps.Plan(state, files, isRollback, maxUnavailable, Leftovers.FindUnproven(snapshot));
+        var (steps, impossible) = DeploySteps.Plan(state, files, isRollback, maxUnavailable, Leftovers.FindUnproven(snapshot), overrides);
         string? busy = isDryRun ? null : WhyBusy(state);
         return (steps, impossible ?? busy);
     }
@@ -57,8 +58,10 @@ internal static class OperationRules
         snapshot.Layout.HasOperations() && snapshot.Machines.Values.All(machine => machine.Revision > 1);
 
     /// <summary>True if an engine runs that carries out an <see cref="Operation"/>. It takes the lease from an older one.</summary>
-    public static bool HasOperations(RegistrySnapshot snapshot) => HasRestarts(snapshot)
-        && snapshot.Machines.Values.Any(machine => machine is { Revision: >= Revision, IsEngineDisabled: false, LeavesWith: null });
+    public static bool HasOperations(RegistrySnapshot snapshot) => HasRestarts(snapshot) && HasEngine(snapshot, Revision);
+
+    public static bool HasEngine(RegistrySnapshot snapshot, int revision) =>
+        snapshot.Machines.Values.Any(machine => machine.Revision >= revision && machine is { IsEngineDisabled: false, LeavesWith: null });
 
     public static string? WhyNoRestart(RegistrySnapshot snapshot, string unit, string machineId)
     {

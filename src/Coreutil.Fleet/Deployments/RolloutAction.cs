@@ -37,4 +37,11 @@ public abstract record RolloutAction
 
 /// <param name="Present">Null: the unit is created with <paramref name="FirstTarget"/>.</param>
 /// <param name="Next">Null: the unit is destroyed.</param>
-public sealed record VersionChange(string Unit, JobVersion? Present, JobVersion? Next, TargetState FirstTarget);
+public sealed record VersionChange(string Unit, JobVersion? Present, JobVersion? Next, TargetState FirstTarget)
+{
+    /// <summary>Another desired state for a present unit, which is then either loaded or launched.</summary>
+    public TargetState? Switch { get; init; }
+
+    /// <inheritdoc cref="DeployStep.Runs"/>
+    public string? Runs { get; init; }
+}

@@ -56,9 +56,10 @@ internal sealed class StepChanges(Deployment deployment, ClusterState state)
         {
             var job = state.Jobs.GetValueOrDefault(own.Key);
             var next = own.Where(step => Applies(step, job)).Aggregate(job?.Version, Apply);
-            if (next != job?.Version)
+            var target = FindSwitch(own.First(), job, next);
+            if (next != job?.Version || target is not null)
             {
-                changes.Add(new(own.Key, job?.Version, next, own.First().Target));
+                changes.Add(new(own.Key, job?.Version, next, own.First().Target) { Switch = target, Runs = own.First().Runs });
             }
         }
 
@@ -85,6 +86,20 @@ internal sealed class StepChanges(Deployment deployment, ClusterState state)
 
         var job = state.Jobs.GetValueOrDefault(step.Unit) ?? DeploySteps.NewJob(step.Unit, file, step.Target);
         return forecast.Apply(step, step.WasSticky ? job.With(file).AsSticky() : job.With(file));
+    }
+
+    /// <summary>Returns the desired state that the step still has to give its unit, or null.</summary>
+    private TargetState? FindSwitch(DeployStep step, Job? job, JobVersion? next)
+    {
+        if (step.FromTarget is not { } old || job is null or { IsStopped: true } or { IsSetByUser: true } || !Applies(step, job))
+        {
+            return null;
+        }
+
+        // A global unit has one desired state, so it is launched only when all its machines have the wanted file.
+        var (present, wanted) = deployment.IsRestoring ? (step.Target, old) : (old, step.Target);
+        bool isEarly = wanted == TargetState.Launched && next != JobVersion.Of(WantedFile(step)!);
+        return job.TargetState == present && !isEarly ? wanted : null;
     }
 
     /// <summary>An old file without <c>Once=true</c> would run again.</summary>

@@ -2,6 +2,7 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
+using Coreutil.Units;
 
 namespace Coreutil.Fleet.Deployments;
 
@@ -31,7 +32,8 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
 
         // The later steps rely on a command, so it cannot be left out.
         bool isAwaited = step is { RunsOnce: true, Target: TargetState.Launched } && deployment.Batch.Contains(step);
-        bool isEnded = job is null ? !_changes.Changes(step) : job.TargetState != TargetState.Launched;
+        bool isPending = (job is null || step.FromTarget is not null) && _changes.Changes(step);
+        bool isEnded = !isPending && job?.TargetState != TargetState.Launched;
         bool hasSucceeded = job?.Unit.Hash == step.To && job.OnlyRun?.Result == RunResult.Succeeded;
         return isAwaited && isEnded && !hasSucceeded ? $"somebody has stopped or destroyed {step.Unit} before it had succeeded" : null;
     }
@@ -95,6 +97,11 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
             return isStopping ? new(ReasonCode.NotHealthy, $"{step.Unit} is still stopping") : null;
         }
 
+        if (step.FromTarget is not null && job.TargetState == TargetState.Loaded && IsStopping(job))
+        {
+            return new(ReasonCode.NotHealthy, $"{step.Unit} is still stopping");
+        }
+
         bool wasHealthy = step.Healthy.Contains(step.Unit) && !step.IsExcused;
         if (!deployment.IsRestoring && !step.IsExcused)
         {
@@ -129,6 +136,10 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
     /// <summary>True if a later step of the restore takes the unit's new file away. That file need not work with old versions.</summary>
     private bool AwaitsRestore(string unit) => deployment.IsRestoring
         && deployment.Plan.Steps.Take(deployment.Progress.Applied).Any(step => step.Unit == unit && _changes.Changes(step));
+
+    /// <summary>A loaded service that is active does not count, because its trigger may have started it again.</summary>
+    private bool IsStopping(Job job) => job.TargetMachine is { } id && state.HasAgent(id)
+        && (job.LaunchedOn == id || state.StateOf(job, id)?.State.Activity == Activity.Deactivating);
 
     private bool HasNoPlace(Job job) => job.TargetMachine is null && Schedule.HasNoPlace(job, state, _board.Value);
 

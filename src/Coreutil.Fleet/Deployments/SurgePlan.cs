@@ -31,7 +31,7 @@ internal static class SurgePlan
             var file = FileOf(step, files);
             var old = state.Jobs.GetValueOrDefault(step.Unit);
             var changed = (old ?? DeploySteps.NewJob(step.Unit, file, step.Target)).With(file);
-            if (old is not null && CanSurge(old) && CanSurge(changed))
+            if (old is not null && !step.IsDemoting && CanSurge(old) && CanSurge(changed))
             {
                 bool isFirst = !extras.TryGetValue(old.Service, out string? name);
                 extras[old.Service] = name ??= ChooseName(old.Service, [.. taken, .. extras.Values]);

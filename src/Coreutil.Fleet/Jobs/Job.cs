@@ -39,6 +39,9 @@ public sealed record Job
     /// <summary>A user has stopped the unit. A unit that was only loaded has the same desired state, but others may start it.</summary>
     public bool IsStopped => TargetState == TargetState.Loaded && StopId is not null;
 
+    /// <summary>A user has changed the desired state of this deployed service, so no deployment changes it.</summary>
+    public bool IsSetByUser { get; init; }
+
     public ApplicationSettings Application => Requirements.Application;
 
     /// <summary>The run of the present file of a unit with <c>Once=true</c>. Null if it has not begun, and for other units.</summary>

@@ -109,6 +109,9 @@ public sealed record UnitRun(
 
     public bool IsSame(UnitRun other) => (Machine, Started) == (other.Machine, other.Started);
 
+    public UnitRun MarkDone(DateTimeOffset now) =>
+        this with { Result = RunResult.Succeeded, Ended = Ended ?? now, ExitCode = null, Note = "a user has marked it as done" };
+
     public UnitRun Lose(string note = "its machine was lost or rebooted, or the registry was restored") =>
         this with { Result = RunResult.Unknown, Note = note };
 }

@@ -23,6 +23,12 @@ public sealed record Deployment(int Number, DeployPlan Plan, DeployProgress Prog
     /// <summary>In the answer to a request for them: the texts of <see cref="DeployPlan.Hashes"/>.</summary>
     public Dictionary<string, string>? Texts { get; init; }
 
+    /// <summary>In the answer to a request: sentences about the units that keep their file or their state.</summary>
+    public string[]? Remarks { get; init; }
+
+    /// <summary>The stored <see cref="RunRecord"/> of each job and timer that the deployment has removed.</summary>
+    internal ImmutableDictionary<string, string> PrunedRuns { get; init; } = ImmutableDictionary<string, string>.Empty;
+
     /// <summary>The steps that are being carried out, or undone.</summary>
     [JsonIgnore]
     public ImmutableArray<DeployStep> Batch =>
@@ -99,7 +105,12 @@ public sealed record DeployPlan(
 
 /// <param name="From">The hash of the unit's file. A unit that gets another one meanwhile stays.</param>
 /// <param name="CanReturn">False for a command and for a stopped unit, which a rollback must not start.</param>
-public sealed record DeployRemoval(string Unit, string From, bool CanReturn);
+public sealed record DeployRemoval(string Unit, string From, bool CanReturn)
+{
+    /// <summary>The unit was only loaded, so a rollback does not launch it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool WasLoaded { get; init; }
+}
 
 /// <param name="Batch">The number of instances that are replaced together.</param>
 /// <param name="MaxUnavailable">No healthy instance is stopped while this many instances of its service are not healthy.</param>
@@ -112,7 +123,7 @@ public sealed record DeployPace(int Batch, int MaxUnavailable, TimeSpan Wait, Ti
 /// <param name="Healthy">
 /// The units that were healthy before the step, among this unit and those that are tied to it or stop with it.
 /// </param>
-/// <param name="Target">The desired state of the unit when the plan was made.</param>
+/// <param name="Target">The desired state of the unit after the step, as the plan expects it.</param>
 /// <param name="RunsOnce">The unit is a command, such as a migration. Once it has begun, the step is never undone.</param>
 /// <param name="From">The hash of the old file. Null: the step creates the unit.</param>
 /// <param name="Machine">The machine, if the step changes a global unit only there.</param>
@@ -132,6 +143,16 @@ public sealed record DeployStep(
     /// <summary>The unit gets a secret, and was down before. Its health does not count, because healthy units test the value.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsExcused { get; init; }
+
+    /// <summary>The desired state before the step, if the step changes it because a timer, socket or path comes or goes.</summary>
+    public TargetState? FromTarget { get; init; }
+
+    /// <summary>The new unit begins with this value of <see cref="Deployment.PrunedRuns"/>.</summary>
+    public string? Runs { get; init; }
+
+    /// <summary>The step leaves a launched unit only loaded.</summary>
+    [JsonIgnore]
+    public bool IsDemoting => FromTarget == TargetState.Launched;
 
     public static DeployStep Replacing(Job job, string to) =>
         new(job.Name, to, Healthy: [], job.TargetState, job.RunsOnce, job.Unit.Hash, WasSticky: job.Requirements.IsSticky);

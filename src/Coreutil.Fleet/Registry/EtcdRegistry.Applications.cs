@@ -77,6 +77,17 @@ public sealed partial class EtcdRegistry
         throw new InvalidDataException($"another machine keeps changing the runs of {name}");
     }
 
+    public async Task KeepRunsAsync(int deployment, string name, CancellationToken cancel)
+    {
+        if (await TryReadAsync(paths.Runs(name), new(IsQuorum: true), cancel) is { } record)
+        {
+            await keys.SetAsync(paths.PrunedRuns(deployment, name), record, new(), cancel);
+        }
+    }
+
+    public Task RestoreRunsAsync(string name, string record, CancellationToken cancel) =>
+        SwapAsync(paths.Runs(name), text => text is null, record, cancel);
+
     public Task NoteRepairAsync(string name, RepairRecord record, CancellationToken cancel) =>
         keys.SetAsync(paths.Repairs(name), JsonSerializer.Serialize(record, OperationJson.Default.RepairRecord), new(_repairTtl), cancel);
 

@@ -77,6 +77,11 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
         }
     }
 
+    public Task MarkSetByUserAsync(string name, CancellationToken cancel) => keys.SetAsync(paths.Manual(name), "true", new(), cancel);
+
+    public Task SwapTargetStateAsync(string name, TargetState present, TargetState wanted, CancellationToken cancel) =>
+        SwapAsync(paths.TargetState(name), text => text == present.ToWireName(), wanted.ToWireName(), cancel);
+
     public Task ClearStoppedAsync(string name, CancellationToken cancel) => TryDeleteAsync(paths.Stopped(name), new(), cancel);
 
     public Task<bool> DestroyJobAsync(string name, CancellationToken cancel) =>

@@ -33,6 +33,12 @@ public interface IApplicationRegistry
     /// <param name="change">May be called several times. Nothing is written if it returns an equal record.</param>
     Task<RunRecord?> ChangeRunsAsync(string name, Func<RunRecord, RunRecord> change, CancellationToken cancel);
 
+    /// <summary>Copies the runs of a unit into <see cref="Deployment.PrunedRuns"/>, before that deployment removes the unit.</summary>
+    Task KeepRunsAsync(int deployment, string name, CancellationToken cancel);
+
+    /// <summary>Writes such a record back before its unit is created. It never replaces another record.</summary>
+    Task RestoreRunsAsync(string name, string record, CancellationToken cancel);
+
     /// <summary>Records for a day which machines a failing unit has left.</summary>
     Task NoteRepairAsync(string name, RepairRecord record, CancellationToken cancel);
 

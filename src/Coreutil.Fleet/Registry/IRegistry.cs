@@ -53,6 +53,12 @@ public interface IRegistry : IApplicationRegistry
     /// <summary>Gives the job a new <see cref="Job.StopId"/>. The caller then writes its desired state.</summary>
     Task MarkStoppedAsync(string name, CancellationToken cancel);
 
+    /// <summary>Sets <see cref="Job.IsSetByUser"/>, until the unit is destroyed.</summary>
+    Task MarkSetByUserAsync(string name, CancellationToken cancel);
+
+    /// <summary>Changes the desired state of a job, if it still has the present one.</summary>
+    Task SwapTargetStateAsync(string name, TargetState present, TargetState wanted, CancellationToken cancel);
+
     Task ClearStoppedAsync(string name, CancellationToken cancel);
 
     /// <summary>Returns false if the job did not exist.</summary>

@@ -146,6 +146,9 @@ public sealed class RegistryKeys(string prefix)
 
     public string DeployProgress(int number) => $"{Deployment(number)}/progress";
 
+    /// <summary>The last value of <see cref="Runs"/> of a unit that the deployment has removed.</summary>
+    public string PrunedRuns(int number, string name) => $"{Deployment(number)}/runs/{name}";
+
     public string Unit(string hash) => $"{Units}/{hash}";
 
     public string Job(string name) => $"{Root}/job/{name}";
@@ -166,6 +169,9 @@ public sealed class RegistryKeys(string prefix)
 
     /// <summary>Exists from a user's stop of the unit until its start or unload.</summary>
     public string Stopped(string name) => $"{Root}/job/{name}/x-stopped";
+
+    /// <inheritdoc cref="Jobs.Job.IsSetByUser"/>
+    public string Manual(string name) => $"{Root}/job/{name}/x-manual";
 
     /// <summary>The runs of a job or a timer. The key is destroyed together with the unit.</summary>
     public string Runs(string name) => $"{Root}/job/{name}/x-runs";

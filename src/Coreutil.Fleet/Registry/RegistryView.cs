@@ -227,7 +227,7 @@ internal sealed class RegistryView
                     break;
                 case "x-deployments" when int.TryParse(branch.Name, NumberStyles.None, CultureInfo.InvariantCulture, out int number):
                     deployments = leaves.Count == 0 ? deployments.Remove(number)
-                        : deployments.SetItem(number, OperationJson.ReadDeployment(number, leaves.GetValueOrDefault("plan").Value, leaves.GetValueOrDefault("progress").Value));
+                        : deployments.SetItem(number, ReadDeployment(number, leaves));
                     break;
                 default:
                     break;
@@ -269,6 +269,14 @@ internal sealed class RegistryView
                 || _branches.GetValueOrDefault(new("x-registry", "unsettled")) is { Count: > 0 },
             Layout = registered == _snapshot.Machines ? _snapshot.Layout : RegistryLayouts.Select([.. registered.Values]),
         };
+    }
+
+    private static Deployment ReadDeployment(int number, Dictionary<string, MirroredKey> leaves)
+    {
+        const string Runs = "runs/";
+        var runs = leaves.Where(leaf => leaf.Key.StartsWith(Runs, StringComparison.Ordinal));
+        var read = OperationJson.ReadDeployment(number, leaves.GetValueOrDefault("plan").Value, leaves.GetValueOrDefault("progress").Value);
+        return read with { PrunedRuns = runs.ToImmutableDictionary(leaf => leaf.Key[Runs.Length..], leaf => leaf.Value.Value) };
     }
 
     private string? OwnerOf(string unit) => _branches.GetValueOrDefault(new("job", unit))?.GetValueOrDefault("x-app").Value;
@@ -387,6 +395,7 @@ internal sealed class RegistryView
             LaunchedOn = Value("job-state"),
             App = Value("x-app") ?? OwnerOf(Instance.ServiceOf(name)),
             StopId = Value("x-stopped"),
+            IsSetByUser = leaves.ContainsKey("x-manual"),
             CreatedIndex = stored.CreatedIndex,
             Requirements = staysSticky ? requirements with { IsSticky = true } : requirements,
             StaysSticky = staysSticky,

@@ -20,6 +20,12 @@ internal sealed record UserOrder(StoredUnit? Unit, TargetState Target, bool IsSt
             await registry.MarkStoppedAsync(name, cancel);
         }
 
+        // Only a deployed service needs the mark, so the commands of fleet 1.0 make no further write.
+        if (job is { IsSetByUser: false } && job.TargetState != Target && UnitName.Suffix(name) == "service" && before.WasDeployed(job))
+        {
+            await registry.MarkSetByUserAsync(name, cancel);
+        }
+
         foreach (string need in Target == TargetState.Launched && !wasLaunched ? FindStoppedNeeds(name, before) : [])
         {
             await registry.ClearStoppedAsync(need, cancel);

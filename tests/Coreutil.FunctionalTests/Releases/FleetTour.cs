@@ -26,6 +26,7 @@ internal static class FleetTour
         await VisitSecretsAsync(tour);
         await VisitRunsAsync(tour);
         await VisitStatusAsync(tour);
+        await VisitRollbackAsync(tour);
         if (await tour.AskAsync("fleet", "GET /fleet/v1/x-changes") is not null)
         {
             await tour.RunAsync("fleetctl history --changes -o json", Fleetctl);
@@ -210,6 +211,23 @@ internal static class FleetTour
         }
 
         tour.MaxDepth = int.MaxValue;
+    }
+
+    private static async Task VisitRollbackAsync(Tour tour)
+    {
+        if (await tour.AskAsync("fleet", "POST /fleet/v1/x-runs/c.timer/done", 409) is null)
+        {
+            return;
+        }
+
+        const string pace = """{"batch":1,"maxUnavailable":1,"wait":"00:00:00","timeout":"00:01:00"}""";
+        const string files = """[{"name":"once.service","text":"[Service]\nExecStart=/bin/true\n[X-Fleet]\nOnce=true\n"}]""";
+        await tour.AskAsync("fleet", $$"""POST /fleet/v1/x-deployments {"files":{{files}},"pace":{{pace}}}""");
+        await tour.UntilAsync("{fleet}/fleet/v1/x-deployments/2", "Done");
+        await tour.AskAllAsync("fleet", $$"""
+            POST /fleet/v1/x-runs/once.service/done
+            POST /fleet/v1/x-deployments/rollback {"files":[],"pace":{{pace}},"undoes":2,"isPruning":true,"isDryRun":true}
+            """);
     }
 
     private static async Task VisitRunsAsync(Tour tour)

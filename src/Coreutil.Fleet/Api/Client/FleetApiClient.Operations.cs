@@ -25,6 +25,12 @@ public sealed partial class FleetApiClient : IOperationsApi, ISecretsApi
     public Task<Deployment> DeployAsync(DeployRequest request, CancellationToken cancel) =>
         CallAsync<Deployment>(HttpMethod.Post, "x-deployments", request, cancel);
 
+    public Task<Deployment> RollBackAsync(DeployRequest request, CancellationToken cancel) =>
+        CallAsync<Deployment>(HttpMethod.Post, "x-deployments/rollback", request, cancel);
+
+    public Task<RunReport> MarkDoneAsync(string unit, CancellationToken cancel) =>
+        CallAsync<RunReport>(HttpMethod.Post, $"x-runs/{Uri.EscapeDataString(unit)}/done", null, cancel);
+
     public Task<Deployment[]> ListDeploymentsAsync(CancellationToken cancel) => CallAsync<Deployment[]>(HttpMethod.Get, "x-deployments", null, cancel);
 
     public Task<Dictionary<string, string>> ReadTextsAsync(int number, CancellationToken cancel) =>

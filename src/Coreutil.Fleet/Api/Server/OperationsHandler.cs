@@ -28,6 +28,7 @@ internal sealed class OperationsHandler(IRegistry registry, RegistryOperations o
                 ("POST", ["x-operations", var id, "abort"]) => await operations.AbortAsync(id, cancel),
                 ("GET", ["x-deployments"]) => await operations.ListDeploymentsAsync(cancel),
                 ("POST", ["x-deployments"]) => await WithBodyAsync(http, json.DeployRequest, Recorded().DeployAsync),
+                ("POST", ["x-deployments", "rollback"]) => await WithBodyAsync(http, json.DeployRequest, Recorded().RollBackAsync),
                 ("GET", ["x-deployments", var number]) => await operations.ReadDeploymentAsync(Number(number), cancel),
                 ("POST", ["x-deployments", var number, "abort"]) => await Recorded().AbortAsync(Number(number), cancel),
                 ("GET", ["x-deployments", var number, "texts"]) => await operations.ReadTextsAsync(Number(number), cancel),
@@ -45,6 +46,7 @@ internal sealed class OperationsHandler(IRegistry registry, RegistryOperations o
                     await WithBodyAsync(http, json.RestartRequest, (request, stop) => Recorded().RestartAsync(unit, request, stop)),
                 ("GET", ["x-restarts", var unit]) => await operations.ReadRestartAsync(unit, query["machineID"].ToString(), cancel),
                 ("GET", ["x-runs"]) => await operations.ListRunsAsync(query["unitName"].FirstOrDefault(), cancel),
+                ("POST", ["x-runs", var unit, "done"]) => await Recorded().MarkDoneAsync(unit, cancel),
                 ("GET", ["x-secrets"]) => await secrets.ListSecretsAsync(cancel),
                 ("POST", ["x-secrets"]) => await WithBodyAsync(http, json.SecretsRequest, Recorded().SetSecretsAsync),
                 ("POST", ["x-secrets", var name]) =>

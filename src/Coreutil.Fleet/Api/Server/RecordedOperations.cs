@@ -26,9 +26,26 @@ internal sealed class RecordedOperations(IRegistry registry, RegistryOperations 
         return status;
     }
 
-    public async Task<Deployment> DeployAsync(DeployRequest request, CancellationToken cancel)
+    public async Task<RunReport> MarkDoneAsync(string unit, CancellationToken cancel)
     {
-        var deployment = await operations.DeployAsync(request, caller.Name, cancel);
+        bool wasDone = registry.Snapshot.Jobs.GetValueOrDefault(unit)?.OnlyRun?.Result == RunResult.Succeeded;
+        var report = await operations.MarkDoneAsync(unit, cancel);
+        if (!wasDone)
+        {
+            caller.Record("mark-done", unit);
+        }
+
+        return report;
+    }
+
+    public async Task<Deployment> DeployAsync(DeployRequest request, CancellationToken cancel) =>
+        RecordAnswer(request, await operations.DeployAsync(request, caller.Name, cancel));
+
+    public async Task<Deployment> RollBackAsync(DeployRequest request, CancellationToken cancel) =>
+        RecordAnswer(request, await operations.RollBackAsync(request, caller.Name, cancel));
+
+    private Deployment RecordAnswer(DeployRequest request, Deployment deployment)
+    {
         if (request.IsDryRun)
         {
             return deployment;

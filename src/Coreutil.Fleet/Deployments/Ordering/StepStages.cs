@@ -25,13 +25,16 @@ internal static class StepStages
         return steps.Select(step => step with { Stage = stages.BinarySearch(PlaceOf(step)) })
             .OrderBy(step => step.Target == TargetState.Inactive)
             .ThenBy(step => step.Stage)
+            .ThenBy(step => !step.IsDemoting)
             .ThenBy(step => step.From is not null)
             .ThenBy(step => step.From is null ? 0 : graph.RankOf(step.Unit))
             .ThenBy(step => Instance.ServiceOf(step.Unit), StringComparer.Ordinal);
 
         (int Phase, int Depth) PlaceOf(DeployStep step)
         {
-            string service = Instance.ServiceOf(step.Unit);
+            // A socket that stops goes just before its service, because it frees the port.
+            string? triggered = step.IsDemoting ? planned[step.Unit].Requirements.Triggered : null;
+            string service = Instance.ServiceOf(triggered ?? step.Unit);
             int phase = phases.GetValueOrDefault(jobs.Contains(step.Unit) ? step.Unit : service, int.MaxValue);
             return (phase, depths.GetValueOrDefault(service, deepest));
         }

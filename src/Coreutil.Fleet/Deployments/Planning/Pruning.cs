@@ -50,7 +50,7 @@ internal static class Pruning
     public static DeployRemoval RemovalOf(Job job)
     {
         bool isIdle = job.IsStopped || (job.TargetState == TargetState.Inactive && !UnitName.IsTemplate(job.Name));
-        return new(job.Name, job.Unit.Hash, CanReturn: !isIdle && !job.RunsOnce);
+        return new(job.Name, job.Unit.Hash, CanReturn: !isIdle && !job.RunsOnce) { WasLoaded = job.TargetState == TargetState.Loaded };
     }
 
     private static string[] NeedsOf(Job job) =>

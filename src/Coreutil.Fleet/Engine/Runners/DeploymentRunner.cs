@@ -97,7 +97,7 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
         {
             RolloutAction.Advance advance => AdvanceAsync(deployment, advance.Progress, state, cancel),
             RolloutAction.Withdraw job => WithdrawAsync(job, cancel),
-            RolloutAction.Change change => ChangeVersionsAsync(change, deployment.Plan.App, cancel),
+            RolloutAction.Change change => ChangeVersionsAsync(change, deployment, cancel),
             RolloutAction.ChangeExtra change => ChangeExtraAsync(change, cancel),
             RolloutAction.Replan replan => registry.ReplanDeploymentAsync(deployment, replan.Steps, cancel),
             _ => throw new InvalidOperationException("unknown action"),
@@ -157,16 +157,41 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
     }
 
     /// <summary>Returns 0, because the batch has claimed these units already.</summary>
-    private async Task<ulong> ChangeVersionsAsync(RolloutAction.Change change, string? app, CancellationToken cancel)
+    private async Task<ulong> ChangeVersionsAsync(RolloutAction.Change change, Deployment deployment, CancellationToken cancel)
     {
-        if (app is not null)
+        if (deployment.Plan.App is { } app)
         {
             await registry.SetAppAsync(change.Units.Where(unit => unit.Present is null).Select(unit => unit.Unit), app, cancel);
         }
 
-        await Waiting.EachAsync(
-            change.Units, Writers, unit => registry.ChangeVersionAsync(unit.Unit, unit.Present, unit.Next, unit.FirstTarget, cancel));
+        await Waiting.EachAsync(change.Units, Writers, unit => ChangeUnitAsync(unit, deployment, cancel));
         return 0;
+    }
+
+    /// <summary>The order of the writes keeps a command from running by accident, also if this engine ends between two of them.</summary>
+    private async Task ChangeUnitAsync(VersionChange change, Deployment deployment, CancellationToken cancel)
+    {
+        var (unit, present, next, firstTarget) = change;
+        if (next is null && deployment.Progress.IsCommitted)
+        {
+            await registry.KeepRunsAsync(deployment.Number, unit, cancel);
+        }
+
+        if (present is null && change.Runs is { } runs)
+        {
+            await registry.RestoreRunsAsync(unit, runs, cancel);
+        }
+
+        if (change.Switch == TargetState.Loaded)
+        {
+            await registry.SwapTargetStateAsync(unit, TargetState.Launched, TargetState.Loaded, cancel);
+        }
+
+        bool hasFile = present == next || await registry.ChangeVersionAsync(unit, present, next, firstTarget, cancel) > 0;
+        if (hasFile && change.Switch == TargetState.Launched)
+        {
+            await registry.SwapTargetStateAsync(unit, TargetState.Loaded, TargetState.Launched, cancel);
+        }
     }
 
     private Task<ulong> ChangeExtraAsync(RolloutAction.ChangeExtra change, CancellationToken cancel) =>

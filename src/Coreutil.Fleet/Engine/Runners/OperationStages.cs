@@ -56,7 +56,7 @@ internal static class OperationStages
 
     private static OperationAction Begin(Operation operation, RegistrySnapshot snapshot, ClusterState state)
     {
-        if (snapshot.Operations.Values.Any(ScaleOperation.IsWriting))
+        if (snapshot.Operations.Values.Any(other => ScaleOperation.HoldsBack(other, operation.Request, state)))
         {
             return new OperationAction.Wait(new(ReasonCode.Conflict, "a scale is changing units"));
         }

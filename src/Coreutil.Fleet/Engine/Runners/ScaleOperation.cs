@@ -46,15 +46,47 @@ internal sealed class ScaleOperation(Operation operation, RegistrySnapshot snaps
             job.Name,
             job.Requirements,
             IsLaunched: job.TargetState == TargetState.Launched,
-            IsWorking: job.TargetState == TargetState.Launched && Readiness.IsPresumedHealthy(state, new(job.Name)),
+            IsWorking: job.TargetState == TargetState.Launched && IsWorking(job),
             IsUnavailable: unavailable.Contains(job.Name));
+
+        bool IsWorking(Job job) => Readiness.IsPresumedHealthy(state, new(job.Name)) || RunningJobs.IsRunning(state, job, machineId: null);
     }
 
-    public static bool IsWriting(Operation operation) =>
+    /// <summary>
+    /// True if the request must not be planned before the scale has made its writes. The wait for a job can be long, so it holds back only
+    /// the requests for the same template.
+    /// </summary>
+    public static bool HoldsBack(Operation scale, OperationRequest request, ClusterState state) => IsWriting(scale)
+        && (WhyBusy(scale, state) is null || request.Units.Select(Instance.ServiceOf).Intersect(scale.Request.Units).Any());
+
+    /// <summary>Returns a reason if the removal of a surplus instance would cut a command short.</summary>
+    private static string? WhyBusy(Operation scale, ClusterState state)
+    {
+        var surplus = scale.Pending.Where(step => step.Action == StepAction.Destroy).Select(step => step.Unit).ToList();
+        if (surplus.Count == 0)
+        {
+            return null;
+        }
+
+        var rule = new StopRule(state);
+        var stops =
+            from job in surplus.Select(state.Jobs.GetValueOrDefault).OfType<Job>()
+            from id in state.HoldersOf(job.Name).Where(state.HasAgent)
+            from instance in rule.StopsWith(job, id)
+            select instance;
+        return rule.WhyBusy(stops);
+    }
+
+    private static bool IsWriting(Operation operation) =>
         operation is { IsOpen: true, Request.Kind: OperationKind.Scale, Pending: [var step, ..] } && !IsWait(step);
 
     public OperationAction Next()
     {
+        if (WhyBusy(operation, state) is { } busy)
+        {
+            return new OperationAction.Wait(new(ReasonCode.StopRefused, $"{busy}, and only 'fleetctl destroy' cuts it short"));
+        }
+
         if (IsWriting(operation))
         {
             return Write([.. operation.Pending.TakeWhile(step => !IsWait(step)).Take(MostWrites)]);

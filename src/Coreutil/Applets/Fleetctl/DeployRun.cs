@@ -21,6 +21,12 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
     /// <summary>True: a deployment without steps prints nothing.</summary>
     public bool IsQuietIfIdle { get; init; }
 
+    /// <summary>Is printed before a plan that changes something.</summary>
+    public string? Warning { get; init; }
+
+    /// <summary>Sends the request, if it is no ordinary deployment.</summary>
+    public Func<DeployRequest, CancellationToken, Task<Deployment>>? Send { get; init; }
+
     public static string ShortHash(string? hash) => hash is null ? "-" : hash[..Math.Min(hash.Length, 7)];
 
     public async Task<int> RunAsync(DeployRequest request, CancellationToken cancel)
@@ -48,6 +54,11 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
             await CheckAsync(deployment, cancel);
             await context.Out.WriteAsync(IsQuietIfIdle ? "" : "Nothing to do: all units have these files.\n");
             return ExitCode.Success;
+        }
+
+        if (Warning is not null)
+        {
+            await context.Error.WriteLineAsync($"WARNING: {Warning}");
         }
 
         var removals = deployment.Plan.Removals.Select(one => (string[])[one.Unit, StepAction.Destroy, ShortHash(one.From), "-"]);
@@ -114,11 +125,12 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
 
     private async Task<Deployment> BeginAsync(DeployRequest request, CancellationToken cancel)
     {
+        var send = Send ?? api.Operations.DeployAsync;
         while (true)
         {
             try
             {
-                return await api.Operations.DeployAsync(request, cancel);
+                return await send(request, cancel);
             }
             catch (FleetApiException refused) when (refused.IsBusy && request.App is not null)
             {
@@ -143,6 +155,11 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
 
     private async Task TellNotesAsync(Deployment deployment, DeployRequest request)
     {
+        foreach (string remark in deployment.Remarks ?? [])
+        {
+            await context.Error.WriteLineAsync(remark);
+        }
+
         string unwanted = request.Undoes is null ? "has no file any more" : "is not in the old version";
         foreach (var note in deployment.Notes ?? [])
         {

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Applets.Fleetctl.Import;
 using Coreutil.Applets.Fleetctl.Inspection;
@@ -45,6 +46,7 @@ internal static class FleetctlApplet
             ImportCommand.Create(session),
             HistoryCommand.Create(session),
             RollbackCommand.Create(session),
+            MarkDoneCommand.Create(session),
             SecretCommand.Create(session),
             RunCommand.Create(session),
             ListTimersCommand.Create(session),

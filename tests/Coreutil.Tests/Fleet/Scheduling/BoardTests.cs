@@ -68,7 +68,7 @@ public sealed class BoardTests
             var files = names.ToImmutableDictionary(name => name, _ => File(2));
 
             long before = GC.GetAllocatedBytesForCurrentThread();
-            var (steps, refusal) = DeploySteps.Plan(state, files, isRollback: false, maxUnavailable: 1, new HashSet<string>());
+            var (steps, refusal) = DeploySteps.Plan(state, files, isRollback: false, maxUnavailable: 1, new HashSet<string>(), new());
             long work = GC.GetAllocatedBytesForCurrentThread() - before;
 
             Assert.Equal((count, null), (steps.Length, refusal));

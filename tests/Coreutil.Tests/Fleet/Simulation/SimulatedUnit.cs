@@ -25,7 +25,7 @@ internal sealed class SimulatedUnit
     {
         (Name, Loaded, Text) = (name, loaded, LoadedText.SourceOf(loaded));
         Program = Values("ExecStart").Concat(Values("Exec")).FirstOrDefault()?.Split(' ')[0] ?? "";
-        IsOneshot = Values("Type").Contains("oneshot");
+        IsOneshot = Values("Type").Contains("oneshot") && !ProgramIs("remains");
         BindsTo = Names("BindsTo");
         Needs = [.. Names("Requires"), .. BindsTo];
         StopsWith = [.. Needs, .. Names("PartOf")];

@@ -1,10 +1,11 @@
 using System.CommandLine;
 using Coreutil.Applets.Fleetctl.Apps;
+using Coreutil.Applets.Fleetctl.Older;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
-using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Commands;
 
@@ -48,7 +49,6 @@ internal static class RollbackCommand
 
         string? word = words.FirstOrDefault();
         var deployment = await FindAsync(api, word, request.App, cancel);
-        var selected = Select(deployment, word, request.App).Select(change => change.Unit).ToHashSet(StringComparer.Ordinal);
         if (!deployment.Progress.IsOver)
         {
             if (request.IsSurge && deployment.Plan.Surge is null)
@@ -66,11 +66,38 @@ internal static class RollbackCommand
             return ExitCode.Success;
         }
 
-        request = request with { App = deployment.Plan.App, Undoes = deployment.Number };
-        var back = deployment.Plan.Secret is { } secret
-            ? request with { Secret = secret.From }
-            : await PlanAsync(api, context, deployment, selected, request, cancel);
-        return await new DeployRun(api, context).RunAsync(back, cancel);
+        string[]? selected = word is null ? null : [.. Select(deployment, word, request.App).Select(change => change.Unit).Distinct()];
+        request = request with { App = deployment.Plan.App, Undoes = deployment.Number, Units = selected };
+        string? warning = FindWarning(deployment, word);
+        if (await new FleetdRevision(api).HasAsync(Revisions.Release05, cancel))
+        {
+            return await new DeployRun(api, context) { Warning = warning, Send = api.Operations.RollBackAsync }.RunAsync(request, cancel);
+        }
+
+        var planned = await OlderRollback.PlanAsync(api, context.Error, deployment, request, cancel);
+        return await new DeployRun(api, context) { Warning = warning }.RunAsync(planned, cancel);
+    }
+
+    /// <summary>
+    /// Warns the user of "deploy || rollback". Refused files may never have reached the cluster, so nothing shows whether there were
+    /// any. Only a user who gives the number certainly means this deployment.
+    /// </summary>
+    private static string? FindWarning(Deployment undone, string? word)
+    {
+        if (word == $"{undone.Number}" || undone.Progress is not { Phase: OperationPhase.Done, Error: null })
+        {
+            return null;
+        }
+
+        string units = word is null ? "" : $" of {word}";
+        string kind = undone.Plan switch
+        {
+            { Undoes: { } earlier } => $" (the rollback of {earlier})",
+            { Secret: { } secret } => $" (a new value of {secret.To.Name})",
+            _ => "",
+        };
+        return $"This rollback undoes the last good release{units}, deployment {undone.Number}{kind}. "
+            + "If deploy has refused files since, they changed nothing and need no rollback.";
     }
 
     private static async Task<Deployment> FindAsync(IFleetApi api, string? word, string? app, CancellationToken cancel)
@@ -91,50 +118,6 @@ internal static class RollbackCommand
         }
 
         return last;
-    }
-
-    /// <summary>Returns the request that undoes a deployment in the selected units, and names those that stay as they are.</summary>
-    private static async Task<DeployRequest> PlanAsync(
-        IFleetApi api, AppletContext context, Deployment undone, HashSet<string> selected, DeployRequest request, CancellationToken cancel)
-    {
-        var (number, plan, progress) = undone;
-        var present = (await api.ListUnitsAsync(cancel)).Select(unit => unit.Name).ToHashSet(StringComparer.Ordinal);
-        var files = new List<DeployFile>();
-        var created = new List<string>();
-        var steps = plan.Steps.Where(step => step is { Machine: null, IsCheck: false } && selected.Contains(step.Unit));
-        foreach (var step in steps.IntersectBy(present, step => step.Unit))
-        {
-            string? old = UnitName.IsTemplate(step.Unit) ? plan.FindOldFile(step.Unit) : step.From;
-            if (old is not null && !step.RunsOnce)
-            {
-                files.Add(new(step.Unit, Hash: old));
-            }
-            else if (old is null && (request.IsPruning || RaisesCount(step)))
-            {
-                created.Add(step.Unit);
-            }
-            else
-            {
-                await context.Error.WriteLineAsync(old is null
-                    ? $"Deployment {number} created {step.Unit}. It stays until you destroy it."
-                    : $"{step.Unit} keeps its file, because the old command would run again.");
-            }
-        }
-
-        var removals = plan.Removals.Where(one => progress.IsCommitted && selected.Contains(one.Unit) && !present.Contains(one.Unit))
-            .ToLookup(removal => removal.CanReturn);
-        files.AddRange(removals[true].Select(removal => new DeployFile(removal.Unit, Hash: removal.From)));
-        foreach (var removal in removals[false])
-        {
-            await context.Error.WriteLineAsync($"{removal.Unit} does not come back, because it was stopped or would run again.");
-        }
-
-        return files.Count + created.Count > 0
-            ? request with { Files = [.. files], Remove = [.. created], IsPruning = false }
-            : throw new FleetApiException($"no unit of deployment {number} can go back");
-
-        bool RaisesCount(DeployStep step) => plan.App is not null && !step.RunsOnce
-            && UnitName.Template(step.Unit) is { } template && present.Contains(template) && !plan.Creates(template);
     }
 
     private static async Task<int> AbortAsync(

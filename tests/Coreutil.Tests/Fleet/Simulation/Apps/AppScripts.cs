@@ -1,3 +1,4 @@
+using Coreutil.Tests.Fleet.Simulation.Applications;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Tests.Fleet.Simulation.Apps;
@@ -7,6 +8,10 @@ internal static class AppScripts
     /// <summary>Returns a directory that has only these files. A name without a type is a service.</summary>
     public static string Folder(this ScriptedFleet fleet, params (string Unit, string Text)[] files) =>
         Fill(Path.GetDirectoryName(fleet.Write("value", ""))!, files);
+
+    /// <summary>Makes these files all that the application "a" has, and returns the output.</summary>
+    public static string Release(this ScriptedFleet fleet, params (string Unit, string Text)[] files) =>
+        fleet.Type($"deploy --app a --prune {fleet.Folder(files)}");
 
     public static string Fill(string directory, IEnumerable<(string Unit, string Text)> files)
     {

@@ -1,0 +1,57 @@
+using Coreutil.Fleet.Deployments.Planning;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
+using static Coreutil.Fleet.Api.FleetApiException;
+
+namespace Coreutil.Fleet.Api;
+
+// Turns a rollback into a deployment of the old files or secrets, which is then judged like any other.
+internal sealed partial class RegistryOperations
+{
+    public Task<Deployment> RollBackAsync(DeployRequest request, CancellationToken cancel) => RollBackAsync(request, by: null, cancel);
+
+    /// <param name="by">The caller, as fleetd has found it out.</param>
+    public async Task<Deployment> RollBackAsync(DeployRequest request, string? by, CancellationToken cancel)
+    {
+        if (request is not { Undoes: { } number, Files: [], Secret: null, Remove: [], IsWhole: false })
+        {
+            throw new FleetApiException("a rollback needs the number in undoes, and takes no files, secret, remove or isWhole");
+        }
+
+        var snapshot = await read(cancel);
+        var undone = Find(snapshot, number);
+        ThrowIfRefused(WhyNoRollback(undone, request.App));
+        var back = request with { App = undone.Plan.App, IsPruning = false };
+        if (undone.Plan.Secret is { } secret)
+        {
+            return await DeployAsync(back with { Secret = secret.From }, by, cancel);
+        }
+
+        var plan = new RollbackPlan(undone, request.Units?.ToHashSet(), snapshot.Jobs.Keys.ToHashSet(), request.IsPruning);
+        if (plan.IsEmpty)
+        {
+            throw new FleetApiException(RollbackPlan.NothingGoesBack(number, plan.Remarks));
+        }
+
+        var deployment = await DeployAsync(back with { Files = [.. plan.Files], Remove = [.. plan.Remove] }, by, cancel);
+
+        // A job comes back after all if an old file needs it.
+        var outdated = deployment.Plan.Steps.Select(step => RollbackPlan.StaysAway(step.Unit));
+        return deployment with { Remarks = [.. plan.Remarks.Except(outdated).Union(deployment.Remarks ?? [])] };
+    }
+
+    private static string? WhyNoRollback(Deployment undone, string? app)
+    {
+        if (app is not null && app != undone.Plan.App)
+        {
+            return $"deployment {undone.Number} is not of the application {app}";
+        }
+
+        if (!undone.Progress.IsOver)
+        {
+            return $"deployment {undone.Number} is under way: abort it instead";
+        }
+
+        return undone.Progress.Phase == OperationPhase.Restored ? $"deployment {undone.Number} has restored the old version itself" : null;
+    }
+}

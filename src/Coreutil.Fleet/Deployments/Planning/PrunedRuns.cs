@@ -1,0 +1,40 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Fleet.Deployments.Planning;
+
+/// <summary>Finds the runs of pruned jobs and timers in the history, so that they repeat nothing when their files come back.</summary>
+internal static class PrunedRuns
+{
+    /// <summary>Returns the stored records for the units that the files would create.</summary>
+    public static Dictionary<string, string> Find(IReadOnlyDictionary<string, StoredUnit> files, RegistrySnapshot snapshot)
+    {
+        var records = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var deployment in snapshot.Deployments.Values)
+        {
+            // A unit that came back has taken its record along. If it is missing again, 'destroy' has asked for a new beginning.
+            var lasting = deployment.Plan.Steps.Where(step => step.RunsOnce || deployment.Progress.Phase == OperationPhase.Done);
+            foreach (var step in lasting)
+            {
+                records.Remove(step.Unit);
+            }
+
+            foreach (var removal in deployment.Plan.Removals.Where(ComesBack))
+            {
+                if (deployment.PrunedRuns.TryGetValue(removal.Unit, out string? record))
+                {
+                    records[removal.Unit] = record;
+                }
+            }
+        }
+
+        return records;
+
+        // The record of a job names its file itself, without the versions of its secrets.
+        bool ComesBack(DeployRemoval removal) => !snapshot.Jobs.ContainsKey(removal.Unit)
+            && files.TryGetValue(removal.Unit, out var file)
+            && (file.Hash == removal.From || UnitName.Suffix(removal.Unit) == "service");
+    }
+}

@@ -1,0 +1,71 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Fleet.Deployments.Planning;
+
+/// <summary>
+/// Gives a service the desired state of a new cluster when it gains or loses its timer, socket or path: loaded with one, and launched
+/// without. A state that a user has set stays.
+/// </summary>
+internal static class TriggeredStates
+{
+    /// <param name="undone">The plan that a rollback undoes, or null.</param>
+    public static void AddTo(StepOverrides overrides, DeployScope scope, DeployPlan? undone, RegistrySnapshot snapshot)
+    {
+        var before = snapshot.Jobs.Values.Where(job => job.Requirements.Triggered is not null).ToLookup(job => job.Requirements.Triggered);
+        var after = DeploySteps.FindTriggered(snapshot.Jobs, scope.Files, overrides.Removed);
+        var unsettled = FindUnsettled(snapshot);
+
+        // A rollback launches a service again even if the new trigger stays.
+        var relaunched = (undone?.Steps ?? []).Where(step => step.IsDemoting).Select(step => step.Unit).ToHashSet();
+        foreach (var job in snapshot.Jobs.Values.Where(IsCandidate))
+        {
+            bool hasFile = scope.Files.ContainsKey(job.Name) || scope.Files.ContainsKey(job.Service);
+            bool hasTrigger = after.Contains(job.Name);
+            bool hasChanged = before.Contains(job.Name) != hasTrigger;
+            bool isDue = hasFile ? hasChanged || unsettled.Contains(job.Name) : hasChanged && hasTrigger;
+            var wanted = hasTrigger && !relaunched.Contains(job.Name) ? TargetState.Loaded : TargetState.Launched;
+            if (!isDue || job.TargetState == wanted)
+            {
+                continue;
+            }
+
+            if (job.IsStopped || job.IsSetByUser || !snapshot.WasDeployed(job))
+            {
+                overrides.Remarks.Add(DescribeKept(job));
+            }
+            else if (wanted == TargetState.Loaded || undone is null || relaunched.Contains(job.Name))
+            {
+                overrides.Targets[job.Name] = wanted;
+                StopPrunedSockets(overrides, before[job.Name]);
+            }
+        }
+
+        bool IsCandidate(Job job) => job is { TargetState: not TargetState.Inactive, IsExtra: false }
+            && job.App == scope.App && UnitName.Suffix(job.Name) == "service" && !overrides.Removed.Contains(job.Name);
+    }
+
+    /// <summary>Returns the services whose state may not fit their triggers, because of a rollback or a failed deployment.</summary>
+    private static HashSet<string> FindUnsettled(RegistrySnapshot snapshot) =>
+    [
+        .. from deployment in snapshot.Deployments.Values
+           from step in deployment.Plan.Steps
+           where step.FromTarget is not null || (deployment.Plan.Undoes is not null && step.Target == TargetState.Loaded)
+           select step.Unit,
+    ];
+
+    /// <summary>A socket is removed only after success, but until it stops it holds the port that its service now opens itself.</summary>
+    private static void StopPrunedSockets(StepOverrides overrides, IEnumerable<Job> triggers)
+    {
+        var pruned = triggers.Where(job => job.TargetState == TargetState.Launched && overrides.Removed.Contains(job.Name));
+        foreach (var socket in pruned.Where(job => UnitName.Suffix(job.Name) == "socket"))
+        {
+            overrides.Targets[socket.Name] = TargetState.Loaded;
+        }
+    }
+
+    private static string DescribeKept(Job job) => job.TargetState == TargetState.Launched
+        ? $"{job.Name} stays launched, because a user has started it. After 'fleetctl stop' only its timer, socket or path starts it."
+        : $"{job.Name} does not start, because a user has stopped or only loaded it. 'fleetctl start' starts it.";
+}

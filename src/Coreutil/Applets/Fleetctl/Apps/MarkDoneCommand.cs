@@ -1,0 +1,37 @@
+using System.CommandLine;
+using Coreutil.Core.CommandLine;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Machines;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Applets.Fleetctl.Apps;
+
+/// <summary>Records that a job has done its work, so that deployments go on without another run. It is an addition of coreutil.</summary>
+internal static class MarkDoneCommand
+{
+    public static Command Create(FleetctlSession session)
+    {
+        var jobs = new Argument<string[]>("UNIT") { Arity = ArgumentArity.ZeroOrMore };
+        var command = new Command("mark-done", "Count the failed or unknown run of a job as a success") { jobs };
+        var app = new AppOption();
+        app.AddTo(command);
+        command.SetAction((parsed, cancel) => session.RunAsync(
+            parsed, api => RunAsync(api, parsed, cancel), message => $"Error marking job: {message}", cancel));
+        return command;
+
+        async Task<int> RunAsync(IFleetApi api, ParseResult parsed, CancellationToken cancel)
+        {
+            if (parsed.GetRequiredValue(jobs) is not [var word])
+            {
+                await session.Context.Error.WriteLineAsync("One job must be provided");
+                return ExitCode.Usage;
+            }
+
+            await new FleetdRevision(api).RequireAsync(Revisions.Release05, "fleetctl mark-done", cancel);
+            string name = UnitName.Mangle(await app.ResolveOneAsync(api, parsed, word, cancel));
+            await api.Operations.MarkDoneAsync(name, cancel);
+            await session.Context.Out.WriteLineAsync($"{name} counts as done, and does not run again with this file.");
+            return ExitCode.Success;
+        }
+    }
+}

@@ -1,0 +1,177 @@
+using Coreutil.Applets.Fleetctl.Older;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Api.Client;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Tests.Fleet.Simulation.Applications;
+using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
+
+namespace Coreutil.Tests.Fleet.Simulation.Apps;
+
+// docs/reference/operations.md, "Rollbacks"
+public sealed class RollbackTests : IDisposable
+{
+    private const string Oneshot = "Type=oneshot\n";
+    private const string NeedsJob = "[Unit]\nRequires=job.service\nAfter=job.service\n";
+    private const string Warning = "undoes the last good release";
+
+    private readonly ScriptedFleet _fleet = new();
+
+    public void Dispose() => _fleet.Dispose();
+
+    [Theory]
+    [InlineData(Oneshot, false)]
+    [InlineData("", false)]
+    [InlineData(Oneshot, true)]
+    public void The_service_of_a_stopped_timer_comes_back_without_a_run(string type, bool isOlderClient)
+    {
+        _fleet.Release(("web", Text("v")), ("purge", Text("p", "", type)), ("purge.timer", "[Timer]\nOnCalendar=2040-01-01\n"));
+        _fleet.Type("stop a-purge.timer");
+        _fleet.Release(("web", Text("v")));
+
+        RollBack(isOlderClient).Says("a-purge.timer does not come back");
+
+        Assert.Contains("a-purge.service", _fleet.Registry.Jobs.Keys);
+        Assert.Empty(_fleet.RunsOf("a-purge"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_instance_of_a_job_with_its_own_secret_does_not_run_its_old_file(bool isOlderClient)
+    {
+        const string Job = "Once=true\nInstances=1\nCredential=db-%i";
+        _fleet.SetSecret("db-1", "x");
+        _fleet.Release(("migrate@", Text("v1", Job)));
+        _fleet.Release(("migrate@", Text("v2", Job)));
+
+        RollBack(isOlderClient).Says("a-migrate@1.service keeps its file");
+        _fleet.Release(("migrate@", Text("v2", Job)));
+
+        Assert.Equal(2, _fleet.RunsOf("a-migrate@1").Length);
+    }
+
+    [Fact]
+    public void A_command_that_was_started_after_its_deployment_keeps_its_file()
+    {
+        _fleet.Release(("once", Text("v1", "", Oneshot)));
+        _fleet.Type("stop a-once");
+        _fleet.Release(("once", Text("v2", "", Oneshot)));
+        _fleet.Type("start a-once");
+
+        _fleet.Expect(1, "rollback --app a").Says("a-once.service keeps its file");
+
+        Assert.Equal(2, _fleet.RunsOf("a-once").Length);
+    }
+
+    [Fact]
+    public void A_oneshot_that_remains_goes_back_like_a_service()
+    {
+        _fleet.Release(("login", Text("remains1", "", "Type=oneshot\nRemainAfterExit=yes\n")));
+        _fleet.Release(("login", Text("remains2", "", "Type=oneshot\nRemainAfterExit=yes\n")));
+
+        _fleet.Type("rollback --app a");
+
+        Assert.Equal(3, _fleet.RunsOf("a-login").Length);
+    }
+
+    [Fact]
+    public void The_run_of_a_job_outlives_a_prune_and_a_failed_deployment_but_not_destroy()
+    {
+        var job = ("job", Text("j", "Once=true"));
+        _fleet.Release(("web", Text("v1")));
+        _fleet.Release(("web", Text("v2")), job);
+        _fleet.Type("rollback --app a --prune");
+
+        _fleet.Expect(1, $"deploy --app a {_fleet.Folder(("web", Text("false")), job)}");
+        _fleet.Release(("web", Text("v2")), job).Says("it has run, and does not run again");
+        Assert.Single(_fleet.RunsOf("a-job"));
+
+        _fleet.Type("destroy a-job");
+        _fleet.Pass(10);
+        _fleet.Release(("web", Text("v2")), job);
+        Assert.Equal(2, _fleet.RunsOf("a-job").Length);
+    }
+
+    [Fact]
+    public void A_pruned_timer_does_not_repeat_its_only_firing()
+    {
+        var timer = ("seed.timer", "[Timer]\nOnActiveSec=5\n[X-Fleet]\nOnce=true\n");
+        _fleet.Release(("web", Text("v")), ("seed", Text("s", "", Oneshot)), timer);
+        _fleet.Pass(60);
+        _fleet.Release(("web", Text("v")));
+
+        _fleet.Type("rollback --app a").Says("Created a-seed.timer");
+        _fleet.Pass(60);
+
+        Assert.Single(_fleet.RunsOf("a-seed"));
+    }
+
+    [Fact]
+    public void A_pruned_job_that_the_old_file_needs_returns_without_a_run()
+    {
+        _fleet.Release(("web", Text("v1", "MachineOf=job.service", NeedsJob)), ("job", Text("j", "Once=true")));
+        _fleet.Release(("web", Text("v2")));
+
+        Assert.DoesNotContain("does not come back", _fleet.Type("rollback --app a"), StringComparison.Ordinal);
+
+        Assert.Equal("a-web=v1", _fleet.Programs());
+        Assert.Single(_fleet.RunsOf("a-job"));
+    }
+
+    [Fact]
+    public void An_old_file_that_needs_a_destroyed_unit_is_refused_before_any_stop()
+    {
+        _fleet.Release(("web", Text("v1", "MachineID=m1", NeedsJob)), ("job", Text("j", "Once=true\nMachineID=m1")));
+        _fleet.Type($"deploy --app a {_fleet.Folder(("web", Text("v2")))}");
+        _fleet.Type("destroy a-job");
+
+        _fleet.Expect(1, "rollback --app a").Says("a-web.service needs a-job.service, which is gone");
+
+        Assert.Equal(2, _fleet.Registry.Deployments.Count);
+    }
+
+    [Fact]
+    public void An_old_secret_never_reaches_another_application()
+    {
+        _fleet.SetSecret("pw", "leaked");
+        _fleet.Release(("web", Text("v", "Credential=pw")));
+        _fleet.SetSecret("pw", "new");
+        _fleet.Type($"deploy --app blog {_fleet.Folder(("web", Text("v", "Credential=pw")))}");
+
+        _fleet.Expect(1, "rollback --app a").Says("blog-web.service, which is not in the application a");
+
+        _fleet.Type("destroy blog-web");
+        _fleet.Type("rollback --app a");
+        Assert.Equal("leaked", _fleet.Find("a-web")!.Credentials["pw"]);
+    }
+
+    [Theory]
+    [InlineData("Global=true")]
+    [InlineData("MachineID=@UNSET@")]
+    public void After_files_that_fleetd_or_fleetctl_has_refused_a_rollback_warns(string mistake)
+    {
+        _fleet.Release(("web", Text("v1")));
+        _fleet.Release(("web", Text("v2")));
+        _fleet.Expect(1, $"deploy --app a {_fleet.Folder(("web", Text("v3", mistake)))}");
+
+        Assert.DoesNotContain(Warning, _fleet.Type("rollback --dry-run 2"), StringComparison.Ordinal);
+        _fleet.Type("rollback --app a").Says($"{Warning}, deployment 2");
+    }
+
+    private string RollBack(bool isOlderClient)
+    {
+        if (!isOlderClient)
+        {
+            return _fleet.Type("rollback --app a");
+        }
+
+        using var remarks = new StringWriter();
+        var undone = _fleet.Registry.Deployments.Values.Last();
+        var api = new RegistryApi(_fleet.Store, _fleet.Paths, TimeProvider.System, _ => Task.FromResult(_fleet.Registry));
+        var request = new DeployRequest([], undone.Plan.Pace, Undoes: undone.Number) { App = "a" };
+        _fleet.Do(async cancel => request = await OlderRollback.PlanAsync(api, remarks, undone, request, cancel));
+        _fleet.Do(cancel => _fleet.Operations.DeployAsync(request, cancel));
+        Assert.Equal(OperationPhase.Done, _fleet.Finish());
+        return remarks.ToString();
+    }
+}
