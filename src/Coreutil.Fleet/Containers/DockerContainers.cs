@@ -30,7 +30,7 @@ internal sealed class DockerContainers : IDisposable
     private readonly Lock _gate = new();
     private readonly SemaphoreSlim _work = new(0, 1);
     private readonly HashSet<string> _stale = new(StringComparer.Ordinal);
-    private ImmutableHashSet<string> _followed = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
+    private volatile ImmutableHashSet<string> _followed = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
     private ImmutableDictionary<string, Container> _known = ImmutableDictionary.Create<string, Container>(StringComparer.Ordinal);
     private string? _lastFailure;
 
@@ -53,8 +53,10 @@ internal sealed class DockerContainers : IDisposable
         {
             if (!_followed.SetEquals(names))
             {
-                Refresh(names.Except(_followed));
+                // The names are stored before the loop wakes, because it would otherwise find none, and sleep again.
+                var added = names.Except(_followed);
                 _followed = names;
+                Refresh(added);
                 _known = _known.RemoveRange(_known.Keys.Where(name => !names.Contains(name)));
             }
 

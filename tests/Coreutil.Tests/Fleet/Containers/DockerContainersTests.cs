@@ -44,6 +44,31 @@ public sealed class DockerContainersTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task The_first_container_is_followed_even_if_the_loop_wakes_at_once()
+    {
+        var contacted = Waiting.NewSignal();
+        using var containers = new DockerContainers(new(ContainerEngine.Docker, "test", Refuse), _time, _log);
+        await Task.Run(BeginLoop, _stop.Token);
+
+        containers.Follow(_app);
+
+        await Eventually.IsTrueAsync(() => contacted.Task.IsCompleted, "Docker is never asked");
+
+        // With a token, the semaphore would wake the loop through the thread pool. The loop ends in a pause of the stepped clock.
+        void BeginLoop()
+        {
+            SynchronizationContext.SetSynchronizationContext(new InlineContext());
+            _ = containers.RunAsync(CancellationToken.None);
+        }
+
+        ValueTask<Stream> Refuse(CancellationToken cancel)
+        {
+            contacted.TrySetResult();
+            throw new IOException("refused");
+        }
+    }
+
+    [Fact]
     public async Task A_container_is_known_while_Docker_answers_and_each_loss_is_logged_once()
     {
         _states["app"] = "running";
@@ -255,5 +280,10 @@ public sealed class DockerContainersTests : IAsyncDisposable
                 await http.Response.WriteAsync("""{"message":"No such container"}""");
                 break;
         }
+    }
+
+    private sealed class InlineContext : SynchronizationContext
+    {
+        public override void Post(SendOrPostCallback d, object? state) => d(state);
     }
 }
