@@ -128,6 +128,7 @@ public sealed class FleetServer : IAsyncDisposable
             new(registry, _member.Agent.LastFailureOf, _id),
             new(registry, new(workloads, manager, _containers, time), _forwarder, _id, time),
             new(registry, new(workloads, _id, time), _forwarder, _id, time),
+            new(registry, new(new MachineEngine(config).Find), _forwarder, _id, time),
             new(registry, etcd, async cancel => !_isStopped && await IsAvailableAsync(config.EtcdRequestTimeout, cancel), time),
             Metrics,
             _changes,

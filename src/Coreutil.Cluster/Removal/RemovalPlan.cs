@@ -26,7 +26,8 @@ public sealed record RemovalPlan(ListedMachine Machine, ImmutableArray<string> W
                 + $"run this on another member, or let one do it with 'coreutil {applet} leave'");
         }
 
-        return new(machine, [.. CheckQuorum(facts, machine, applet), .. CheckStickyUnits(facts, machine, isForced)]);
+        string[] quorum = CheckQuorum(facts, machine, applet);
+        return new(machine, [.. quorum, .. CheckStickyUnits(facts, machine, isForced), .. CheckData(facts, machine, isForced)]);
     }
 
     /// <summary>A removed machine is found too, so that an interrupted removal can be repeated.</summary>
@@ -67,7 +68,8 @@ public sealed record RemovalPlan(ListedMachine Machine, ImmutableArray<string> W
 
     private static string[] CheckStickyUnits(ClusterFacts facts, ListedMachine machine, bool isForced)
     {
-        var sticky = facts.Registry.Jobs.Values.Where(job => job.Requirements.IsSticky && job.TargetMachine == machine.Id);
+        var sticky = facts.Registry.Jobs.Values
+            .Where(job => job.Requirements is { IsSticky: true, IsStrict: false } && job.TargetMachine == machine.Id);
         string units = string.Join(' ', sticky.Select(job => job.Name));
         if (units.Length == 0)
         {
@@ -78,5 +80,18 @@ public sealed record RemovalPlan(ListedMachine Machine, ImmutableArray<string> W
         return isForced || machine.Host is { State: not HostState.Present }
             ? [$"{units} has Sticky=true and stays down, because its data is on {machine.Label}: {advice}"]
             : throw new JoinException($"{units} has Sticky=true, and its data is on {machine.Label}: save the data, and add --force");
+    }
+
+    private static string[] CheckData(ClusterFacts facts, ListedMachine machine, bool isForced)
+    {
+        DataLoss[] losses = [.. DataLoss.Find(facts.Registry, machine.Id, machine.Label)];
+        bool hasBegun = machine.Host is { State: not HostState.Present };
+        if (!isForced && !hasBegun && Array.Find(losses, loss => loss.IsStrict) is { } strict)
+        {
+            throw new JoinException(
+                $"{strict.Text}, with Sticky=strict: choose another copy with 'fleetctl data use', or save the data and add --force");
+        }
+
+        return [.. losses.Select(loss => $"{loss.Text}, which leaves the cluster with it: see 'fleetctl data list'")];
     }
 }

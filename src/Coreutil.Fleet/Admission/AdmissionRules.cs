@@ -22,6 +22,7 @@ public static class AdmissionRules
         new SharedDataRule(),
         new ContainerTieRule(),
         new SplitDataRule(),
+        new AbsentDataRule(),
         new MembersOnlyRule(),
     ];
 

@@ -36,17 +36,8 @@ internal sealed class Outcome
     public static bool CanRun(Job job) => !job.IsExtra && !UnitName.IsTemplate(job.Name);
 
     /// <summary>True if the files keep the units on different machines, so that their author means each to have its own data.</summary>
-    public static bool NeverMeet(Job one, Job other)
-    {
-        var (own, others) = (one.Requirements, other.Requirements);
-        if (own.MachineId is { } id && others.MachineId is { } otherId)
-        {
-            return !own.IsMetBy(otherId) && !others.IsMetBy(id);
-        }
-
-        return Placement.IsConflict(one, other)
-            || own.Metadata.Any(wanted => others.Metadata.TryGetValue(wanted.Key, out var values) && !values.Overlaps(wanted.Value));
-    }
+    public static bool NeverMeet(Job one, Job other) =>
+        Placement.IsConflict(one, other) || DataView.NeedDifferentMachines(one.Requirements, other.Requirements);
 
     /// <summary>True if <c>MachineOf=</c> or <c>MachineID=</c> keeps the units on one machine, also through other units.</summary>
     public bool AreTied(Job one, Job other) => GroupOf(one.Name) == GroupOf(other.Name);

@@ -12,14 +12,15 @@ internal static class Absences
         string[] lost = [.. snapshot.LostMachines];
         var away = snapshot.Hosts.Keys.Where(id => !snapshot.Machines.ContainsKey(id)).Except(lost);
 
+        var cluster = ClusterState.Of(snapshot);
         var homeless = snapshot.Jobs.Values.Where(job => !job.IsGlobal && job.TargetState != TargetState.Inactive)
             .Where(job => job.TargetMachine is not { } id || (IsGone(snapshot, id) && !job.Requirements.IsSticky)).ToArray();
-        var reasons = homeless.Length == 0 ? [] : Schedule.Decide(ClusterState.Of(snapshot)).OfType<Decision.Wait>()
+        var reasons = homeless.Length == 0 ? [] : Schedule.Decide(cluster).OfType<Decision.Wait>()
             .ToDictionary(wait => wait.UnitName, wait => wait.Reason, StringComparer.Ordinal);
         var stuck = snapshot.Jobs.Values
             .Where(job => job is { Requirements.IsSticky: true, TargetMachine: { } id } && !snapshot.Machines.ContainsKey(id))
             .Where(job => snapshot.StatesOf(job.Name).All(state => IsGone(snapshot, state.MachineId)))
-            .Select(job => new WaitingUnit(job.Name, Schedule.WhyStuck(job.TargetMachine!)));
+            .Select(job => new WaitingUnit(job.Name, Schedule.WhyStuck(job, cluster)));
         var waiting = homeless.Select(job => new WaitingUnit(job.Name, reasons.GetValueOrDefault(job.Name, Schedule.NotYet)));
         var unprepared =
             from job in snapshot.SupplyNotes.Keys.Select(snapshot.Jobs.GetValueOrDefault).OfType<Job>()

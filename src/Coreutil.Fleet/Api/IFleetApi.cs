@@ -115,6 +115,8 @@ public interface IFleetApi
 
     ISecretsApi Secrets { get; }
 
+    IDataApi Data { get; }
+
     /// <summary>Null without a fleetd.</summary>
     IFilesApi? Files { get; }
 

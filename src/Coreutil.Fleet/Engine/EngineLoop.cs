@@ -61,6 +61,8 @@ public sealed class EngineLoop(
 
     private EngineWrites Writes => field ??= new(registry, KeepLeaseAsync, metrics, log);
 
+    private DataRecorder Data => field ??= new(Writes, time);
+
     private TimeSpan LeaseLeft => settings.LeaseTtl - time.GetElapsedTime(_renewed);
 
     public async Task RunAsync(CancellationToken cancel)
@@ -319,6 +321,13 @@ public sealed class EngineLoop(
         var state = ClusterState.Of(snapshot, late.Keys);
         if (!isSame)
         {
+            if (!await Data.CatchUpAsync(planner, state, cancel))
+            {
+                // The new records are a change, which starts the next pass at once.
+                _decidedFor = null;
+                return;
+            }
+
             long started = time.GetTimestamp();
             await DecideAsync(planner, state, cancel);
             metrics.OnPass(time.GetElapsedTime(started));
@@ -365,15 +374,17 @@ public sealed class EngineLoop(
         // in a row has an invalid key, and must not block the others.
         bool isBehind = !refused.IsEmpty && !refused.SetEquals(_refused);
         _refused = refused;
-        if (!isBehind && _pace.TryBegin())
+        Decision[] accepted = [.. decisions.Where(decision => !refused.Contains(decision.UnitName))];
+        bool isRecorded = await Data.RecordAsync(planner, state, accepted, cancel);
+        if (isRecorded && !isBehind && _pace.TryBegin())
         {
-            var orders = planner.Assign(state, [.. decisions.Where(decision => !refused.Contains(decision.UnitName))]);
+            var orders = planner.Assign(state, accepted);
             await Writes.AssignAsync(orders, cancel);
             await TellAsync(snapshot.Layout, cancel);
             _pace.OnWritten(orders.Written.Length);
         }
 
-        _decidedFor = decisions.Length == 0 ? snapshot : null;
+        _decidedFor = decisions.Length == 0 && isRecorded ? snapshot : null;
     }
 
     /// <summary>Publishes the layout in the lease, where all agents read whether assignments are used. Returns false if another engine has the lease.</summary>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Scheduling;
 using Microsoft.Extensions.Logging;
 
@@ -62,6 +63,24 @@ internal sealed class EngineWrites(IRegistry registry, Func<CancellationToken, T
         await WriteAllAsync(orders.Written, async pair => Note(await registry.WriteAssignmentAsync(pair.Key, pair.Value, cancel)), cancel);
         await WriteAllAsync(orders.Removed, id => registry.RemoveAssignmentAsync(id, cancel), cancel);
     }
+
+    /// <summary>Returns false if a user has changed one of the records meanwhile.</summary>
+    public async Task<bool> ChangeDataAsync(IEnumerable<DataChange> changes, CancellationToken cancel)
+    {
+        int refusals = 0;
+        await WriteAllAsync(changes, ChangeAsync, cancel);
+        return refusals == 0;
+
+        async Task ChangeAsync(DataChange change)
+        {
+            ulong index = await registry.ChangeDataAsync(change, cancel);
+            Note(index);
+            Interlocked.Add(ref refusals, index == 0 ? 1 : 0);
+        }
+    }
+
+    public Task MarkDataAsync(KeyValuePair<string, string>[] marks, CancellationToken cancel) =>
+        WriteAllAsync(marks, async mark => Note(await registry.MarkDataAsync(mark.Key, mark.Value, cancel)), cancel);
 
     /// <summary>Makes the next pass wait until the snapshot contains the write with this index.</summary>
     public void Note(ulong index)

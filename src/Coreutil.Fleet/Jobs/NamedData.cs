@@ -9,6 +9,9 @@ namespace Coreutil.Fleet.Jobs;
 /// <param name="Value">The name or the path in that setting, with the unit's name in place of its specifiers.</param>
 public sealed record NamedData(string Setting, string Value, DataPlace Place)
 {
+    // What differs between machines stays as it is written.
+    private static readonly SpecifierContext _anyMachine = new() { HostName = "%H", MachineId = "%m", BootId = "%b", KernelRelease = "%v" };
+
     public bool IsWritable { get; init; } = true;
 
     /// <summary>The second name in <c>StateDirectory=DIRECTORY:LINK</c> (systemd.exec(5)).</summary>
@@ -32,7 +35,7 @@ public sealed record NamedData(string Setting, string Value, DataPlace Place)
     {
         foreach (var word in file.ListValues("Service", "StateDirectory").SelectMany(line => UnitWords.Split(line) ?? []))
         {
-            foreach (var (index, written) in XFleetSpecifiers.Expand(word.Text, unit).Split(':').Take(2).Index())
+            foreach (var (index, written) in Specifiers.Expand(word.Text, unit, _anyMachine).Split(':').Take(2).Index())
             {
                 string path = string.Join('/', written.Split('/').Where(part => part is not ("" or ".")));
                 if (path.Length > 0)

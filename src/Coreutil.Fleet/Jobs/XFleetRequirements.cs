@@ -4,6 +4,13 @@ using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Jobs;
 
+internal enum Stickiness
+{
+    None,
+    Sticky,
+    Strict,
+}
+
 /// <summary>The requirements of a unit's [X-Fleet] section. <see cref="XFleetTable"/> has the settings.</summary>
 public sealed record XFleetRequirements
 {
@@ -14,6 +21,9 @@ public sealed record XFleetRequirements
     /// run a unit whose settings it would ignore.
     /// </summary>
     public const string NewerFleetd = "fleetd=newer";
+
+    /// <summary>The first revision that records data, and knows <c>Sticky=strict</c>.</summary>
+    public const int RevisionOfData = 6;
 
     internal const int RevisionOfMembersOnly = 5;
 
@@ -49,6 +59,12 @@ public sealed record XFleetRequirements
     /// <summary>The unit keeps its machine until a user unloads it.</summary>
     public bool IsSticky { get; init; }
 
+    /// <summary>The unit is sticky, and never starts away from the current copy of its data.</summary>
+    public bool IsStrict { get; init; }
+
+    /// <summary>The line that keeps a sticky unit on its machine, for messages.</summary>
+    public string StickySetting => IsStrict ? "Sticky=strict" : "Sticky=true";
+
     /// <summary>The volumes and state directories that the file names.</summary>
     public ImmutableArray<NamedData> Data { get; init; } = [];
 
@@ -80,6 +96,7 @@ public sealed record XFleetRequirements
         var section = new XFleetSection(unitName, file);
         var (application, misuse) = ApplicationSettings.Read(section);
         bool isOneshot = file.Value("Service", "Type") == "oneshot" && !IsTruthy(file.Value("Service", "RemainAfterExit"));
+        var stickiness = section.One(XFleetTable.Sticky);
         bool hasData = application.Container?.Volumes.Any(volume => volume.IsWritable) == true;
 
         // An older fleetd copies its own view of a template into a new instance.
@@ -93,7 +110,8 @@ public sealed record XFleetRequirements
             Replaces = Words(section.All(XFleetTable.Replaces)),
             Metadata = ReadMetadata(metadata),
             IsGlobal = section.One(XFleetTable.Global),
-            IsSticky = section.One(XFleetTable.Sticky) ?? (hasData && !section.One(XFleetTable.Global)),
+            IsSticky = stickiness is null ? hasData && !section.One(XFleetTable.Global) : stickiness != Stickiness.None,
+            IsStrict = stickiness == Stickiness.Strict,
             Data = NamedData.Read(unitName, file, application.Container),
             NeedsMember = section.One(XFleetTable.MembersOnly) == true,
             IsOneTime = isOneshot || application.IsJob,

@@ -58,6 +58,13 @@ internal static class XFleetSyntax
         return isTrue || XFleetRequirements.IsFalsy(text) ? isTrue : null;
     }
 
+    public static Stickiness? FlagOrStrict(string text) => Flag(text) switch
+    {
+        true => Stickiness.Sticky,
+        false => Stickiness.None,
+        null => text == "strict" ? Stickiness.Strict : null,
+    };
+
     public static Func<string, string?> OneOf(params string[] words) => text => words.Contains(text) ? text : null;
 
     public static Func<string, int?> Number(int least, int most) => text =>

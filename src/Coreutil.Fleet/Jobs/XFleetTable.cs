@@ -77,9 +77,11 @@ internal static class XFleetTable
         Warn = line => line.FindInMemory(),
     });
 
-    public static XFleetSetting<bool?> Sticky { get; } = Add<bool?>(new("Sticky", Flag)
+    public static XFleetSetting<Stickiness?> Sticky { get; } = Add<Stickiness?>(new("Sticky", FlagOrStrict)
     {
-        Expected = "true or false",
+        Expected = "true or false, or strict",
+        Revision = line =>
+            FlagOrStrict(line.Trim('"')) == Stickiness.Strict ? XFleetRequirements.RevisionOfData : XFleetSetting.AnyRevision,
         UselessOn = unit => unit is { IsSticky: true, IsGlobal: true } ? "a global unit" : null,
     });
 

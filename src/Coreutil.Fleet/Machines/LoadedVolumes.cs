@@ -4,13 +4,13 @@ using Coreutil.Core.Files;
 namespace Coreutil.Fleet.Machines;
 
 /// <summary>
-/// The units and named volumes of the sticky containers that this machine has loaded, with the time. Volumes outlast a <c>destroy</c>, but
-/// the registry forgets the unit. So the machine publishes the names, and a unit that is created again or renamed returns to its data.
+/// The units and named volumes of the sticky containers that this machine has loaded, with the time. The machine publishes them for an
+/// engine of 0.4.0, which keeps no record of data, and still leads while only workers are upgraded. A later engine adds them to its record.
 /// </summary>
 internal sealed class LoadedVolumes(string path, TimeProvider time)
 {
     /// <summary>Each heartbeat carries the names.</summary>
-    private const int MostNames = 100;
+    public const int MostNames = 100;
 
     private readonly Lock _lock = new();
 

@@ -58,6 +58,8 @@ internal sealed class HostRecorder(IRegistry registry, IKeysApi keys, RegistryKe
     private static IEnumerable<string> FindUseless(RegistrySnapshot snapshot)
     {
         string[] absent = [.. snapshot.Hosts.Keys.Where(id => !snapshot.Machines.ContainsKey(id))];
-        return absent.Length == 0 ? [] : absent.Except([.. snapshot.LostMachines, .. snapshot.Drained, .. snapshot.MemberMachines.Values]);
+        var withData = snapshot.Data.Records.SelectMany(record => record.Uses).Select(use => use.Machine);
+        var named = snapshot.LostMachines.Concat(snapshot.Drained).Concat(snapshot.MemberMachines.Values).Concat(withData);
+        return absent.Length == 0 ? [] : absent.Except(named);
     }
 }

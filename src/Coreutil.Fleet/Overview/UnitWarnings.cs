@@ -1,6 +1,7 @@
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Overview;
 
@@ -10,6 +11,11 @@ internal static class UnitWarnings
     /// <summary>Each text continues a sentence that begins with the unit's name.</summary>
     public static IEnumerable<string> Of(Job job, RegistrySnapshot snapshot)
     {
+        if (FindLackOfData(job, snapshot) is { } lack)
+        {
+            yield return lack;
+        }
+
         foreach (string secret in StaleSecrets.Of(job, snapshot))
         {
             yield return StaleSecrets.Describe(secret);
@@ -21,5 +27,17 @@ internal static class UnitWarnings
         {
             yield return $"needs the secret {secret}, which is not set: run 'fleetctl secret set {secret}'";
         }
+    }
+
+    /// <summary>A whole <see cref="ClusterState"/> for each unit would cost too much.</summary>
+    private static string? FindLackOfData(Job job, RegistrySnapshot snapshot)
+    {
+        if (snapshot.Data.IsEmpty || job.TargetMachine is not { } machineId)
+        {
+            return null;
+        }
+
+        var state = new ClusterState(snapshot.Machines, snapshot.Jobs) { Data = snapshot.Data, Hosts = snapshot.Hosts };
+        return DataTexts.FindWarning(job, machineId, state, "started");
     }
 }

@@ -9,7 +9,11 @@ namespace Coreutil.Fleet.Recovery;
 /// <param name="Address">Empty if the registry does not tell it.</param>
 /// <param name="Api">The address of its fleetd for other machines, or null.</param>
 /// <param name="StickyUnits">The wanted units that cannot leave the machine.</param>
-public sealed record RecordedMachine(string Id, string Address, Uri? Api, ImmutableArray<string> StickyUnits);
+public sealed record RecordedMachine(string Id, string Address, Uri? Api, ImmutableArray<string> StickyUnits)
+{
+    /// <summary>Those of them that an unload does not release.</summary>
+    public ImmutableArray<string> StrictUnits { get; init; } = [];
+}
 
 /// <summary>
 /// Changes a restored registry before any fleetd uses it. The engine would otherwise move no unit, because most machines have vanished
@@ -74,7 +78,10 @@ public sealed class RestoredRegistry(IKeysApi keys, RegistryKeys layout)
         string apiText = _listing.GetValueOrDefault(RegistryTree.RelativeName(layout.MachineApi(id), layout.Root)!).Value;
         var api = Uri.TryCreate(apiText, UriKind.Absolute, out var parsed) ? parsed : null;
         var (address, _) = _snapshot.HostOf(id);
-        return new(id, address.Length > 0 ? address : api?.DnsSafeHost ?? "", api, stickyUnits);
+        return new(id, address.Length > 0 ? address : api?.DnsSafeHost ?? "", api, stickyUnits)
+        {
+            StrictUnits = [.. stickyUnits.Where(unit => _snapshot.Jobs[unit].Requirements.IsStrict)],
+        };
     }
 
     private async Task NoteAbsenceAsync(RecordedMachine machine, DateTimeOffset lastSeen, CancellationToken cancel)

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry.Data;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -98,6 +99,15 @@ public sealed partial class EtcdRegistry
             ? TryDeleteAsync(key, new(), cancel)
             : keys.SetAsync(key, JsonSerializer.Serialize(note, OperationJson.Default.SupplyNote), new(ttl), cancel);
     }
+
+    public Task<ulong> ChangeDataAsync(DataChange change, CancellationToken cancel) => SwapAsync(
+        paths.Data(change.Place),
+        text => OperationJson.ReadData(UnitText.HashOf(change.Place.Key), text) == change.Present,
+        change.Wanted is null ? null : JsonSerializer.Serialize(change.Wanted, OperationJson.Default.DataRecord),
+        cancel);
+
+    public async Task<ulong> MarkDataAsync(string machineId, string time, CancellationToken cancel) =>
+        (await keys.SetAsync(paths.DataMark(machineId), time, new(), cancel)).Node.ModifiedIndex;
 
     public async Task<bool> BarOlderEnginesAsync(TimeSpan ttl, CancellationToken cancel)
     {

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry.Data;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -50,4 +51,10 @@ public interface IApplicationRegistry
     /// nothing, if no unit of this registry has had such settings.
     /// </summary>
     Task<bool> BarOlderEnginesAsync(TimeSpan ttl, CancellationToken cancel);
+
+    /// <summary>Returns the index of the write, or 0 if the record is no longer the expected one.</summary>
+    Task<ulong> ChangeDataAsync(DataChange change, CancellationToken cancel);
+
+    /// <summary>Writes <see cref="RegistryKeys.DataMark"/>, and returns the index.</summary>
+    Task<ulong> MarkDataAsync(string machineId, string time, CancellationToken cancel);
 }

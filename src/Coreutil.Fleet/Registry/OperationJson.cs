@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Registry;
@@ -15,6 +16,7 @@ namespace Coreutil.Fleet.Registry;
 [JsonSerializable(typeof(DeployProgress))]
 [JsonSerializable(typeof(Operation))]
 [JsonSerializable(typeof(Preparation[]))]
+[JsonSerializable(typeof(DataRecord))]
 [JsonSerializable(typeof(Move))]
 [JsonSerializable(typeof(Drain))]
 [JsonSerializable(typeof(Restart))]
@@ -65,6 +67,15 @@ internal sealed partial class OperationJson : JsonSerializerContext
 
     public static Restart? ReadRestart(string? text) =>
         TryRead(text, Default.Restart) is { } restart && !restart.Units.Contains(null!) ? restart : null;
+
+    /// <summary>A damaged record counts as none, so the engine writes it anew.</summary>
+    /// <param name="id">The last part of its key.</param>
+    public static DataRecord? ReadData(string id, string? text)
+    {
+        var record = TryRead(text, Default.DataRecord);
+        bool isWhole = record is { Uses.IsDefaultOrEmpty: false } && !record.Uses.Contains(null!) && Enum.IsDefined(record.Kind);
+        return isWhole && UnitText.HashOf(record!.Place.Key) == id ? record : null;
+    }
 
     public static RunRecord ReadRuns(string? text) =>
         text is null ? Jobs.RunRecord.Empty : TryRead(text, Default.RunRecord) ?? Jobs.RunRecord.Damaged;

@@ -82,6 +82,12 @@ public sealed class RegistryKeys(string prefix)
 
     public string Certificate(string host) => $"{Root}/x-certificates/{host}";
 
+    /// <summary>The record of a volume or directory. The key has a hash, because a path may have any characters.</summary>
+    public string Data(DataPlace place) => $"{Root}/x-data/{UnitText.HashOf(place.Key)}";
+
+    /// <summary>The time of the last entry of the machine's <c>x-data-of</c> that the records have.</summary>
+    public string DataMark(string machineId) => $"{Root}/x-data-read/{machineId}";
+
     public string Secrets => $"{Root}/x-secrets";
 
     public string Secret(string name) => $"{Secrets}/{name}";

@@ -56,6 +56,9 @@ public sealed record RegistrySnapshot
 
     public DataCatalog Data { get; init; } = DataCatalog.Empty;
 
+    /// <summary>The values of <see cref="RegistryKeys.DataMark"/> by machine.</summary>
+    public ImmutableSortedDictionary<string, string> DataMarks { get; init; } = Sorted<string>();
+
     public ImmutableSortedDictionary<string, StoredSecret> Secrets { get; init; } = Sorted<StoredSecret>();
 
     /// <summary>The certificates of the routes, by host.</summary>

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Serialization.Metadata;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Watching;
 using Coreutil.Units.Files;
 
@@ -22,6 +23,7 @@ internal sealed class RegistryView
     private readonly Dictionary<Branch, Dictionary<string, MirroredKey>> _branches = [];
     private readonly HashSet<Branch> _dirty = [];
     private readonly HashSet<string> _departed = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, DataPlace> _placesById = new(StringComparer.Ordinal);
     private RegistrySnapshot _snapshot = RegistrySnapshot.Empty;
 
     // Null while nobody takes them.
@@ -160,6 +162,8 @@ internal sealed class RegistryView
         var secrets = _snapshot.Secrets.ToBuilder();
         var certificates = _snapshot.Certificates.ToBuilder();
         var notes = _snapshot.SupplyNotes.ToBuilder();
+        var dataMarks = _snapshot.DataMarks.ToBuilder();
+        var data = _snapshot.Data;
         var (move, deployments, preparations) = (_snapshot.Move, _snapshot.Deployments, _snapshot.Preparations);
         foreach (var branch in _dirty)
         {
@@ -216,6 +220,12 @@ internal sealed class RegistryView
                 case "x-certificates":
                     Put(certificates, branch.Name, ReadAll(leaves, OperationJson.Default.CertificateRecord).GetValueOrDefault(""));
                     break;
+                case "x-data":
+                    data = ReadData(data, branch.Name, leaves.GetValueOrDefault("").Value);
+                    break;
+                case "x-data-read":
+                    Put(dataMarks, branch.Name, leaves.GetValueOrDefault("").Value);
+                    break;
                 case "x-supplies":
                     Put(notes, branch.Name, leaves.Count > 0 ? ReadAll(leaves, OperationJson.Default.SupplyNote) : null);
                     break;
@@ -262,6 +272,8 @@ internal sealed class RegistryView
             SupplyNotes = notes.ToImmutable(),
             HasNewerUnits = _branches.GetValueOrDefault(new("x-registry", "newer-units")) is { Count: > 0 },
             Preparations = preparations,
+            Data = data,
+            DataMarks = dataMarks.ToImmutable(),
             Move = move,
             Deployments = deployments,
             Epoch = _branches.GetValueOrDefault(new("x-registry", "epoch"))?.GetValueOrDefault("").Value,
@@ -326,6 +338,24 @@ internal sealed class RegistryView
         {
             _changes = null;
         }
+    }
+
+    private DataCatalog ReadData(DataCatalog catalog, string id, string? text)
+    {
+        var record = OperationJson.ReadData(id, text);
+        _placesById.Remove(id, out var place);
+        if (record is not null)
+        {
+            _placesById[id] = place = record.Place;
+        }
+
+        if (place is null)
+        {
+            return catalog;
+        }
+
+        _changes?.Data.Add(place);
+        return catalog.With(place, record?.Uses ?? []);
     }
 
     private MachineState? ReadMachine(string id, Dictionary<string, MirroredKey> leaves)

@@ -25,7 +25,7 @@ internal sealed partial class Board
                 continue;
             }
 
-            FollowTrigger(name, before, after);
+            FollowNames(name, before, after);
             changed.UnionWith(new[] { before?.TargetMachine, after?.TargetMachine }.OfType<string>());
             if (after?.TargetMachine is { } machineId)
             {
@@ -47,7 +47,7 @@ internal sealed partial class Board
         }
     }
 
-    private void FollowTrigger(string name, Job? before, Job? after)
+    private void FollowNames(string name, Job? before, Job? after)
     {
         if (before?.Requirements.Triggered is { } earlier)
         {
@@ -58,15 +58,30 @@ internal sealed partial class Board
         {
             _triggers.Add(service, name);
         }
+
+        foreach (string peer in before?.Requirements.Peers ?? [])
+        {
+            _followers.Remove(peer, name);
+        }
+
+        foreach (string peer in after?.Requirements.Peers ?? [])
+        {
+            _followers.Add(peer, name);
+        }
     }
 
     /// <summary>Gives the machine those of the sorted units that are placed on it.</summary>
     private void Refill(string machineId, string[] names)
     {
+        foreach (var job in JobsOn(machineId).Jobs)
+        {
+            DataUsers.Remove(job, machineId);
+        }
+
         _placed.Remove(machineId);
         foreach (var job in names.Select(_jobs.GetValueOrDefault).OfType<Job>().Where(job => PlaceOf(job) == machineId))
         {
-            PlacedOn(machineId).Add(job);
+            Add(job, machineId);
         }
 
         CountInstances(JobsOn(machineId).Jobs, machineId, 1);

@@ -23,8 +23,18 @@ internal sealed partial class Board
         return TiedServiceOf(stored) is { } service ? [service, .. triggers] : [.. triggers];
     }
 
-    /// <summary>Returns the job, and all jobs of the machine that <c>MachineOf=</c> or a trigger ties to it in either direction.</summary>
-    public ImmutableArray<Job> GroupOf(Job job, string machineId) => GroupOf(job, one => PeersOf(one, JobsOn(machineId)));
+    /// <summary>Returns the job, and all jobs of the machine that <c>MachineOf=</c>, a trigger or shared data ties to it.</summary>
+    public ImmutableArray<Job> GroupOf(Job job, string machineId) => GroupOf(job, one => PeersOf(one, machineId));
+
+    /// <summary>Returns the job, and then the jobs without a machine that can only go where it goes.</summary>
+    public IEnumerable<Job> WithUnplacedFollowers(Job job)
+    {
+        return GroupOf(job, FindFollowers).OrderBy(one => one.Name != job.Name);
+
+        IEnumerable<Job> FindFollowers(Job one) => _followers.Of(one.Name).Select(name => _jobs[name])
+            .Append(Ties.ServiceOf(one, _jobs)).OfType<Job>()
+            .Where(other => MachineOf(other) is null);
+    }
 
     /// <summary>
     /// Returns the jobs of the machine in groups that must move together, because of <c>MachineOf=</c>, <c>Requires=</c> or a trigger.
@@ -36,7 +46,7 @@ internal sealed partial class Board
         foreach (var job in jobs.Jobs.ToArray().Where(job => !grouped.Contains(job.Name)))
         {
             var group = GroupOf(
-                job, one => [.. PeersOf(one, jobs), .. jobs.InOrder(one.Requirements.Needs), .. jobs.DependentsOf(one.Name)]);
+                job, one => [.. PeersOf(one, machineId), .. jobs.InOrder(one.Requirements.Needs), .. jobs.DependentsOf(one.Name)]);
             grouped.UnionWith(group.Select(member => member.Name));
             yield return group;
         }
@@ -49,8 +59,13 @@ internal sealed partial class Board
         return [.. dependents.Prepend(job).Select(unit => Instance.Of(unit, machineId))];
     }
 
-    private IEnumerable<Job> PeersOf(Job job, UnitIndex jobs) =>
-        jobs.InOrder(job.Requirements.Peers.Concat(PartnersOf(job).Select(partner => partner.Name))).Concat(jobs.FollowersOf(job.Name));
+    private IEnumerable<Job> PeersOf(Job job, string machineId)
+    {
+        var jobs = JobsOn(machineId);
+        var sharers = DataUsers.Around(job).Where(other => other.MachineId == machineId && !DataView.AreApart(job, other.Job));
+        var tied = PartnersOf(job).Concat(sharers.Select(other => other.Job)).Select(other => other.Name);
+        return jobs.InOrder(job.Requirements.Peers.Concat(tied)).Concat(jobs.FollowersOf(job.Name));
+    }
 
     private Job? TiedServiceOf(Job trigger)
     {

@@ -16,6 +16,9 @@ internal sealed partial class Board
     // The timers, sockets and paths by the unit that they start.
     private readonly NameIndex _triggers = new();
 
+    // All jobs by the units in their MachineOf=.
+    private readonly NameIndex _followers = new();
+
     // The jobs whose machine differs from that in the state. Null: the job has none.
     private readonly Dictionary<string, string?> _moved = new(StringComparer.Ordinal);
 
@@ -36,13 +39,10 @@ internal sealed partial class Board
 
             if (PlaceOf(job) is { } machineId)
             {
-                PlacedOn(machineId).Add(job);
+                Add(job, machineId);
             }
 
-            if (job.Requirements.Triggered is { } service)
-            {
-                _triggers.Add(service, job.Name);
-            }
+            FollowNames(job.Name, before: null, job);
         }
 
         foreach (string id in Machines.Keys)
@@ -55,6 +55,8 @@ internal sealed partial class Board
 
     /// <summary>The machines whose units have been counted anew since the owner of the board has cleared this set.</summary>
     public HashSet<string> Changed { get; } = new(StringComparer.Ordinal);
+
+    public DataUsers DataUsers { get; } = new();
 
     /// <summary>The machines, sorted by load and then by ID.</summary>
     public IEnumerable<MachineState> ByLoad => _byLoad.Select(units => units.Machine);
@@ -121,7 +123,7 @@ internal sealed partial class Board
 
     public void Place(Job job, string machineId)
     {
-        PlacedOn(machineId).Add(job);
+        Add(job, machineId);
         _moved[job.Name] = machineId;
         CountInstances([job], machineId, 1);
         Recount(machineId);
@@ -129,8 +131,10 @@ internal sealed partial class Board
 
     public void Take(Job job, string machineId)
     {
-        if (PlacedOn(machineId).Remove(job.Name))
+        if (JobsOn(machineId).InOrder([job.Name]).FirstOrDefault() is { } placed)
         {
+            PlacedOn(machineId).Remove(job.Name);
+            DataUsers.Remove(placed, machineId);
             CountInstances([job], machineId, -1);
         }
 
@@ -188,6 +192,12 @@ internal sealed partial class Board
                 _spreads.Remove(service);
             }
         }
+    }
+
+    private void Add(Job job, string machineId)
+    {
+        PlacedOn(machineId).Add(job);
+        DataUsers.Add(job, machineId);
     }
 
     private UnitIndex PlacedOn(string machineId)

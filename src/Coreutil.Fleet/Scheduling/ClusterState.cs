@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Scheduling;
@@ -41,6 +42,11 @@ public sealed record ClusterState(
 
     public Move? Move { get; init; }
 
+    public DataCatalog Data { get; init; } = DataCatalog.Empty;
+
+    /// <summary>Names absent machines in messages.</summary>
+    public ImmutableSortedDictionary<string, KnownHost> Hosts { get; init; } = RegistrySnapshot.Empty.Hosts;
+
     /// <summary>The deployment that is under way, or null.</summary>
     public Deployment? Deployment { get; init; }
 
@@ -55,6 +61,8 @@ public sealed record ClusterState(
             States = snapshot.StatesByUnit,
             IsSettling = snapshot.IsSettling,
             Lost = snapshot.LostMachines,
+            Data = snapshot.Data,
+            Hosts = snapshot.Hosts,
             Drains = snapshot.Drains,
             UnitFiles = snapshot.UnitFiles,
             SupplyNotes = snapshot.SupplyNotes,

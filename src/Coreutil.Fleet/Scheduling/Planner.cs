@@ -10,10 +10,11 @@ namespace Coreutil.Fleet.Scheduling;
 /// over the whole cluster.
 /// <para>
 /// That works because the rules are local. Whether a job may stay, and what the assignment of a machine says, depends on that machine, on
-/// its jobs and on its states. A machine that was in order therefore stays so until one of these changes. There are three exceptions:
+/// its jobs and on its states. A machine that was in order therefore stays so until one of these changes. There are four exceptions:
 /// </para>
 /// <list type="bullet">
 /// <item>A timer, socket or path also depends on its service, which may be on another machine or on none.</item>
+/// <item>A unit also depends on the records of the data that it names.</item>
 /// <item>An absent machine depends on the time and on jobs that have left it, so each pass looks at it.</item>
 /// <item>Global units and operations can concern any machine. They change rarely, and then the planner begins anew.</item>
 /// </list>
@@ -33,12 +34,23 @@ internal sealed class Planner(RegistrySnapshot first, IPassWitness? witness = nu
 
     public RegistryIndex Registry { get; } = new(first);
 
+    /// <summary>The units whose records of data may be out of date. The engine removes those that it has recorded.</summary>
+    public HashSet<string> Unrecorded { get; } =
+        [.. first.Jobs.Keys, .. first.Data.Records.SelectMany(record => record.Uses).Select(use => use.Unit)];
+
     /// <summary>Moves on to a later snapshot. The next pass must get a cluster of this one.</summary>
     public void Follow(RegistrySnapshot snapshot, RegistryChanges changes)
     {
         var before = Registry.Snapshot;
         Touch(Registry.Follow(snapshot, changes));
         _changedUnits.UnionWith(changes.Units);
+        Unrecorded.UnionWith(changes.Units);
+        foreach (var user in changes.Data.SelectMany(place => _kept?.Board.DataUsers.Of(place) ?? []))
+        {
+            Unrecorded.Add(user.Job.Name);
+            Touch([user.MachineId]);
+        }
+
         if (before.Machines != snapshot.Machines)
         {
             _untold.UnionWith(AssignmentPlan.StandbysOf(before).Concat(AssignmentPlan.StandbysOf(snapshot)));
@@ -125,6 +137,7 @@ internal sealed class Planner(RegistrySnapshot first, IPassWitness? witness = nu
         else
         {
             board = new(state);
+            Unrecorded.UnionWith(state.Jobs.Keys);
             Touch(Registry.Absent);
             _misfits.Clear();
         }

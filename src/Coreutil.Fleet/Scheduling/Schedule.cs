@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Registry.Data;
 using Coreutil.Units;
 
 namespace Coreutil.Fleet.Scheduling;
@@ -45,9 +46,12 @@ public static class Schedule
         var waiting = new SortedDictionary<string, Job>(StringComparer.Ordinal);
         var followers = homeless.Values.SelectMany(job => job.Requirements.Peers, (job, peer) => (Job: job, Peer: peer))
             .ToLookup(pair => pair.Peer, pair => pair.Job, StringComparer.Ordinal);
+
+        // A service chooses the machine of new data, and the jobs that name this data follow.
+        var owners = new Queue<Job>(homeless.Values.Where(job => DataView.RoleOf(job) == DataRole.Owner && !job.Requirements.Data.IsEmpty));
         while (homeless.Count > 0)
         {
-            var job = homeless.First().Value;
+            var job = owners.TryDequeue(out var owner) ? owner : homeless.First().Value;
             homeless.Remove(job.Name);
             if (FindPlace(job, state, board, misfits) is not { } placed)
             {
@@ -76,24 +80,27 @@ public static class Schedule
     public static (string Summary, ImmutableArray<MachineVerdict> Machines) Explain(ClusterState state, Job job)
     {
         var board = new Board(state);
+        var data = new DataPull(job, state, board);
         var machines = state.Machines.Values
             .Select(machine => new MachineVerdict(
-                machine.Id, FindObstacle(job, machine, state, board), board.UnitsOn(machine.Id).Length, job.Requirements.Resources == default ? null : board.UseOf(machine)))
+                machine.Id, FindObstacle(job, machine, state, board, data), board.UnitsOn(machine.Id).Length,
+                job.Requirements.Resources == default ? null : board.UseOf(machine)))
             .ToImmutableArray();
         int fitting = machines.Count(machine => machine.Obstacle is null);
         string summary = job switch
         {
             { TargetState: TargetState.Inactive } => "target state inactive: it is on no machine until it is loaded or started",
             { IsGlobal: true } => $"global: runs on the {fitting} of {machines.Length} machines that fit",
-            { TargetMachine: { } on } when !state.Machines.ContainsKey(on) && IsStuck(job, on, board) => WhyStuck(on),
+            { TargetMachine: { } on } when !state.Machines.ContainsKey(on) && IsStuck(job, on, board) => WhyStuck(job, state),
             { TargetMachine: { } on } when !state.Machines.ContainsKey(on) => $"its Machine({on}) does not answer; it stays assigned until the engine takes it away",
             { TargetMachine: { } on } when WhyLeave(job, on, state, board) is { } reason => $"leaves Machine({on}): {reason}",
-            { TargetMachine: { } on } when IsStuck(job, on, board) => $"scheduled to Machine({on}), where Sticky=true keeps it",
+            { TargetMachine: { } on } when FindSticky(job, on, board) is { } setting => $"scheduled to Machine({on}), where {setting} keeps it",
             { TargetMachine: { } on } when state.Drains.ContainsKey(on) => $"scheduled to Machine({on})",
             { TargetMachine: { } on } => $"scheduled to Machine({on}), where nothing speaks against it",
             _ when FindCircular(job, board) is { } other => WhyNotBeside(other),
             _ when WhyHeld(job, state, board) is { } reason => reason,
             _ when job.Application.MissingSecret is { } secret => SecretVersion.WhyMissing(secret),
+            _ when FindWaitForData(job, state, board) is { } wait => $"it {wait}",
             _ when machines.IsEmpty => "no machine is registered",
             _ when fitting == 0 => "no machine fits",
             _ => NotYet,
@@ -102,9 +109,27 @@ public static class Schedule
     }
 
     /// <summary>Returns the machine that a job without one gets, or null if none fits.</summary>
-    internal static MachineState? Choose(Job job, ClusterState state, Board board) => FindPrepared(job, state, board)
-        ?? FindData(job, state, board)
-        ?? board.Choose(job.Service, job.Requirements.Resources, machine => FindObstacle(job, machine, state, board) is null);
+    internal static MachineState? Choose(Job job, ClusterState state, Board board)
+    {
+        var data = new DataPull(job, state, board);
+        return FindFirst(data.Wishes.Concat(FindPrepared(job, state)), state, Fits)
+            ?? board.Choose(job.Service, job.Requirements.Resources, Fits);
+
+        bool Fits(MachineState machine) => FindObstacle(job, machine, state, board, data) is null;
+    }
+
+    /// <summary>Continues a sentence that begins with the job's name. Returns null unless strict data leaves it no machine.</summary>
+    internal static string? FindWaitForData(Job job, ClusterState state, Board board)
+    {
+        var data = new DataPull(job, state, board);
+        if (data.IsFree || Choose(job, state, board) is not null)
+        {
+            return null;
+        }
+
+        return data.ExplainWait(
+            id => state.Machines.TryGetValue(id, out var machine) ? FindObstacle(job, machine, state, board, data) : DataTexts.Silent);
+    }
 
     /// <summary>True if the job waits because no machine fits, and not because a copy of it still stops.</summary>
     internal static bool HasNoPlace(Job job, ClusterState state, Board board) =>
@@ -157,7 +182,12 @@ public static class Schedule
             return move.Failure ?? move.Purpose;
         }
 
-        // A unit with Sticky=true never leaves. Its peers leave only for reasons of their own.
+        if (DataPull.WhyLeave(job, machineId, state) is { } wrongData)
+        {
+            return wrongData;
+        }
+
+        // Otherwise a sticky unit never leaves. Its peers leave only for reasons of their own.
         return WhyMisplaced(job, machineId, state, board) is { } reason
             && !(state.Machines.ContainsKey(machineId) ? job.Requirements.IsSticky : IsStuck(job, machineId, board)) ? reason : null;
     }
@@ -185,11 +215,25 @@ public static class Schedule
             ?? Ties.WhyLeave(job, machine, state, board);
     }
 
-    private static bool IsStuck(Job job, string machineId, Board board) => board.GroupOf(job, machineId).Any(other => other.Requirements.IsSticky);
+    private static bool IsStuck(Job job, string machineId, Board board) => FindSticky(job, machineId, board) is not null;
 
-    internal static string WhyStuck(string machineId) => $"Sticky=true keeps it on Machine({machineId}), which does not answer; unload it to let it start elsewhere";
+    /// <summary>Returns the setting that keeps the job's group on the machine, or null.</summary>
+    private static string? FindSticky(Job job, string machineId, Board board) =>
+        board.GroupOf(job, machineId).Prepend(job).FirstOrDefault(other => other.Requirements.IsSticky)?.Requirements.StickySetting;
 
-    private static string? FindObstacle(Job job, MachineState machine, ClusterState state, Board board)
+    internal static string WhyStuck(Job job, ClusterState state)
+    {
+        if (DataTexts.FindStuck(job, state) is { } wait)
+        {
+            return $"it {wait}";
+        }
+
+        var kept = DataView.Of(job, state).Where(view => view.IsKept).Select(view => view.Place);
+        string loss = kept.Any() ? $", without its data {string.Join(" and ", kept)}" : "";
+        return $"Sticky=true keeps it on Machine({job.TargetMachine}), which does not answer; unload it to let it start elsewhere{loss}";
+    }
+
+    private static string? FindObstacle(Job job, MachineState machine, ClusterState state, Board board, DataPull data)
     {
         if (board.On(machine.Id).FindObstacle(job) is { } obstacle)
         {
@@ -206,7 +250,7 @@ public static class Schedule
             return "its fleetd has ended";
         }
 
-        if (job.TargetMachine != machine.Id && Ties.FindObstacle(job, machine, board) is { } tie)
+        if (job.TargetMachine != machine.Id && (Ties.FindObstacle(job, machine, board) ?? data.FindObstacle(machine.Id)) is { } tie)
         {
             return tie;
         }
@@ -242,23 +286,26 @@ public static class Schedule
             return null;
         }
 
+        var data = new DataPull(job, state, board);
         var move = state.Move is { } current && current.Units.Contains(job.Name) ? current : null;
         if (move is not null && state.Machines.TryGetValue(move.To, out var planned) && (move.Failure is null ? Fits(planned) : CanReturn(job, move.To, state, board)))
         {
             return new(job.Name, move.To, $"it moves here from Machine({move.From})");
         }
 
-        if (FindPrepared(job, state, board) is { } prepared)
+        if (FindFirst(data.Wishes, state, Fits) is { } home)
+        {
+            return new(job.Name, home.Id, "the machine has its data");
+        }
+
+        if (FindFirst(FindPrepared(job, state), state, Fits) is { } prepared)
         {
             return new(job.Name, prepared.Id, "the machine has prepared its downloads and secrets");
         }
 
-        if (FindData(job, state, board) is { } home)
-        {
-            return new(job.Name, home.Id, "the machine has its volumes");
-        }
-
-        if (misfits.Choose(job, board, Fits) is { } best)
+        // A record can change without any machine.
+        var best = data.IsFree ? misfits.Choose(job, board, Fits) : board.Choose(job.Service, job.Requirements.Resources, Fits);
+        if (best is not null)
         {
             return new(job.Name, best.Id, $"least loaded machine that fits, with {board.On(best.Id).Count} units");
         }
@@ -266,32 +313,19 @@ public static class Schedule
         bool canReturn = move is not null && CanReturn(job, move.From, state, board);
         return canReturn ? new(job.Name, move!.From, "no other machine fits any more") : null;
 
-        bool Fits(MachineState machine) => FindObstacle(job, machine, state, board) is null;
+        bool Fits(MachineState machine) => FindObstacle(job, machine, state, board, data) is null;
     }
 
     /// <summary>
     /// A deployment has chosen this machine before it stopped the unit, and the load may have changed since. Nothing has stopped for a new
     /// unit, so that one gets the machine that is best now.
     /// </summary>
-    private static MachineState? FindPrepared(Job job, ClusterState state, Board board) => state.Preparations
+    private static IEnumerable<string> FindPrepared(Job job, ClusterState state) => state.Preparations
         .Where(one => one.Unit == job.Name && one.Hash == job.Unit.Hash && state.Deployment?.Plan.Creates(job.Name) != true)
-        .Select(one => state.Machines.GetValueOrDefault(one.Machine)).OfType<MachineState>()
-        .FirstOrDefault(machine => FindObstacle(job, machine, state, board) is null);
+        .Select(one => one.Machine);
 
-    /// <summary>Returns the machine that had a sticky container or else its volume last, if it still fits.</summary>
-    private static MachineState? FindData(Job job, ClusterState state, Board board)
-    {
-        if (job is not { Requirements.IsSticky: true, Application.Container: { } container })
-        {
-            return null;
-        }
-
-        var last = container.NamedVolumes.Prepend(job.Name).Select(FindLast).FirstOrDefault(machine => machine is not null);
-        return last is not null && FindObstacle(job, last, state, board) is null ? last : null;
-
-        MachineState? FindLast(string name) => board.Machines.Values.Where(machine => machine.DataOf.ContainsKey(name))
-            .MaxBy(machine => machine.DataOf[name], StringComparer.Ordinal);
-    }
+    private static MachineState? FindFirst(IEnumerable<string> machineIds, ClusterState state, Func<MachineState, bool> fits) =>
+        machineIds.Select(state.Machines.GetValueOrDefault).OfType<MachineState>().FirstOrDefault(fits);
 
     private static string WhyNotBeside(Job other) => $"it and Unit({other.Name}), which is scheduled, replace each other: only one of them can be";
 
@@ -306,13 +340,25 @@ public static class Schedule
         string[] holders = [.. state.HoldersOf(job.Name)];
         if (!state.IsSettling)
         {
-            return holders is [var only] && CanReturn(job, only, state, board) ? only : null;
+            return holders is [var only] && CanReturn(job, only, state, board) && !IsDrawnAway(job, only, state, board) ? only : null;
         }
 
         // A copy that is stopping may have a successor on a machine that has not registered yet. Of two running copies one stays.
         return Array.Find(holders, id => MayStay(state.States[job.Name][id].State.Activity) && CanReturn(job, id, state, board));
 
         bool MayStay(Activity activity) => holders.Length == 1 ? activity != Activity.Deactivating : activity == Activity.Active;
+    }
+
+    /// <summary>True if the job must end on the machine that still has it, because its data is elsewhere.</summary>
+    private static bool IsDrawnAway(Job job, string machineId, ClusterState state, Board board)
+    {
+        var data = new DataPull(job, state, board);
+        if (data.FindObstacle(machineId) is not null)
+        {
+            return true;
+        }
+
+        return !data.Wishes.Contains(machineId) && (data.Wishes.Any() || DataPull.FindOlderUses(job, machineId, state).Any());
     }
 
     private static bool CanReturn(Job job, string machineId, ClusterState state, Board board) =>
@@ -351,7 +397,13 @@ public static class Schedule
             return "no machine is registered";
         }
 
-        var told = board.Machines.Values.Take(LongestList).Select(machine => $"{machine.Id}: {FindObstacle(job, machine, state, board)}");
+        if (FindWaitForData(job, state, board) is { } wait)
+        {
+            return $"it {wait}";
+        }
+
+        var data = new DataPull(job, state, board);
+        var told = board.Machines.Values.Take(LongestList).Select(one => $"{one.Id}: {FindObstacle(job, one, state, board, data)}");
         string all = string.Join("; ", told);
         return board.Machines.Count > LongestList ? $"{all}; and {board.Machines.Count - LongestList} more" : all;
     }

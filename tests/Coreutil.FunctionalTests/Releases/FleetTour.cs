@@ -27,6 +27,7 @@ internal static class FleetTour
         await VisitRunsAsync(tour);
         await VisitStatusAsync(tour);
         await VisitRollbackAsync(tour);
+        await VisitDataAsync(tour);
         if (await tour.AskAsync("fleet", "GET /fleet/v1/x-changes") is not null)
         {
             await tour.RunAsync("fleetctl history --changes -o json", Fleetctl);
@@ -249,5 +250,26 @@ internal static class FleetTour
         await tour.UntilAsync("{fleet}/fleet/v1/x-runs", "\"next\"");
         await tour.AskAsync("fleet", "GET /fleet/v1/x-runs?unitName=c.timer");
         await tour.RunAsync("fleetctl list-timers -o json", Fleetctl);
+    }
+
+    private static async Task VisitDataAsync(Tour tour)
+    {
+        if (await tour.AskAsync("fleet", "GET /fleet/v1/x-data/notices") is null)
+        {
+            return;
+        }
+
+        const string strict = """{"section":"X-Fleet","name":"Sticky","value":"strict"}""";
+        await tour.AskAsync("fleet", $$"""PUT /fleet/v1/units/d.service {"desiredState":"loaded","options":[{{Command}},{{strict}}]}""");
+        await tour.UntilAsync("{fleet}/fleet/v1/x-data", "current");
+        await tour.RunAsync("fleetctl data list -o json", Fleetctl);
+        await tour.AskAllAsync("fleet", """
+            GET /fleet/v1/x-data
+            GET /fleet/v1/x-data/sizes
+            POST /fleet/v1/x-data/use {"unit":"d.service","machineId":"m1"}
+            DELETE /fleet/v1/units/d.service
+            """);
+        await tour.UntilAsync("{fleet}/fleet/v1/x-data", "\"inUse\":false");
+        await tour.AskAsync("fleet", """POST /fleet/v1/x-data/forget {"name":"d.service"}""");
     }
 }

@@ -58,6 +58,8 @@ public sealed class RegistryApi : IFleetApi, IDisposable
     /// <summary>Only a simulation has them.</summary>
     public IFilesApi? Files { get; internal init; }
 
+    public IDataApi Data => new RegistryData(_registry, ReadAsync, _time);
+
     public ISecretsApi Secrets => new RegistrySecrets(_registry, ReadAsync, Key is null ? null : new(Key), _time);
 
     /// <summary>Only a simulation has one, because the key must not leave the machines.</summary>

@@ -9,9 +9,9 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Coreutil.Fleet.Api.Server;
 
 /// <summary>
-/// Serves <see cref="IOperationsApi"/> and <see cref="ISecretsApi"/>. A refusal has the status 409.
+/// Serves <see cref="IOperationsApi"/>, <see cref="ISecretsApi"/> and <see cref="IDataApi"/>. A refusal has the status 409.
 /// </summary>
-internal sealed class OperationsHandler(IRegistry registry, RegistryOperations operations, RegistrySecrets secrets)
+internal sealed class OperationsHandler(IRegistry registry, RegistryOperations operations, RegistrySecrets secrets, RegistryData data)
 {
     public async Task AnswerAsync(HttpContext http, string[] path)
     {
@@ -47,6 +47,10 @@ internal sealed class OperationsHandler(IRegistry registry, RegistryOperations o
                 ("GET", ["x-restarts", var unit]) => await operations.ReadRestartAsync(unit, query["machineID"].ToString(), cancel),
                 ("GET", ["x-runs"]) => await operations.ListRunsAsync(query["unitName"].FirstOrDefault(), cancel),
                 ("POST", ["x-runs", var unit, "done"]) => await Recorded().MarkDoneAsync(unit, cancel),
+                ("GET", ["x-data"]) => await data.ListDataAsync(withSizes: false, cancel),
+                ("GET", ["x-data", "notices"]) => await data.ListDataNoticesAsync(cancel),
+                ("POST", ["x-data", "use"]) => await WithBodyAsync(http, json.DataChoice, Recorded().UseDataAsync),
+                ("POST", ["x-data", "forget"]) => await WithBodyAsync(http, json.DataSelection, Recorded().ForgetDataAsync),
                 ("GET", ["x-secrets"]) => await secrets.ListSecretsAsync(cancel),
                 ("POST", ["x-secrets"]) => await WithBodyAsync(http, json.SecretsRequest, Recorded().SetSecretsAsync),
                 ("POST", ["x-secrets", var name]) =>
@@ -74,7 +78,7 @@ internal sealed class OperationsHandler(IRegistry registry, RegistryOperations o
                 ? new Refusal(StatusCodes.Status403Forbidden, reason)
                 : await Recorded().BeginAsync(request, stop);
 
-        RecordedOperations Recorded() => new(registry, operations, secrets, Caller.Of(http));
+        RecordedOperations Recorded() => new(registry, operations, secrets, data, Caller.Of(http));
     }
 
     private Task<MoveReport> PlanMovesAsync(IQueryCollection query, CancellationToken cancel)

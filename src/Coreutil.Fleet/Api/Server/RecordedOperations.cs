@@ -8,7 +8,8 @@ namespace Coreutil.Fleet.Api.Server;
 /// Begins operations for one caller, and records those that change something. Dry runs, refusals and the repeated requests of a waiting
 /// client leave no record.
 /// </summary>
-internal sealed class RecordedOperations(IRegistry registry, RegistryOperations operations, RegistrySecrets secrets, Caller caller)
+internal sealed class RecordedOperations(
+    IRegistry registry, RegistryOperations operations, RegistrySecrets secrets, RegistryData data, Caller caller)
 {
     public async Task<OperationStatus> BeginAsync(OperationRequest request, CancellationToken cancel)
     {
@@ -146,6 +147,24 @@ internal sealed class RecordedOperations(IRegistry registry, RegistryOperations 
         var others = await secrets.RemoveSecretAsync(name, cancel);
         caller.Record($"secret rm {name}");
         return others;
+    }
+
+    public async Task<DataCopy[]> UseDataAsync(DataChoice choice, CancellationToken cancel)
+    {
+        var copies = await data.UseDataAsync(choice, cancel);
+        caller.Record(choice.IsEmpty ? "data use --empty" : "data use", choice.Unit, choice.MachineId ?? "");
+        return copies;
+    }
+
+    public async Task<DataCopy[]> ForgetDataAsync(DataSelection selection, CancellationToken cancel)
+    {
+        var forgotten = await data.ForgetDataAsync(selection, cancel);
+        foreach (var copy in forgotten)
+        {
+            caller.Record($"data forget {copy.Data}", copy.Users.FirstOrDefault()?.Unit ?? "", copy.MachineId);
+        }
+
+        return forgotten;
     }
 
     private void Record(Deployment deployment)

@@ -24,7 +24,7 @@ internal sealed class MovePlanner(ClusterState state)
     /// <summary>Returns the setting that keeps the group on its machine, or null.</summary>
     public static string? WhyFixed(ImmutableArray<Job> group) => group.Select(job => job switch
     {
-        { Requirements.IsSticky: true } => $"{job.Name} has Sticky=true",
+        { Requirements.IsSticky: true } => $"{job.Name} has {job.Requirements.StickySetting}",
         { Requirements.MachineId: not null } => $"{job.Name} has MachineID=",
         { RunsOnce: true, Application.IsJob: false } => $"{job.Name} has Type=oneshot and would run again",
         _ => null,
@@ -34,8 +34,14 @@ internal sealed class MovePlanner(ClusterState state)
         group.Select(job => Readiness.WhyBusy(state, new(job.Name))).FirstOrDefault(reason => reason is not null);
 
     /// <summary>Returns the best of the suitable machines that take all units of the group and lose none of their own.</summary>
-    public MachineState? Choose(ImmutableArray<Job> group, Func<MachineState, bool> isSuitable) =>
-        Board.Choose(group[0].Service, Resources.Sum(group), machine => isSuitable(machine) && Fits(group, machine));
+    public MachineState? Choose(ImmutableArray<Job> group, Func<MachineState, bool> isSuitable)
+    {
+        DataPull[] data = [.. group.Select(job => new DataPull(job, state, Board))];
+        return Board.Choose(group[0].Service, Resources.Sum(group), Takes);
+
+        bool Takes(MachineState machine) =>
+            isSuitable(machine) && data.All(pull => pull.FindObstacle(machine.Id) is null) && Fits(group, machine);
+    }
 
     public Move Apply(ImmutableArray<Job> group, string from, string to, StopLimits limits)
     {

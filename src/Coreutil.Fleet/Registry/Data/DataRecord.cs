@@ -24,9 +24,10 @@ public sealed record DataRecord(DataKind Kind, string Name, ImmutableArray<DataU
 /// <param name="Time">When the use began or, once it is over, ended.</param>
 /// <param name="IsPlaced">The unit is still on the machine.</param>
 /// <param name="Peers">The units that it follows by <c>MachineOf=</c>, directly or not, with spaces between them.</param>
+/// <param name="HasReturned">The unit has come back to a copy that awaits a choice, so this start was no empty one.</param>
 public sealed record DataUse(
     string Machine, string Unit, DataStanding Standing, DataRole Role, DateTimeOffset Time,
-    bool IsPlaced = false, bool IsStrict = false, string? App = null, string? Peers = null)
+    bool IsPlaced = false, bool IsStrict = false, string? App = null, string? Peers = null, bool HasReturned = false)
 {
     /// <summary>The unit started here although its data was elsewhere, and no user has chosen between the copies since.</summary>
     [JsonIgnore]
@@ -59,3 +60,6 @@ public enum DataRole
     /// <summary>A sticky service.</summary>
     Owner,
 }
+
+/// <summary>A write with compare-and-swap. Null stands for no record.</summary>
+public sealed record DataChange(DataPlace Place, DataRecord? Present, DataRecord? Wanted);

@@ -1,3 +1,5 @@
+using Coreutil.Fleet.Jobs;
+
 namespace Coreutil.Fleet.Registry.Watching;
 
 /// <summary>Names what differs between two snapshots. It may name more than that.</summary>
@@ -8,4 +10,7 @@ public sealed class RegistryChanges
 
     /// <summary>The machines whose keys or whose assignment have changed.</summary>
     public HashSet<string> Machines { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The data whose record has changed.</summary>
+    public HashSet<DataPlace> Data { get; } = [];
 }

@@ -51,6 +51,7 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         await TellNotesAsync(deployment, request);
         if (!deployment.Plan.HasChanges)
         {
+            await TellDataAsync(deployment, request, cancel);
             await CheckAsync(deployment, cancel);
             await context.Out.WriteAsync(IsQuietIfIdle ? "" : "Nothing to do: all units have these files.\n");
             return ExitCode.Success;
@@ -101,6 +102,7 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
             ? limit => api.Operations.ReadAsync(id, limit)
             : OlderOperations.Follow(api.Operations, deployment, request);
         var end = await follower.FollowAsync(read, cancel);
+        await TellDataAsync(deployment, request, cancel);
         if (hasFailed)
         {
             await TellRestoreAsync(deployment, end);
@@ -167,6 +169,12 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
                 ? context.Out.WriteLineAsync($"{(request.IsDryRun ? "Would adopt" : "Adopted")} {note.Unit}")
                 : context.Error.WriteLineAsync($"{note.Unit} {unwanted}, but stays, because {note.Note}."));
         }
+    }
+
+    private async Task TellDataAsync(Deployment deployment, DeployRequest? request, CancellationToken cancel)
+    {
+        var units = deployment.Plan.Steps.Select(step => step.Unit).Concat(request?.Files.Select(file => file.Name) ?? []);
+        await new DataWarnings(api, context) { Known = deployment.Warnings ?? [] }.TellAsync(units, cancel);
     }
 
     private async Task TellCauseAsync(Deployment deployment, OperationReason reason, CancellationToken cancel)

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Applets.Fleetctl.Commands;
+using Coreutil.Applets.Fleetctl.Data;
 using Coreutil.Applets.Fleetctl.Import;
 using Coreutil.Applets.Fleetctl.Inspection;
 using Coreutil.Core.CommandLine;
@@ -48,6 +49,7 @@ internal static class FleetctlApplet
             RollbackCommand.Create(session),
             MarkDoneCommand.Create(session),
             SecretCommand.Create(session),
+            DataCommand.Create(session),
             RunCommand.Create(session),
             ListTimersCommand.Create(session),
             MoveCommands.CreateDrain(session),

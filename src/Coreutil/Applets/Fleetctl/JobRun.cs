@@ -25,6 +25,11 @@ internal sealed class JobRun(IFleetApi api, AppletContext context, string name)
         try
         {
             await api.PutUnitAsync(name, "launched", file.Options, cancel);
+            if (await new DataWarnings(api, context).TellAsync([name], cancel) is not [])
+            {
+                throw new UnitWaitException($"{name} has not run, because it cannot reach its data");
+            }
+
             var (run, isComplete) = await FollowAsync(cancel);
             if (run.Result == RunResult.Unknown)
             {

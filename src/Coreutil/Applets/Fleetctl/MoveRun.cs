@@ -82,6 +82,7 @@ internal sealed class MoveRun(
             if (step.Action == StepAction.Move)
             {
                 await context.Out.WriteLineAsync($"{(isOwn(step) ? "Moving" : "Waiting for the move of")} {Describe(step, machines)}");
+                await new DataWarnings(api, context).TellLeftAsync(step.Units, Legend(step.From, machines), cancel);
             }
         },
     };

@@ -9,6 +9,7 @@ namespace Coreutil.Applets.Fleetctl;
 internal sealed class StartRun(IFleetApi api, AppletContext context, WaitPolicy policy, CancellationToken cancel)
 {
     private readonly UnitWaiter _waiter = new(api, context);
+    private readonly DataWarnings _data = new(api, context);
     private OperationStatus? _status;
 
     /// <exception cref="UnitWaitException">A unit has failed.</exception>
@@ -21,12 +22,24 @@ internal sealed class StartRun(IFleetApi api, AppletContext context, WaitPolicy 
             : "The instances that exist start as soon as they can.";
         var follower = new OperationFollower(context, advice, FindTimeout(isRestart))
         {
-            OnStatus = status => Task.FromResult(_status = status),
+            OnStatus = status => NoteAsync(status, request),
             OnStep = isRestart ? TellRestartAsync : TellScaleAsync,
         };
         if ((await follower.RunAsync(api.Operations, request with { Wait = policy.Watch }, cancel)).Reason is { } reason)
         {
             await FailAsync(reason, advice);
+        }
+    }
+
+    /// <summary>Asks about data at the beginning, whenever further units were launched, and at the end.</summary>
+    private async Task NoteAsync(OperationStatus status, OperationRequest request)
+    {
+        bool isDue = _status is null || status.IsOver
+            || status.Steps.Skip(_status.Steps.Length).Any(step => step.Action == StepAction.Launch);
+        _status = status;
+        if (isDue && await _data.TellAsync(request.Units, cancel) is [var waiting, ..])
+        {
+            throw new FleetApiException($"{waiting} starts only with its data: see 'fleetctl why {waiting}'");
         }
     }
 

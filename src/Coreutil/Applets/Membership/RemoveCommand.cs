@@ -38,7 +38,7 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
     }
 
     public static Option<bool> CreateForce() =>
-        new("--force") { Description = "go on although units with Sticky=true are there, or the drain fails" };
+        new("--force") { Description = "go on although sticky units or their data are there, or the drain fails" };
 
     public static Option<bool> CreateYes() => new("--yes", "-y") { Description = "do not ask, even on a terminal" };
 

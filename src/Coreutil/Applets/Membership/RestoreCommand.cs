@@ -55,7 +55,7 @@ internal sealed class RestoreCommand(AppletContext context, string applet)
             foreach (string unit in machine.StickyUnits)
             {
                 yield return $"{unit} is sticky, and waits until {LabelOf(machine)} is back. "
-                    + $"To start it without its data: fleetctl unload {unit} && fleetctl start {unit}";
+                    + $"To start it without its data: {CommandsFor(unit, machine)}";
             }
         }
 
@@ -94,4 +94,8 @@ internal sealed class RestoreCommand(AppletContext context, string applet)
     };
 
     private static string LabelOf(OtherMachine machine) => machine.Address.Length > 0 ? machine.Address : machine.Id;
+
+    private static string CommandsFor(string unit, OtherMachine machine) => machine.StrictUnits?.Contains(unit) == true
+        ? $"fleetctl data use --empty {unit}"
+        : $"fleetctl unload {unit} && fleetctl start {unit}";
 }

@@ -39,6 +39,8 @@ internal sealed class FakeFleetApi : IFleetApi
 
     public IFilesApi? Files { get; init; }
 
+    public IDataApi Data { get; } = new RegistryData(null!, _ => Task.FromResult(RegistrySnapshot.Empty), TimeProvider.System);
+
     public ISecretsApi Secrets => throw new NotSupportedException("tests of secrets use a real registry");
 
     public Task<ImmutableArray<MachineEntry>> ListMachinesAsync(CancellationToken cancel) => Task.FromResult<ImmutableArray<MachineEntry>>(

@@ -173,6 +173,7 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
         foreach (var move in report.Planned)
         {
             await context.Out.WriteLineAsync($"Would move {MoveRun.Describe(move.AsStep(), machines)}");
+            await new DataWarnings(api, context).TellLeftAsync(move.Units, Legend(move.From), cancel);
         }
 
         if (report is { Planned.IsEmpty: false, Waiting: { } reason })

@@ -79,6 +79,12 @@ internal static class RunCommand
             throw new FleetApiException($"{name}: {refusal}");
         }
 
+        foreach (var data in XFleetRequirements.Read(name, file).Data.Except(requirements.Data))
+        {
+            await context.Error.WriteLineAsync(
+                $"WARNING: {nameOfRun} starts empty, without {data}, because a run has its own name: write %p in place of %n or %N");
+        }
+
         await shipment.UploadAsync(cancel);
         return await new JobRun(api, context, nameOfRun).RunAsync(job, cancel);
     }

@@ -89,7 +89,7 @@ internal static class TargetCommand
 
         try
         {
-            var (before, sent) = await UnitTargets.KeepLaunchedAsync(api, context, await FindReplacedAsync(api, request, cancel), async () =>
+            var (all, before, sent) = await UnitTargets.KeepLaunchedAsync(api, context, await FindReplacedAsync(api, request, cancel), async () =>
             {
                 using var arguments = new UnitArguments(api, context)
                 {
@@ -102,7 +102,17 @@ internal static class TargetCommand
                 await new UnitWaiter(api, context).WaitForCreationAsync(created, cancel);
                 return request.TargetState is null ? default : await SendAsync(api, context, request, names, cancel);
             });
-            return request.TargetState is null ? ExitCode.Success : await WaitAsync(api, context, request, before, sent, cancel);
+            if (request.TargetState is null)
+            {
+                return ExitCode.Success;
+            }
+
+            // The first answer is a forecast, and the machines may change before the engine acts.
+            var data = new DataWarnings(api, context);
+            string[] waiting = await data.TellAsync(all, cancel);
+            int code = await WaitAsync(api, context, request, before, sent.RemoveRange(waiting), cancel);
+            await data.TellAsync(request.Policy.IsNotWaiting ? [] : sent, cancel);
+            return waiting.Length > 0 ? ExitCode.Failure : code;
         }
         catch (UnitCreationException failure)
         {
@@ -123,12 +133,12 @@ internal static class TargetCommand
         return [.. (await api.ListUnitsAsync(cancel)).Where(unit => unit.DesiredState == "launched" && names.Contains(unit.Name)).Select(unit => unit.Name)];
     }
 
-    /// <summary>Sets the desired state. Returns the earlier states of units to start, and the units to wait for.</summary>
-    private static async Task<(Dictionary<string, ImmutableArray<UnitStateEntry>> Before, ImmutableArray<string> Sent)> SendAsync(
+    /// <summary>Sets the desired state.</summary>
+    private static async Task<Targets> SendAsync(
         IFleetApi api, AppletContext context, Request request, ImmutableArray<string> names, CancellationToken cancel)
     {
         var before = await ReadStatesAsync(api, request.TargetState == "launched" ? names : [], cancel);
-        return (before, await UnitTargets.SetAsync(api, context, names, request.TargetState!, request.Verb, cancel));
+        return new(names, before, await UnitTargets.SetAsync(api, context, names, request.TargetState!, request.Verb, cancel));
     }
 
     private static async Task<int> WaitAsync(
@@ -206,4 +216,9 @@ internal static class TargetCommand
     };
 
     private static string Ing(string verb) => $"{verb}ing";
+
+    /// <param name="Before">The earlier states of the units to start.</param>
+    /// <param name="Sent">The units to wait for.</param>
+    private readonly record struct Targets(
+        ImmutableArray<string> All, Dictionary<string, ImmutableArray<UnitStateEntry>> Before, ImmutableArray<string> Sent);
 }

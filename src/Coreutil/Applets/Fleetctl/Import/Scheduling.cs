@@ -54,6 +54,11 @@ internal sealed class Scheduling
             // The services with data could not follow it to another machine.
             unit.AddLine("X-Fleet", "Sticky=true");
         }
+
+        if (_writers.Contains(service.Name))
+        {
+            unit.AddLine("X-Fleet", "Sticky=strict");
+        }
     }
 
     private static ComposeValue ReplicasOf(ComposeValue service) => service["scale"].Or(service["deploy"]["replicas"]);

@@ -67,6 +67,19 @@ public sealed class CallerTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_choice_and_the_forgetting_of_data_are_listed()
+    {
+        await File.WriteAllTextAsync($"{_directory}/db.service", "[Service]\nExecStart=/bin/b\n[X-Fleet]\nSticky=strict\n", Cancel);
+        await RunAsync($"load {_directory}/db.service", "data use db 127.0.0.1", "destroy db");
+        await UntilAsync("data list -o json", "\"used\":\"");
+        await RunAsync("data forget db");
+
+        string listed = await UntilAsync("history --changes --no-legend --fields change", "forget");
+
+        Assert.EndsWith("data use\ndestroy\ndata forget unit:db.service\n", listed, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Each_command_that_changes_something_is_listed_with_its_user()
     {
         string host = Dns.GetHostName();

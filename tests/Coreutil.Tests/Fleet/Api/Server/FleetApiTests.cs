@@ -602,6 +602,7 @@ public sealed partial class FleetApiTests : IAsyncLifetime
             new(_machine.Registry, findFailure ?? (_ => _failure), machineId),
             new(_machine.Registry, new(Workloads, manager, _machine.Containers, _machine.Time), _forwarder, machineId, _machine.Time),
             new(_machine.Registry, new(Workloads, machineId, TimeProvider.System), _forwarder, machineId, _machine.Time),
+            new(_machine.Registry, new(() => null), _forwarder, machineId, _machine.Time),
             new(
                 _machine.Registry, new(_ => Task.FromResult(EtcdHealth.Of([])), _machine.Time),
                 _ => Task.FromResult(_isAvailable), _machine.Time),

@@ -1,0 +1,65 @@
+using System.IO.Enumeration;
+using Coreutil.Fleet.Containers;
+using Coreutil.Fleet.Jobs;
+
+namespace Coreutil.Fleet.Agent.Inspection;
+
+/// <summary>Adds up the lengths of the files in a volume or directory of this machine.</summary>
+/// <param name="findEngine">Returns null if the machine has no container engine.</param>
+internal sealed class DataMeter(Func<EngineClient?> findEngine)
+{
+    // The unit controls the links, so they could lead anywhere.
+    private static readonly EnumerationOptions _walk = new()
+    {
+        RecurseSubdirectories = true,
+        AttributesToSkip = FileAttributes.ReparsePoint,
+        IgnoreInaccessible = false,
+    };
+
+    /// <summary>Returns null if the data is missing, cannot be read, or takes longer than the token allows.</summary>
+    public async Task<long?> MeasureAsync(DataPlace place, CancellationToken cancel)
+    {
+        try
+        {
+            // A network file system can block the walk for ever.
+            return await FindPathAsync(place, cancel) is { } path ? await Task.Run(() => Sum(path, cancel), cancel).WaitAsync(cancel) : null;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or OperationCanceledException)
+        {
+            return null;
+        }
+    }
+
+    private static long Sum(string path, CancellationToken cancel)
+    {
+        if (File.Exists(path))
+        {
+            return new FileInfo(path).Length;
+        }
+
+        long sum = 0;
+        foreach (long length in new FileSystemEnumerable<long>(path, (ref entry) => entry.IsDirectory ? 0 : entry.Length, _walk))
+        {
+            cancel.ThrowIfCancellationRequested();
+            sum += length;
+        }
+
+        return sum;
+    }
+
+    private async Task<string?> FindPathAsync(DataPlace place, CancellationToken cancel)
+    {
+        cancel.ThrowIfCancellationRequested();
+        if (place.Kind == DataKind.Volume && findEngine() is { } engine)
+        {
+            return (await engine.RunAsync(["volume", "inspect", "--format", "{{.Mountpoint}}", "--", place.Name], cancel)).FirstOrDefault();
+        }
+
+        return place switch
+        {
+            { Kind: DataKind.StateDirectory } => $"/var/lib/{place.Name}",
+            { Kind: DataKind.Path, Name: ['/', ..] } => place.Name,
+            _ => null,
+        };
+    }
+}

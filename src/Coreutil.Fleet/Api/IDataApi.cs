@@ -1,0 +1,41 @@
+using Coreutil.Fleet.Scheduling;
+
+namespace Coreutil.Fleet.Api;
+
+/// <summary>The records of data. No method touches a file. A refusal is a <see cref="FleetApiException"/>.</summary>
+public interface IDataApi
+{
+    /// <summary>An older fleetd has no records.</summary>
+    /// <param name="withSizes">Asks the machines, which takes a while. Only a fleetd can do that.</param>
+    Task<DataCopy[]> ListDataAsync(bool withSizes, CancellationToken cancel);
+
+    /// <summary>Returns the wanted units that lack their data, or will lack it once the engine has placed them.</summary>
+    Task<DataNotice[]> ListDataNoticesAsync(CancellationToken cancel);
+
+    /// <summary>Chooses a unit's copy, and returns the copies of its data. The engine then moves the units that have another.</summary>
+    Task<DataCopy[]> UseDataAsync(DataChoice choice, CancellationToken cancel);
+
+    /// <summary>Returns the copies that were forgotten.</summary>
+    Task<DataCopy[]> ForgetDataAsync(DataSelection selection, CancellationToken cancel);
+}
+
+/// <param name="Data">The <see cref="Jobs.DataPlace.Key"/>.</param>
+/// <param name="State"><c>current</c>, <c>begun-empty</c>, <c>begun-older</c> or <c>older</c>.</param>
+/// <param name="LastUsed">When the last unit left the copy or, while it is in use, came to it.</param>
+/// <param name="Bytes">Null if the copy was not measured.</param>
+public sealed record DataCopy(
+    string Data, string MachineId, string State, DataUser[] Users, bool InUse, DateTimeOffset LastUsed, long? Bytes = null)
+{
+    public const string Current = "current";
+    public const string Older = "older";
+}
+
+public sealed record DataUser(string Unit, string? App = null);
+
+/// <param name="IsEmpty">The unit begins anew. Such a choice has no machine.</param>
+/// <param name="IsForced">Accepts a machine without a recorded copy, because a user has put the files there.</param>
+public sealed record DataChoice(string Unit, string? MachineId = null, bool IsEmpty = false, bool IsForced = false);
+
+/// <param name="Name">A unit, or the key of one volume or directory.</param>
+/// <param name="MachineId">Null selects all copies.</param>
+public sealed record DataSelection(string Name, string? MachineId = null);

@@ -1,0 +1,62 @@
+using Coreutil.Fleet.Jobs;
+
+namespace Coreutil.Fleet.Scheduling;
+
+/// <param name="Text">Continues a sentence that begins with the unit's name.</param>
+/// <param name="IsWaiting">The unit does not start.</param>
+public sealed record DataNotice(string Unit, string Text, bool IsWaiting);
+
+/// <summary>Finds the wanted units that lack their data, or will lack it once they are placed.</summary>
+internal static class DataForecast
+{
+    /// <summary>A command asks right after its change, so the answer must not depend on whether the engine has acted yet.</summary>
+    public static DataNotice[] Of(ClusterState state)
+    {
+        if (state.Data.IsEmpty)
+        {
+            return [];
+        }
+
+        if (state.Jobs.Values.Any(job => job.NeedsMachine))
+        {
+            var decisions = Schedule.Decide(state);
+            var recording = new DataRecording(state.With(decisions), now: default);
+            recording.Follow([.. decisions.Select(decision => decision.UnitName)]);
+            state = recording.State;
+        }
+
+        var board = new Lazy<Board>(() => new(state));
+        var wanted = state.Jobs.Values.Where(job => !job.IsGlobal && job.TargetState != TargetState.Inactive);
+        return [.. wanted.Select(job => FindNotice(job, state, board)).OfType<DataNotice>()];
+    }
+
+    private static DataNotice? FindNotice(Job job, ClusterState state, Lazy<Board> board)
+    {
+        string? machineId = job.TargetMachine ?? Schedule.Choose(job, state, board.Value)?.Id;
+        string? wait = machineId is null ? FindWait(job, state, board.Value) : DataTexts.FindStuck(job, state);
+        if (wait is not null)
+        {
+            return new(job.Name, wait, IsWaiting: true);
+        }
+
+        string? warning = machineId is null ? DataTexts.FindRisk(job, state) : DataTexts.FindWarning(job, machineId, state, "starts");
+        return warning is null ? null : new(job.Name, warning, IsWaiting: false);
+    }
+
+    /// <summary>A unit whose peer has no machine yet waits for its data only if that peer does.</summary>
+    private static string? FindWait(Job job, ClusterState state, Board board)
+    {
+        var peers = Dependents.Of(job.Name, name => state.Jobs.GetValueOrDefault(name)?.Requirements.Peers ?? []);
+        var leaders = peers.Prepend(job.Name).Select(state.Jobs.GetValueOrDefault).OfType<Job>()
+            .Where(one => one.NeedsMachine && one.Requirements.Peers.All(board.IsPlaced));
+        foreach (var leader in leaders)
+        {
+            if (Schedule.FindWaitForData(leader, state, board) is { } wait)
+            {
+                return leader.Name == job.Name ? wait : $"follows {leader.Name}, which {wait}";
+            }
+        }
+
+        return null;
+    }
+}

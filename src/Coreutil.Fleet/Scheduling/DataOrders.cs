@@ -1,0 +1,169 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry.Data;
+
+namespace Coreutil.Fleet.Scheduling;
+
+/// <summary>Applies a user's choice to a copy of the records. Each order returns why it is refused, or null.</summary>
+internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
+{
+    private readonly DataRecording _recording = new(state, now);
+
+    public IEnumerable<DataChange> Changes => _recording.Changes;
+
+    /// <param name="machineId">Null: the unit begins anew.</param>
+    public string? Use(string unit, string? machineId, bool isForced)
+    {
+        var views = ViewsOf(unit);
+        if (views.Length == 0)
+        {
+            return WhyUnknown(unit);
+        }
+
+        if (machineId is not null && WhyNoCopy(views, machineId, isForced) is { } refusal)
+        {
+            return refusal;
+        }
+
+        string? chosen = machineId ?? FindEmptyStart(unit, views);
+        if (WhyStranded(unit, views, chosen) is { } stranded)
+        {
+            return stranded;
+        }
+
+        Array.ForEach(views, view => Choose(unit, view, chosen));
+        return null;
+    }
+
+    /// <param name="name">A unit, or the key of a place.</param>
+    /// <param name="machineId">Null: all copies.</param>
+    public string? Forget(string name, string? machineId)
+    {
+        var named = state.Data.Records.FirstOrDefault(record => record.Place.Key == name);
+        foreach (var record in named is null ? state.Data.UsedBy(name) : [named])
+        {
+            var related = named is null ? record.Uses.Intersect(ViewOf(name, record.Place).Uses) : record.Uses;
+            var isDropped = related.ToLookup(use => machineId is null || use.Machine == machineId);
+            if (isDropped[true].FirstOrDefault(use => use.IsPlaced) is { } used)
+            {
+                return $"{used.Unit} has {record.Place} on {Label(used.Machine)}: unload or destroy it first";
+            }
+
+            if (isDropped[true].Any(IsCurrent) && isDropped[false].Any() && !isDropped[false].Any(IsCurrent))
+            {
+                return $"{Label(machineId!)} has the current copy of {record.Place}: choose another with 'fleetctl data use' first";
+            }
+
+            _recording.Set(record.Place, record.Uses.Except(isDropped[true]));
+        }
+
+        return Changes.Any() ? null : WhyUnknown(machineId is null ? name : $"{name} on {Label(machineId)}");
+    }
+
+    /// <summary>A unit that is gone, such as one whose deployment has failed, has the data that it had last.</summary>
+    public DataView[] ViewsOf(string unit)
+    {
+        var places = state.Jobs.TryGetValue(unit, out var job) ? DataView.PlacesOf(job) : state.Data.UsedBy(unit).Select(one => one.Place);
+        return [.. places.Select(place => ViewOf(unit, place)).Where(view => view.Uses.Length > 0)];
+    }
+
+    private static bool IsCurrent(DataUse use) => use.Standing == DataStanding.Current;
+
+    private static string WhyUnknown(string name) => $"no data of {name} is on record: see 'fleetctl data list'";
+
+    /// <summary>Other services that have a current copy of their own keep it, and so do the units beside them.</summary>
+    private static DataUse[] FindAffected(string unit, DataView view)
+    {
+        var owned = view.Uses.Where(use => IsCurrent(use) && use.Role == DataRole.Owner).Select(use => use.Machine).ToHashSet();
+        var spared = view.Homes.Length > 1 ? owned : [.. owned.Except(view.Homes)];
+        return Array.FindAll(view.Uses, use => use.Unit == unit || !spared.Contains(use.Machine));
+    }
+
+    private DataView ViewOf(string unit, DataPlace place)
+    {
+        var job = state.Jobs.GetValueOrDefault(unit) ?? new() { Name = unit, Unit = new("", ""), TargetState = TargetState.Inactive };
+        return new(job, place, state);
+    }
+
+    private string Label(string machineId) => DataTexts.Label(machineId, state);
+
+    /// <summary>A unit that has begun anew already stays where it is.</summary>
+    private string? FindEmptyStart(string unit, DataView[] views)
+    {
+        string? machineId = state.Jobs.GetValueOrDefault(unit)?.TargetMachine;
+        bool hasBegun = machineId is not null && state.Machines.ContainsKey(machineId)
+            && views.Any(view => view.StandingOn(machineId) == DataStanding.BegunEmpty);
+        return hasBegun ? machineId : null;
+    }
+
+    private string? WhyNoCopy(DataView[] views, string machineId, bool isForced)
+    {
+        if (Array.Find(views, view => view.Foreign.Contains(machineId) && !view.Homes.Contains(machineId)) is { } taken)
+        {
+            return $"{taken.Place} on {Label(machineId)} is the data of another unit: see 'fleetctl data list'";
+        }
+
+        var lacking = Array.Find(views, view => view.Uses.All(use => use.Machine != machineId));
+        if (lacking is null || (isForced && state.Machines.ContainsKey(machineId)))
+        {
+            return null;
+        }
+
+        string advice = state.Machines.ContainsKey(machineId) ? "add --force if you have put the files there" : DataTexts.Silent;
+        return $"no copy of {lacking.Place} on {Label(machineId)} is on record: {advice}";
+    }
+
+    /// <summary>A unit must not lose its machine for a copy that it cannot reach.</summary>
+    private string? WhyStranded(string unit, DataView[] views, string? chosen)
+    {
+        var board = new Board(state);
+        DataUse[] affected = [.. views.SelectMany(view => FindAffected(unit, view))];
+        var leaving = affected.Where(use => use.IsPlaced && use.Machine != chosen).Select(use => use.Unit);
+        var blank = state.Machines.Keys.Except(affected.Select(use => use.Machine)).ToArray();
+        foreach (var job in (chosen is null ? leaving.Prepend(unit) : leaving).Select(state.Jobs.GetValueOrDefault).OfType<Job>())
+        {
+            if (chosen is not null && FindObstacle(job, chosen, board) is { } obstacle)
+            {
+                return $"{job.Name} cannot move to {Label(chosen)}: {obstacle}";
+            }
+
+            if (chosen is null && blank.All(id => FindObstacle(job, id, board) is not null))
+            {
+                return $"no machine without a copy can take {job.Name}, and fleet deletes no file: "
+                    + $"stop the unit, remove the files on one machine, and run 'fleetctl data use {unit} MACHINE'";
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>The job's peers move with it.</summary>
+    private string? FindObstacle(Job job, string machineId, Board board)
+    {
+        if (!state.HasAgent(machineId))
+        {
+            return DataTexts.Silent;
+        }
+
+        var alone = job with { Requirements = job.Requirements with { Peers = [] } };
+        return state.Drains.ContainsKey(machineId) ? "the machine is drained" : board.On(machineId).FindObstacle(alone);
+    }
+
+    private void Choose(string unit, DataView view, string? chosen)
+    {
+        var affected = FindAffected(unit, view);
+        foreach (var record in _recording.State.Data.Overlapping(view.Place))
+        {
+            _recording.Set(record.Place, record.Uses.Select(use => affected.Contains(use) ? Judge(use) : use));
+        }
+
+        // The chosen copy must keep the highest role, also if only a job has had it so far.
+        var keeper = affected.OrderBy(use => use.Role).ThenBy(use => use.Unit == unit).LastOrDefault();
+        var uses = _recording.UsesOf(view.Place);
+        if (chosen is not null && keeper is not null && !uses.Any(use => use.Machine == chosen && use.Unit == keeper.Unit))
+        {
+            _recording.Set(view.Place, uses.Add(Judge(keeper with { Machine = chosen, IsPlaced = false, Time = now })));
+        }
+
+        DataUse Judge(DataUse use) => use with { Standing = use.Machine == chosen ? DataStanding.Current : DataStanding.Older };
+    }
+}

@@ -1,0 +1,114 @@
+using System.Collections.Immutable;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry.Data;
+
+namespace Coreutil.Fleet.Scheduling;
+
+/// <summary>Brings a copy of the records of data up to the placements. A unit that stays where it is changes nothing.</summary>
+internal sealed class DataRecording(ClusterState first, DateTimeOffset now)
+{
+    private readonly DataCatalog _before = first.Data;
+    private readonly HashSet<DataPlace> _touched = [];
+
+    /// <summary>The cluster with the new records.</summary>
+    public ClusterState State { get; private set; } = first;
+
+    /// <summary>The placed units that <see cref="DataPull.WhyBarred"/> keeps from starting. They have not been recorded.</summary>
+    public List<string> Barred { get; } = [];
+
+    public IEnumerable<DataChange> Changes => _touched.OrderBy(place => place.Key, StringComparer.Ordinal)
+        .Select(place => new DataChange(place, _before.Find(place), State.Data.Find(place)))
+        .Where(change => change.Present != change.Wanted);
+
+    public ImmutableArray<DataUse> UsesOf(DataPlace place) => State.Data.Find(place)?.Uses ?? [];
+
+    public void Set(DataPlace place, IEnumerable<DataUse> uses)
+    {
+        _touched.Add(place);
+        State = State with { Data = State.Data.With(place, [.. uses]) };
+    }
+
+    /// <param name="units">At least the units that have changed or vanished since their last recording.</param>
+    public void Follow(IReadOnlyCollection<string> units)
+    {
+        foreach (string unit in State.Data.IsEmpty ? [] : units.Order(StringComparer.Ordinal).ToArray())
+        {
+            EndUses(unit);
+        }
+
+        // The owners come first, because the others are judged by their copies.
+        var placed = units.Select(State.Jobs.GetValueOrDefault).OfType<Job>()
+            .Where(job => job.TargetMachine is not null && DataView.PlacesOf(job).Length > 0);
+        foreach (var job in placed.OrderByDescending(DataView.RoleOf).ThenBy(job => job.Name, StringComparer.Ordinal))
+        {
+            if (DataPull.WhyBarred(job, job.TargetMachine!, State) is not null)
+            {
+                Barred.Add(job.Name);
+                continue;
+            }
+
+            Array.ForEach(DataView.PlacesOf(job), place => RecordUse(job, job.TargetMachine!, place));
+        }
+    }
+
+    private void EndUses(string unit)
+    {
+        var job = State.Jobs.GetValueOrDefault(unit);
+        foreach (var record in State.Data.UsedBy(unit))
+        {
+            string? machineId = job is not null && DataView.PlacesOf(job).Contains(record.Place) ? job.TargetMachine : null;
+            var uses = record.Uses.Select(use => IsOver(use) ? use with { IsPlaced = false, Time = now } : use).ToList();
+
+            // Each 'fleetctl run' has a new name, so the record would otherwise grow without end.
+            var spent = uses.FindAll(use => job is null && use.Unit == unit && use.Role != DataRole.Owner);
+            Set(record.Place, uses.Except(spent.Where(use => uses.Exists(other => Covers(other, use)))));
+
+            bool IsOver(DataUse use) => use.Unit == unit && use.IsPlaced && use.Machine != machineId;
+        }
+
+        static bool Covers(DataUse other, DataUse use) =>
+            other.Unit != use.Unit && other.Role >= use.Role && (other.Machine, other.Standing) == (use.Machine, use.Standing);
+    }
+
+    private void RecordUse(Job job, string machineId, DataPlace place)
+    {
+        var role = DataView.RoleOf(job, place);
+        var use = new DataUse(
+            machineId, job.Name, DataStanding.Current, role, now, IsPlaced: true, job.Requirements.IsStrict, job.App, FindPeers(job));
+        var uses = UsesOf(place);
+        var earlier = uses.FirstOrDefault(one => one.Unit == job.Name && one.Machine == machineId);
+        if (earlier is { IsPlaced: true })
+        {
+            // The removal of an application takes the template's owner away before the instances.
+            var updated = earlier with { Role = role, IsStrict = use.IsStrict, App = job.App ?? earlier.App, Peers = use.Peers };
+            Set(place, uses.Replace(earlier, updated));
+            return;
+        }
+
+        var view = new DataView(job, place, State);
+        if (role == DataRole.Guest && place.Kind != DataKind.Volume && view.Uses.Length == 0)
+        {
+            return;
+        }
+
+        // Services that ran apart before there was a record each have their own data, which must not be mixed.
+        bool isFound = role == DataRole.Owner && !_before.Overlapping(place).Any() && State.StateOf(job, machineId) is not null;
+        var standing = isFound ? DataStanding.Current : view.StandingOn(machineId);
+        use = use with { Standing = standing, HasReturned = earlier is { IsUnchosen: true } };
+        var others = uses.Where(other => other != earlier && !IsPredecessor(other, use));
+        Set(place, [.. others.Select(other => IsLeft(other) ? other with { Standing = DataStanding.Older } : other), use]);
+
+        bool IsLeft(DataUse other) => !view.IsKept && !other.IsPlaced && other.Machine != machineId && view.Uses.Contains(other);
+    }
+
+    /// <summary>A renamed service takes the place of its old name, whose settings must not bind the data any more.</summary>
+    private bool IsPredecessor(DataUse other, DataUse use) =>
+        use.Role == DataRole.Owner && (other.Role, other.Machine, other.Standing) == (use.Role, use.Machine, use.Standing)
+        && !State.Jobs.ContainsKey(other.Unit) && !DataView.AreSiblings(other.Unit, use.Unit);
+
+    private string? FindPeers(Job job)
+    {
+        var peers = Dependents.Of(job.Name, name => State.Jobs.GetValueOrDefault(name)?.Requirements.Peers ?? []);
+        return string.Join(' ', peers.Order(StringComparer.Ordinal)) is { Length: > 0 } names ? names : null;
+    }
+}

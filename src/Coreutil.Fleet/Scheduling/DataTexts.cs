@@ -1,0 +1,87 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry.Data;
+
+namespace Coreutil.Fleet.Scheduling;
+
+/// <summary>What commands, <c>why</c> and <c>status</c> say about data. A warning or a wait continues the name of its unit.</summary>
+internal static class DataTexts
+{
+    public const string Silent = "the machine does not answer";
+
+    private const int ShortIdLength = 8;
+
+    public static string Label(string machineId, ClusterState state)
+    {
+        string? name = state.Machines.GetValueOrDefault(machineId)?.HostName ?? state.Hosts.GetValueOrDefault(machineId)?.Name;
+        return string.IsNullOrEmpty(name) ? ShortId(machineId) : $"{name} ({ShortId(machineId)})";
+    }
+
+    public static string Where(DataView view, ClusterState state) => $"its data {view.Place} is on {Label(view.Homes[0], state)}";
+
+    public static string Waits(Job job, DataView view, string obstacle, ClusterState state)
+    {
+        string wait = $"waits for its data {view.Place} on {Label(view.Homes[0], state)}: {obstacle}";
+
+        // The name of a run, or one that a refused deployment has not created, would lead to no record.
+        string unit = view.Uses.Where(use => use.Unit.Length > 0).MaxBy(use => (use.Role, use.Unit == job.Name))?.Unit ?? job.Name;
+        string choice = $"choose a copy with 'fleetctl data use {unit} MACHINE'";
+        return view.Unchosen.Length > 0
+            ? $"{wait}; {choice}"
+            : $"{wait}; let that machine take it, {choice}, or begin anew with 'fleetctl data use --empty {unit}'";
+    }
+
+    /// <summary>Returns null unless the job is strict, and its machine does not answer.</summary>
+    public static string? FindStuck(Job job, ClusterState state)
+    {
+        if (job.TargetMachine is not { } machineId || state.Machines.ContainsKey(machineId))
+        {
+            return null;
+        }
+
+        var view = Array.Find(DataView.Of(job, state), one => one.IsStrict && one.Homes.Contains(machineId));
+        return view is null ? null : Waits(job, view, Silent, state);
+    }
+
+    /// <summary>A job that no machine fits at present may get one when no command is there to warn.</summary>
+    public static string? FindRisk(Job job, ClusterState state)
+    {
+        var view = Array.Find(DataView.Of(job, state), one => one is { IsKept: true, IsStrict: false } && !one.Homes.Any(IsOpen));
+        return view is null ? null : $"starts empty on any new machine that takes it, because {Where(view, state)}";
+
+        bool IsOpen(string machineId) => state.HasAgent(machineId) && !state.Drains.ContainsKey(machineId);
+    }
+
+    /// <summary>Returns null if the job has its data on this machine, and no second copy awaits a choice.</summary>
+    /// <param name="verb">"starts" or "started".</param>
+    public static string? FindWarning(Job job, string machineId, ClusterState state, string verb)
+    {
+        if (state.Data.IsEmpty || DataView.Of(job, state) is not [_, ..] views)
+        {
+            return null;
+        }
+
+        string here = Label(machineId, state);
+        if (Array.FindAll(views, view => view.IsAwayOn(machineId)) is [var away, ..] missed)
+        {
+            string how = away.StandingOn(machineId) == DataStanding.BegunEmpty ? "empty" : "on an older copy";
+            string places = string.Join(", and ", missed.Select(view => Where(view, state)));
+            bool hasReturned = away.Uses.Any(use => use.Unit == job.Name && use.Machine == machineId && use.HasReturned);
+            string what = hasReturned ? $"has two copies: it continues with what it began {how}" : $"{verb} {how}";
+            return $"{what} on {here}, and {places}: {Choice(job, machineId, away.Homes[0])}";
+        }
+
+        if (Array.Find(views, view => view.Unchosen.Length > 0) is not { Unchosen: [var second, ..] } split)
+        {
+            return null;
+        }
+
+        return $"has two copies of {split.Place}: it uses the one on {here}, which lacks what was written on "
+            + $"{Label(second.Machine, state)}: {Choice(job, machineId, second.Machine)}";
+    }
+
+    private static string Choice(Job job, string here, string other) =>
+        $"keep this copy with 'fleetctl data use {job.Name} {ShortId(here)}', "
+        + $"or take the other with 'fleetctl data use {job.Name} {ShortId(other)}'";
+
+    private static string ShortId(string machineId) => machineId[..Math.Min(machineId.Length, ShortIdLength)];
+}

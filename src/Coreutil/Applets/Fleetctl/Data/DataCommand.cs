@@ -1,0 +1,119 @@
+using System.CommandLine;
+using Coreutil.Applets.Fleetctl.Apps;
+using Coreutil.Applets.Fleetctl.Commands;
+using Coreutil.Core.CommandLine;
+using Coreutil.Fleet.Api;
+
+namespace Coreutil.Applets.Fleetctl.Data;
+
+/// <summary>Lists, chooses and forgets the copies of volumes and state directories. This command is an addition of coreutil.</summary>
+internal static class DataCommand
+{
+    /// <summary>The engine acts at once, but it may have to be elected first.</summary>
+    private static readonly TimeSpan _engineTimeout = TimeSpan.FromMinutes(2);
+
+    public static Command Create(FleetctlSession session) => new("data", "List, choose and forget the copies of the units' data")
+    {
+        DataListCommand.Create(session),
+        CreateUse(session),
+        CreateForget(session),
+    };
+
+    private static Command CreateUse(FleetctlSession session)
+    {
+        var words = new Argument<string[]>("UNIT [MACHINE]") { Arity = ArgumentArity.ZeroOrMore };
+        var isEmpty = new Option<bool>("--empty") { Description = "Begin anew, on a machine without a copy" };
+        var isForced = new Option<bool>("--force") { Description = "Accept a machine to which you have copied the files yourself" };
+        var (app, wait) = (new AppOption(), new WaitOptions("their move"));
+        var command = new Command("use", "Choose the copy that a unit uses, and move the unit there") { words, isEmpty, isForced };
+        app.AddTo(command);
+        wait.AddTo(command);
+        command.SetAction((parsed, cancel) => session.RunAsync(
+            parsed, api => RunAsync(api, parsed, cancel), message => $"Error choosing data: {message}", cancel));
+        return command;
+
+        async Task<int> RunAsync(IFleetApi api, ParseResult parsed, CancellationToken cancel)
+        {
+            string[] given = parsed.GetRequiredValue(words);
+            if (given.Length != (parsed.GetValue(isEmpty) ? 1 : 2))
+            {
+                await session.Context.Error.WriteLineAsync("Give a unit and a machine, or --empty and a unit");
+                return ExitCode.Usage;
+            }
+
+            var names = await DataNames.ReadAsync(api, app.Read(parsed), withSizes: false, cancel);
+            string unit = await names.FindUnitAsync(given[0], cancel);
+            string? machineId = given is [_, var machine] ? names.FindMachine(machine) : null;
+            await api.Data.UseDataAsync(new(unit, machineId, IsEmpty: machineId is null, parsed.GetValue(isForced)), cancel);
+            string result = machineId is null ? "begins anew" : $"uses the copy on {names.Legend(machineId, isFull: false)}";
+            await session.Context.Out.WriteLineAsync($"{unit} {result}. No file was deleted.");
+            return await WaitAsync(api, session.Context, unit, wait.Read(parsed), cancel) ? ExitCode.Success : ExitCode.Failure;
+        }
+    }
+
+    private static Command CreateForget(FleetctlSession session)
+    {
+        var words = new Argument<string[]>("UNIT|DATA [MACHINE]") { Arity = ArgumentArity.ZeroOrMore };
+        var app = new AppOption();
+        var command = new Command("forget", "Drop the record of data, or of one copy, and keep the files") { words };
+        app.AddTo(command);
+        command.SetAction((parsed, cancel) => session.RunAsync(
+            parsed, api => RunAsync(api, parsed, cancel), message => $"Error forgetting data: {message}", cancel));
+        return command;
+
+        async Task<int> RunAsync(IFleetApi api, ParseResult parsed, CancellationToken cancel)
+        {
+            if (parsed.GetRequiredValue(words) is not { Length: 1 or 2 } given)
+            {
+                await session.Context.Error.WriteLineAsync("Give a unit or a name from 'fleetctl data list', and at most one machine");
+                return ExitCode.Usage;
+            }
+
+            var names = await DataNames.ReadAsync(api, app.Read(parsed), withSizes: false, cancel);
+            string name = names.Copies.Any(copy => copy.Data == given[0]) ? given[0] : await names.FindUnitAsync(given[0], cancel);
+            string? machineId = given is [_, var machine] ? names.FindMachine(machine) : null;
+            foreach (var copy in await api.Data.ForgetDataAsync(new(name, machineId), cancel))
+            {
+                string legend = names.Legend(copy.MachineId, isFull: false);
+                await session.Context.Out.WriteLineAsync($"Forgot {copy.Data} on {legend}. Its files stay there.");
+            }
+
+            return ExitCode.Success;
+        }
+    }
+
+    /// <summary>Returns true when the unit has its desired state on the chosen copy.</summary>
+    private static async Task<bool> WaitAsync(IFleetApi api, AppletContext context, string name, WaitPolicy policy, CancellationToken cancel)
+    {
+        if (policy.IsNotWaiting || await api.FindUnitAsync(name, cancel) is not { DesiredState: not "inactive" } wanted)
+        {
+            return true;
+        }
+
+        await new OperationWatch(context, $"The choice is recorded: see 'fleetctl why {name}'.").UntilAsync(
+            limit => api.Data.ListDataAsync(withSizes: false, limit),
+            copies => copies.Any(IsStillUsed) ? $"no engine has taken {name} from its old copy" : null,
+            _engineTimeout,
+            cancel);
+        var warnings = new DataWarnings(api, context);
+        var waiter = new UnitWaiter(api, context);
+        if (await warnings.TellAsync([name], cancel) is not [] || !await waiter.TryAllAsync([name], ReachAsync, cancel))
+        {
+            return false;
+        }
+
+        await warnings.TellAsync([name], cancel);
+        return (await api.Data.ListDataNoticesAsync(cancel)).All(notice => notice.Unit != name);
+
+        bool IsStillUsed(DataCopy copy) => copy is { State: DataCopy.Older, InUse: true } && copy.Users.Any(user => user.Unit == name);
+
+        async Task ReachAsync(string unit)
+        {
+            var placed = await waiter.WaitForStateAsync(unit, wanted.DesiredState, policy, cancel);
+            if (placed is { DesiredState: "launched", MachineId: { } machineId })
+            {
+                await waiter.WaitForStartAsync(placed, machineId, before: null, policy, cancel);
+            }
+        }
+    }
+}

@@ -1,0 +1,47 @@
+using Coreutil.Core.CommandLine;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
+
+namespace Coreutil.Applets.Fleetctl;
+
+/// <summary>Tells the user of one command which of its units lack their data. It says nothing twice.</summary>
+internal sealed class DataWarnings(IFleetApi api, AppletContext context)
+{
+    private readonly HashSet<string> _told = new(StringComparer.Ordinal);
+
+    /// <summary>The warnings that the command has printed already.</summary>
+    public string[] Known { get; init; } = [];
+
+    /// <summary>Returns the units that do not start, because they wait for their data.</summary>
+    /// <param name="units">A template stands for its instances.</param>
+    public async Task<string[]> TellAsync(IEnumerable<string> units, CancellationToken cancel)
+    {
+        var names = units.ToHashSet(StringComparer.Ordinal);
+        var all = names.Count == 0 ? [] : await api.Data.ListDataNoticesAsync(cancel);
+        var own = Array.FindAll(all, notice => names.Contains(notice.Unit) || names.Contains(Instance.ServiceOf(notice.Unit)));
+        foreach (var notice in own)
+        {
+            string line = $"{notice.Unit} {notice.Text}";
+            if (!Known.Contains(line) && _told.Add(line))
+            {
+                await context.Error.WriteLineAsync(notice.IsWaiting ? line : $"WARNING: {line}");
+            }
+        }
+
+        return [.. own.Where(notice => notice.IsWaiting).Select(notice => notice.Unit)];
+    }
+
+    /// <summary>Only units that are not sticky move, and most of their data has no record, so this reads their files.</summary>
+    public async Task TellLeftAsync(IEnumerable<string> moving, string from, CancellationToken cancel)
+    {
+        foreach (string name in moving)
+        {
+            var named = await api.FindUnitAsync(name, cancel) is { } unit ? XFleetRequirements.Read(name, unit.File).Data : [];
+            string left = string.Join(" and ", named.Where(data => data is { IsWritable: true, IsLink: false, Place.IsLasting: true }));
+            if (left.Length > 0)
+            {
+                await context.Error.WriteLineAsync($"WARNING: {name} leaves its data in {left} on {from}: it is not sticky");
+            }
+        }
+    }
+}

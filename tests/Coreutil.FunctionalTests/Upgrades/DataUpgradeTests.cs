@@ -1,0 +1,35 @@
+using Coreutil.FunctionalTests.Containers;
+using Coreutil.FunctionalTests.Units;
+
+namespace Coreutil.FunctionalTests.Upgrades;
+
+/// <summary>docs/reference/data.md, "The record". The data lies on a worker that keeps 0.4.0 while the member is upgraded.</summary>
+public sealed class DataUpgradeTests
+{
+    private const string Run = "systemctl show -p MainPID,InvocationID shop-notes";
+
+    [Fact]
+    public async Task The_record_gets_a_running_service_and_the_volume_of_a_destroyed_container()
+    {
+        Assert.SkipUnless(File.Exists("/bin/busybox"), "busybox is missing: install busybox-static");
+        await using var network = await EarlierRelease.StartNetworkAsync();
+        var member = await EarlierRelease.BootAsync(network, 1, "/bin/busybox:/image/busybox");
+        bool isAffected = (await member.ShellAsync("coreutil --version")).StartsWith("coreutil 0.4.0\n", StringComparison.Ordinal);
+        Assert.SkipUnless(isAffected, "the earlier release is not 0.4.0");
+        var worker = await EarlierRelease.BootAsync(network, 2);
+        await Task.WhenAll(member.ShellAsync("systemctl start docker"), worker.ShellAsync("systemctl start docker"));
+        await member.ShellAsync($"{DataTests.Files}\ncoreutil --install /usr/bin; coreutil setup");
+        await worker.ShellAsync((await SetupTests.InviteAsync(member, 1, "--worker"))[0]);
+        await member.ShellAsync($"fleetctl drain 10.0.0.1 && {DataTests.Deploy} && fleetctl undrain 10.0.0.1 && fleetctl destroy shop-db");
+        string run = await worker.ShellAsync(Run);
+
+        await member.ShellAsync($"{EarlierRelease.Upgrade} && coreutil setup");
+
+        await DataTests.UntilListedAsync(member, "state:notes 10.0.0.2 current -", "volume:shop-data 10.0.0.2 current -");
+        await member.ShellAsync(DataTests.Deploy);
+        await worker.UntilAsync("systemctl is-active shop-db");
+        string refusal = await member.ShellAsync($"sed -i s/Sticky=true/Sticky=strict/ /app/notes.service; ! {DataTests.Deploy} 2>&1");
+        Assert.Contains("too old", refusal, StringComparison.Ordinal);
+        Assert.Equal(run, await worker.ShellAsync(Run));
+    }
+}

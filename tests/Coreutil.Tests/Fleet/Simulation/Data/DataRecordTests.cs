@@ -1,0 +1,120 @@
+using Coreutil.Cluster.Removal;
+using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Jobs;
+using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
+using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
+
+namespace Coreutil.Tests.Fleet.Simulation.Data;
+
+// docs/reference/data.md, "The record".
+public sealed class DataRecordTests : IDisposable
+{
+    private readonly ScriptedFleet _fleet = new();
+
+    public void Dispose() => _fleet.Dispose();
+
+    [Fact]
+    public void No_unit_starts_before_its_record_is_written()
+    {
+        _fleet.Store.FailingKey = (_fleet.Paths.Data(new(DataKind.StateDirectory, "db")), new EtcdUnavailableException(["timeout"]));
+        _fleet.Start(Service("Sticky=true"), "db");
+        _fleet.RestartAll();
+        Assert.Empty(_fleet.Runs);
+
+        _fleet.Store.FailingKey = null;
+        _fleet.Pass(15);
+        Assert.Equal(("db/m1/db", "state:db/m1/current"), (_fleet.Running, _fleet.Copies()));
+    }
+
+    [Fact]
+    public void An_idle_cluster_and_a_new_leader_write_no_record()
+    {
+        _fleet.Type($"start {_fleet.Write("db.container", ContainerText("db", "data"))}");
+        int before = _fleet.Store.History.Length;
+        _fleet.Pass(120);
+        _fleet.RestartAll();
+
+        Assert.Contains(_fleet.Store.History[..before], line => line.Contains("/x-data/", StringComparison.Ordinal));
+        Assert.DoesNotContain(_fleet.Store.History[before..], line => line.Contains("/x-data", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Global_units_and_finished_commands_do_not_fill_the_record()
+    {
+        _fleet.Start(Service("Sticky=true"), "db");
+        _fleet.Start(Service("Global=true\nSticky=true", "logs"), "logs");
+        _fleet.Start(Dump("Once=true"), "dump1", "dump2");
+        _fleet.Type("destroy dump1 dump2");
+
+        Assert.Equal("db.service", Assert.Single(Assert.Single(_fleet.Registry.Data.Records).Uses).Unit);
+    }
+
+    [Fact]
+    public void An_upgrade_moves_nothing_and_does_not_mix_the_data_of_two_services()
+    {
+        _fleet.StartOn("m2", Service("Sticky=true"), "a");
+        _fleet.StartOn("m3", Service("Sticky=true", "other"), "b");
+        var same = _fleet.Registry.Jobs["a.service"].Unit;
+        _fleet.Do(cancel => _fleet.User.ReplaceFileAsync(_fleet.Registry.Jobs["b.service"], same, cancel));
+        _fleet.Pass(15);
+        _fleet.Stops.Clear();
+        _fleet.RestartAll(isUpgrade: true);
+
+        Assert.Empty(_fleet.Stops);
+        _fleet.Type("data use a m2", "unload a b", "start a b");
+        Assert.Equal("a/m2/db b/m3/db", _fleet.Running);
+    }
+
+    [Theory]
+    [InlineData("data", "volume:data")]
+    [InlineData("/srv/db", "unit:db.service")]
+    public void An_upgrade_finds_the_latest_data_of_a_destroyed_container(string volume, string key)
+    {
+        string start = $"start {_fleet.Write("db.container", ContainerText("db", volume))}";
+        _fleet.Type(start, "data use --empty db", "destroy db");
+        _fleet.RestartAll(isUpgrade: true);
+
+        Assert.Equal($"{key}/m2/current {key}/m1/older", _fleet.Copies());
+        _fleet.Type(start);
+        Assert.Equal("db/m2/db", _fleet.Running);
+    }
+
+    [Fact]
+    public void A_machine_that_has_missed_the_upgrade_brings_its_later_copy()
+    {
+        string start = $"start {_fleet.Write("db.container", ContainerText("db", "data"))}";
+        _fleet.Type(start, "data use --empty db", "destroy db");
+        _fleet.LoseSecond();
+        _fleet.RestartAll(isUpgrade: true);
+        _fleet.BringSecondBack();
+
+        Says("db.service has two copies", _fleet.Type(start));
+    }
+
+    [Theory]
+    [InlineData("{")]
+    [InlineData("""{"kind":"StateDirectory","name":"db","uses":[null]}""")]
+    public void A_damaged_record_is_written_anew(string value)
+    {
+        _fleet.StartOn("m2", Service("Sticky=strict"), "db");
+        _fleet.Do(cancel => _fleet.Store.SetAsync(_fleet.Paths.Data(new(DataKind.StateDirectory, "db")), value, new(), cancel));
+        _fleet.Pass(10);
+
+        Assert.Equal("state:db/m2/current", _fleet.Copies());
+        Assert.Empty(_fleet.Stops);
+    }
+
+    [Theory]
+    [InlineData("strict", true)]
+    [InlineData("true", false)]
+    public void The_removal_of_a_machine_finds_the_data_of_a_destroyed_unit_until_the_user_gives_it_up(string sticky, bool needsForce)
+    {
+        _fleet.StartOn("m2", Service($"Sticky={sticky}"), "db");
+        _fleet.Type("destroy db");
+
+        Assert.Equal([new("n2 has the current copy of state:db (db.service)", needsForce)], DataLoss.Find(_fleet.Registry, "m2", "n2"));
+        Assert.Empty(DataLoss.Find(_fleet.Registry, "m1", "n1"));
+        _fleet.Type("data use --empty db");
+        Assert.Empty(DataLoss.Find(_fleet.Registry, "m2", "n2"));
+    }
+}
