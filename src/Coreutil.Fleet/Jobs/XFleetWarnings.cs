@@ -44,6 +44,13 @@ public static class XFleetWarnings
             }
         }
 
+        // submit stores any value, and a placeholder may still become a number.
+        if (InstanceCount.Read(file) is { } count && InstanceCount.Parse(count) is null && !count.AsSpan().ContainsAny('@', '$', '{'))
+        {
+            int line = byKind[XFleetTable.Instances.Name].Last().Line;
+            yield return (line, $"{InstanceCount.DescribeInvalid(count)}: deploy refuses the unit", true);
+        }
+
         ContainerProblem[] problems = requirements.Application.Container is null ? [] : [.. FindInContainer(unit, file)];
         foreach (var problem in problems)
         {

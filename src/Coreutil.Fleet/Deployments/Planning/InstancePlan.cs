@@ -39,9 +39,9 @@ internal sealed record InstancePlan(Dictionary<string, StoredUnit> Files, List<s
             return "Instances= needs a template: put an @ before the dot of the file's type";
         }
 
-        if (XFleetSyntax.Number(0, OperationRequest.MaxUnits)(value) is not { } count)
+        if (InstanceCount.Parse(value) is not { } count)
         {
-            return $"Instances={value} is not a number from 0 to {OperationRequest.MaxUnits}";
+            return InstanceCount.DescribeInvalid(value);
         }
 
         if (Files.Keys.FirstOrDefault(name => UnitName.Template(name) == template && InstanceNumber.Of(name) is not null) is { } link)

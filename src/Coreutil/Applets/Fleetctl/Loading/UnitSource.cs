@@ -15,6 +15,9 @@ internal sealed record UnitSource(UnitFile File, string Path = "", TextFile? Tex
     /// <summary>The unit or template that the local file stands for.</summary>
     public string Name => ContainerPaths.AsService(System.IO.Path.GetFileName(Path));
 
+    public static UnitFileResult Parse(string path, TextFile text) =>
+        TypedUnitFile.Parse(ContainerPaths.IsContainer(path) ? TypedUnitFile.Tidy(text.Text) : text.WithOwnLineEnds);
+
     /// <summary>Reads a local file and follows links. Returns null if it does not exist.</summary>
     public static UnitSource? Read(string name, string path)
     {
@@ -27,7 +30,7 @@ internal sealed record UnitSource(UnitFile File, string Path = "", TextFile? Tex
         try
         {
             var text = TypedUnitFile.Read(path);
-            return TypedUnitFile.Parse(ContainerPaths.IsContainer(path) ? TypedUnitFile.Tidy(text.Text) : text.WithOwnLineEnds) switch
+            return Parse(path, text) switch
             {
                 UnitFileResult.Parsed parsed => new(parsed.File, path, text),
                 UnitFileResult.Refused { Failure: var failure } => throw new UnitCreationException(

@@ -1,6 +1,5 @@
 using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Core.CommandLine;
-using Coreutil.Core.Files;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Fetching.Uploads;
@@ -14,12 +13,12 @@ namespace Coreutil.Applets.Fleetctl.Shipping;
 internal sealed class Shipment(IFleetApi api, AppletContext context, bool pushesImages = false) : IDisposable
 {
     private readonly ImagePins _images = new(api, context, pushesImages);
-    private readonly OrderedDictionary<(string Directory, string Path), Parcel> _parcels = [];
+    private readonly PackedPaths _paths = new(context);
     private readonly HashSet<string> _delivered = new(StringComparer.Ordinal);
 
     public FleetdRevision Revision { get; } = new(api);
 
-    private IEnumerable<Parcel> Parcels => _parcels.Values.Concat(_images.Parcels);
+    private IEnumerable<Parcel> Parcels => _paths.Parcels.Concat(_images.Parcels);
 
     /// <summary>Returns the directory where a unit file's paths begin. An instance that links to its template has that one's.</summary>
     public static string DirectoryOf(string unitPath)
@@ -28,16 +27,8 @@ internal sealed class Shipment(IFleetApi api, AppletContext context, bool pushes
         return Path.GetDirectoryName(File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path)!;
     }
 
-    /// <summary>Returns the file with a line <c>Fetch=cluster:NAME sha256:SUM</c> for each local path. It sends nothing.</summary>
-    /// <param name="directory">The result of <see cref="DirectoryOf"/>.</param>
-    /// <exception cref="FleetApiException">A path cannot be packed.</exception>
-    public UnitFile Pack(UnitFile file, string directory, CancellationToken cancel)
-    {
-        return new([.. file.Options.Select(Replace)]);
-
-        UnitOption Replace(UnitOption option) =>
-            LocalFetch.Of(option) is { } local ? option with { Value = Pack(local, directory, cancel) } : option;
-    }
+    /// <inheritdoc cref="PackedPaths.Pack(UnitFile, string, CancellationToken)"/>
+    public UnitFile Pack(UnitFile file, string directory, CancellationToken cancel) => _paths.Pack(file, directory, cancel);
 
     /// <summary>Returns the file as the registry will have it, with checksums for its paths and its image. It uploads nothing.</summary>
     /// <exception cref="FleetApiException">The fleetd is too old for the file, or a path or the image cannot be packed.</exception>
@@ -59,46 +50,7 @@ internal sealed class Shipment(IFleetApi api, AppletContext context, bool pushes
     public void Dispose()
     {
         _images.Dispose();
-        foreach (var parcel in _parcels.Values)
-        {
-            parcel.Dispose();
-        }
-    }
-
-    private static FleetApiException Refusal(string label, string cause, Exception? inner = null) =>
-        new($"cannot ship {label}: {cause}", inner);
-
-    private static void CheckOptions(LocalFetch local, bool isDirectory)
-    {
-        // A specifier becomes a plain name later.
-        string sample = (local with { Options = local.Options.Replace('%', '_') }).Sample;
-        var item = FetchItem.Parse(sample) ?? throw Refusal(local.Path, $"its line {FetchItem.FindError(sample)}");
-        if (isDirectory && item.Format is not null)
-        {
-            throw Refusal(local.Path, "it is a directory, and format= is only for a file: remove that");
-        }
-    }
-
-    private string Pack(LocalFetch local, string directory, CancellationToken cancel)
-    {
-        string path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(local.Path, directory));
-        bool isDirectory = Directory.Exists(path);
-        CheckOptions(local, isDirectory);
-        try
-        {
-            if (!_parcels.TryGetValue((directory, path), out var parcel))
-            {
-                _parcels[(directory, path)] = parcel = isDirectory
-                    ? Parcel.OfDirectory(local.Path, new(path, directory, cancel), context, cancel)
-                    : Parcel.OfFile(local.Path, path);
-            }
-
-            return local.LineFor(isDirectory ? local.ArchiveName : local.Name, parcel.Sum);
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            throw Refusal(local.Path, failure.Reason(), failure);
-        }
+        _paths.Dispose();
     }
 
     private async Task UploadAsync(IEnumerable<Parcel> parcels, CancellationToken cancel)
@@ -121,7 +73,7 @@ internal sealed class Shipment(IFleetApi api, AppletContext context, bool pushes
             }
             catch (UploadException failure)
             {
-                throw Refusal(parts.Key, failure.Message, failure);
+                throw PackedPaths.Refusal(parts.Key, failure.Message, failure);
             }
 
             if (sent.Count > 0)

@@ -1,7 +1,10 @@
 using System.CommandLine;
+using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Supervisor.Loading;
 using Coreutil.Units.Files;
 
@@ -14,43 +17,109 @@ internal static class VerifyCommand
     {
         var files = new Argument<string[]>("FILE") { Arity = ArgumentArity.OneOrMore };
         var command = new Command("verify", "Check unit files, and print each problem with its line and its consequence") { files };
-        command.SetAction((parsed, cancel) => session.TryAsync(async () =>
+        var app = new AppOption("Check the files as 'fleetctl deploy --app' would");
+        app.AddTo(command);
+        var values = new ValueOptions(command);
+        command.SetAction(async (parsed, cancel) =>
         {
-            var verifier = new UnitVerifier(HostFacts.Specifiers());
-            bool isClean = true;
-            foreach (string file in parsed.GetRequiredValue(files))
+            string[] paths = parsed.GetRequiredValue(files);
+            bool isDeployment = app.Read(parsed) is not null || values.AreGiven(parsed) || paths.Any(Directory.Exists);
+            bool isClean = isDeployment
+                ? await VerifyDeploymentAsync(parsed, paths, cancel)
+                : await VerifyFilesAsync(session.Context, paths, cancel);
+            return isClean ? ExitCode.Success : ExitCode.Failure;
+        });
+        return command;
+
+        async Task<bool> VerifyDeploymentAsync(ParseResult parsed, string[] paths, CancellationToken cancel)
+        {
+            try
             {
-                try
-                {
-                    var read = TypedUnitFile.Read(file);
-                    if (read.Warning is { } warning)
-                    {
-                        isClean &= !read.IsDamaged;
-                        await session.Context.Out.WriteLineAsync(warning.AsMemory(), cancel);
-                    }
+                var loader = values.CreateLoader(parsed, app.Read(parsed), session.Context.Out);
+                await DeployTrial.RunAsync(session.Context, await loader.LoadAllAsync(paths, cancel), app.Read(parsed), cancel);
+                return !loader.HasErrors;
+            }
+            catch (FleetApiException refused)
+            {
+                await session.Context.Error.WriteLineAsync($"unitctl: {refused.Message}\n{refused.Advice}".TrimEnd());
+                return false;
+            }
+        }
+    }
 
-                    string text = read.WithOwnLineEnds;
-                    var (name, path) = (Path.GetFileName(file), Path.GetFullPath(file));
-                    foreach (var problem in UnitFileProblems.Find(verifier, name, path, text))
-                    {
-                        isClean &= problem.IsAdvice;
-                        await session.Context.Out.WriteLineAsync($"{file}:{problem}".AsMemory(), cancel);
-                    }
-
-                    if (verifier.IgnoredBy(name, path, text) is { IsEmpty: false } ignored)
-                    {
-                        await session.Context.Out.WriteLineAsync($"{file}: unitd does not carry out {string.Join(", ", ignored.Select(setting => $"{setting}="))}".AsMemory(), cancel);
-                    }
-                }
-                catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
+    private static async Task<bool> VerifyFilesAsync(AppletContext context, string[] files, CancellationToken cancel)
+    {
+        var verifier = new UnitVerifier(HostFacts.Specifiers());
+        var sources = new List<UnitSource>();
+        bool isClean = true;
+        foreach (string file in files)
+        {
+            try
+            {
+                var text = TypedUnitFile.Read(file);
+                isClean &= await VerifyFileAsync(context, verifier, file, text);
+                if (UnitSource.Parse(file, text) is UnitFileResult.Parsed parsed)
                 {
-                    isClean = false;
-                    await session.Context.Error.WriteLineAsync($"unitctl: {unreadable.Reason()}".AsMemory(), cancel);
+                    sources.Add(new(parsed.File, file, text));
                 }
             }
+            catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
+            {
+                isClean = false;
+                await context.Error.WriteLineAsync($"unitctl: {unreadable.Reason()}");
+            }
+        }
 
-            return isClean ? ExitCode.Success : ExitCode.Failure;
-        }));
-        return command;
+        bool isForFleet = sources.Exists(source => source.IsContainer || source.File.HasSection(XFleetRequirements.Section));
+        if (isClean && isForFleet)
+        {
+            await WarnOfDeploymentAsync(context, sources, cancel);
+        }
+
+        return isClean;
+    }
+
+    private static async Task<bool> VerifyFileAsync(AppletContext context, UnitVerifier verifier, string file, TextFile read)
+    {
+        bool isClean = true;
+        if (read.Warning is { } warning)
+        {
+            isClean = !read.IsDamaged;
+            await context.Out.WriteLineAsync(warning);
+        }
+
+        string text = read.WithOwnLineEnds;
+        var (name, path) = (Path.GetFileName(file), Path.GetFullPath(file));
+        foreach (var problem in UnitFileProblems.Find(verifier, name, path, text))
+        {
+            isClean &= problem.IsAdvice;
+            await context.Out.WriteLineAsync($"{file}:{problem}");
+        }
+
+        if (verifier.IgnoredBy(name, path, text) is { IsEmpty: false } ignored)
+        {
+            string settings = string.Join(", ", ignored.Select(setting => $"{setting}="));
+            await context.Out.WriteLineAsync($"{file}: unitd does not carry out {settings}");
+        }
+
+        return isClean;
+    }
+
+    /// <summary>
+    /// Reports a refusal only as a warning, because scripts verify files that they submit, or deploy apart. For the same reason it packs
+    /// no local paths, which may not be built yet.
+    /// </summary>
+    private static async Task WarnOfDeploymentAsync(AppletContext context, List<UnitSource> sources, CancellationToken cancel)
+    {
+        try
+        {
+            var units = sources.Select(new UnitLoader(context.Out).Load)
+                .Select(unit => unit with { File = LocalFetch.AsUploaded(unit.File) });
+            await DeployTrial.RunAsync(context, [.. units], app: null, cancel);
+        }
+        catch (FleetApiException refused)
+        {
+            await context.Error.WriteLineAsync($"WARNING: 'fleetctl deploy' would refuse these files: {refused.Message}");
+        }
     }
 }

@@ -1,0 +1,49 @@
+using Coreutil.Applets.Fleetctl.Apps;
+using Coreutil.Applets.Fleetctl.Loading;
+using Coreutil.Applets.Fleetctl.Shipping;
+using Coreutil.Core.CommandLine;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Deployments.Planning;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Applets.Unitctl;
+
+/// <summary>Takes the steps of <c>fleetctl deploy</c> that need no cluster, and prints their warnings.</summary>
+internal static class DeployTrial
+{
+    /// <exception cref="FleetApiException">A deployment would be refused.</exception>
+    public static async Task RunAsync(AppletContext context, List<LocalUnit> units, string? app, CancellationToken cancel)
+    {
+        if (app is not null)
+        {
+            units = new AppNames(app, units.Select(unit => unit.Name), owned: []).Apply(units);
+        }
+
+        await AdmissionCheck.WarnAsync(context, [.. DeployWarnings.Find(units, app, stored: [])]);
+        using var paths = new PackedPaths(context);
+        var files = new Dictionary<string, StoredUnit>(StringComparer.Ordinal);
+        foreach (var unit in units)
+        {
+            var stored = Store(unit.Name, paths.Pack(unit.File, Shipment.DirectoryOf(unit.Path), cancel));
+            if (!files.TryAdd(unit.Name, stored) && files[unit.Name] != stored)
+            {
+                throw new FleetApiException($"{unit.Name} is given twice, with different contents");
+            }
+        }
+
+        var verdict = DeployScope.JudgeFiles(files, app);
+        if (verdict.Refusal is { } refusal)
+        {
+            throw new FleetApiException(refusal);
+        }
+
+        await AdmissionCheck.WarnAsync(context, verdict.Warnings);
+    }
+
+    private static StoredUnit Store(string name, UnitFile file)
+    {
+        var (stored, refusal) = UnitText.FromOptions(name, file.Options);
+        return stored ?? throw new FleetApiException($"{name}: {refusal}");
+    }
+}

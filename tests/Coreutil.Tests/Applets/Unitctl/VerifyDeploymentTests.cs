@@ -1,0 +1,68 @@
+using Coreutil.Tests.Fleet.Simulation.Applications;
+using Coreutil.Tests.Fleet.Simulation.Apps;
+using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
+using ScriptedFleet = Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
+
+namespace Coreutil.Tests.Applets.Unitctl;
+
+// unitctl(1), verify.
+public sealed class VerifyDeploymentTests : IDisposable
+{
+    private const string Routed = "Port=auto\nRoute=http://a.test";
+
+    private readonly ScriptedFleet _fleet = new();
+
+    public void Dispose() => _fleet.Dispose();
+
+    [Theory]
+    [InlineData("a@", "Instances=two", 1, "Instances=two is not a number")]
+    [InlineData("a", "Instances=@N@", 1, "shop-a.service: Instances= needs a template")]
+    [InlineData("a", "Memory=@SIZE@", 1, "a.service:6: @SIZE@ is not set")]
+    [InlineData("a", "Fetch=./missing", 1, "cannot ship ./missing")]
+    [InlineData("a", Routed, 1, "a.test")]
+    [InlineData("shop-b", "", 1, "shop-b.service is given twice")]
+    [InlineData("a@", "", 0, "has no instance, so nothing runs")]
+    [InlineData("a", "[Service]\nType=oneshot", 0, "shop-a.service has Type=oneshot")]
+    public async Task A_directory_gets_the_answer_of_a_deployment(string unit, string settings, int code, string words)
+    {
+        string arguments = $"--app shop --set N=2 {_fleet.Folder((unit, Text("a", settings)), ("b", Text("b", Routed)))}";
+
+        var (exit, output, error) = await ProgramRun.OfAsync($"unitctl verify {arguments}");
+
+        Assert.Equal(code, exit);
+        (output + error).Says(words);
+        _fleet.Expect(code, $"deploy --dry-run {arguments}").Says(words);
+    }
+
+    [Fact]
+    public async Task What_a_cluster_may_have_is_no_error()
+    {
+        string folder = _fleet.Folder(("a", Text("elsewhere", $"{Routed}\nCredential=pw\nConnect=db:5432")));
+
+        Assert.Equal(new(0, "", ""), await ProgramRun.OfAsync($"unitctl verify --app shop {folder}"));
+    }
+
+    [Theory]
+    [InlineData(Routed)]
+    [InlineData("Instances=@N@")]
+    public async Task Plain_files_that_a_release_has_passed_get_only_a_warning(string settings)
+    {
+        string files = _fleet.Files(("a", Text("sh", settings)), ("b", Text("sh", Routed)));
+
+        var (exit, _, error) = await ProgramRun.OfAsync($"unitctl verify {files}");
+
+        Assert.Equal(0, exit);
+        error.Says("WARNING: 'fleetctl deploy' would refuse these files");
+    }
+
+    [Fact]
+    public async Task An_invalid_count_is_an_error_that_submit_only_names()
+    {
+        string file = _fleet.Files(("a@", Text("sh", "Instances=two")));
+
+        var (exit, _, _) = await ProgramRun.OfAsync($"unitctl verify {file}");
+
+        Assert.Equal(1, exit);
+        _fleet.Type($"submit {file}").Says("a@.service:6: Instances=two is not a number");
+    }
+}
