@@ -10,6 +10,7 @@ public static class AdmissionRules
     private static readonly IAdmissionRule[] _rules =
     [
         new OwnerRule(),
+        new RevisionRule(),
         new LiveDataRule(),
         new AppDataRule(),
         new FormerAppRule(),

@@ -90,9 +90,6 @@ public sealed class FleetApiException(string message, Exception? inner = null) :
     /// <summary>The next step for the user, or null if the message already names it.</summary>
     public string? Advice { get; init; }
 
-    /// <summary>The fleetd does not know the request, because it is older or not coreutil's.</summary>
-    public bool IsNotOffered { get; init; }
-
     /// <summary>Nothing has begun, because another deployment is under way. The same request may succeed after it.</summary>
     public bool IsBusy { get; init; }
 

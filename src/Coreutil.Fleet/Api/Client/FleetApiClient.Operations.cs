@@ -102,10 +102,7 @@ public sealed partial class FleetApiClient : IOperationsApi, ISecretsApi
     private async Task<T> CallAsync<T>(HttpMethod method, string path, object? request, CancellationToken cancel)
         where T : class =>
         await TryCallAsync<T>(method, path, request, cancel)
-        ?? throw new FleetApiException("this fleetd does not offer the command: it is not coreutil's, or it is older")
-        {
-            IsNotOffered = true,
-        };
+        ?? throw new FleetApiException("this fleetd does not offer the command: it is not coreutil's, or it is older");
 
     /// <summary>Returns null if this fleetd does not know the path.</summary>
     private async Task<T?> TryCallAsync<T>(HttpMethod method, string path, object? request, CancellationToken cancel)
