@@ -15,6 +15,7 @@ public static class AdmissionRules
         new AppDataRule(),
         new FormerAppRule(),
         new AdoptionRule(),
+        new ForgottenAdoptionRule(),
         new TwinRule(),
         new AddressRule(),
         new MissingSecretRule(),

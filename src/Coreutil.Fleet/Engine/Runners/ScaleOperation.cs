@@ -32,7 +32,7 @@ internal sealed class ScaleOperation(Operation operation, RegistrySnapshot snaps
         var unavailable = new StopRule(state).AllUnavailable.Select(one => one.Instance.Unit).ToHashSet(StringComparer.Ordinal);
         var instances = state.Jobs.Values.Where(job => UnitName.Template(job.Name) == template).Select(Describe);
         bool hasTemplate = state.Jobs.ContainsKey(template) || request.Files.Any(file => file.Name == template);
-        var plan = ScalePlan.For(template, request.Count.Value, [.. instances], hasTemplate);
+        var plan = ScalePlan.For(template, request.Count.Value, [.. instances], hasTemplate, FormerInstances.Of(template, state));
         var surplus = plan.Steps.Where(step => step.Action == StepAction.Destroy).Select(step => state.Jobs[step.Unit]);
         if (request.Count > 0 && surplus.FirstOrDefault(job => HoldsDeploymentBack(job, state)) is { } sick)
         {

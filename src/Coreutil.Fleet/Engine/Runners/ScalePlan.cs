@@ -17,17 +17,19 @@ public static class ScalePlan
     /// Keeps healthy instances first, and then low numbers, so a healthy one goes only if all that stay are healthy. New numbers continue
     /// from the lowest one, because the numbers may be ports. The surplus goes first, because it may occupy machines.
     /// </summary>
+    /// <param name="former">The destroyed instances with data. They come back in this order, before any new number.</param>
     public static (ImmutableArray<OperationStep> Steps, string? Refusal) For(
-        string template, int count, IReadOnlyCollection<ScaledInstance> instances, bool hasTemplate)
+        string template, int count, IReadOnlyCollection<ScaledInstance> instances, bool hasTemplate, string[] former)
     {
         // An operation removes its extra instance, so that one neither counts nor has a free name.
         string[] extras = [.. instances.Where(one => one.Requirements.ExtraOf is not null).Select(one => one.Name)];
-        var numbered = instances.Where(one => !extras.Contains(one.Name)).ToLookup(IsNumbered);
+        var numbered = instances.Where(one => !extras.Contains(one.Name)).ToLookup(one => IsNumbered(one.Name));
         var ranked = numbered[true].OrderBy(one => (!one.IsLaunched, !one.IsWorking, one.IsUnavailable, InstanceNumber.Of(one.Name)));
         string[] present = [.. ranked.Select(one => one.Name)];
-        long lowest = present.Min(InstanceNumber.Of) ?? 1;
+        string[] known = [.. present, .. former.Where(IsNumbered)];
+        long lowest = known.Min(InstanceNumber.Of) ?? 1;
         var free = Enumerable.Range(0, count + extras.Length).Select(step => InstanceNumber.NameOf(template, lowest + step)).Except(extras);
-        string[] wanted = [.. present.Union(free).Take(count).OrderBy(InstanceNumber.Of)];
+        string[] wanted = [.. known.Union(free).Take(count).OrderBy(InstanceNumber.Of)];
 
         // The last instance may hold the only copy of the unit file, so a count of 0 needs the template too.
         if (!hasTemplate && (count == 0 || count > present.Length))
@@ -57,6 +59,5 @@ public static class ScalePlan
         units.Select(unit => new OperationStep(action, [unit]));
 
     /// <summary>An instance with leading zeros does not count, because <c>app@01</c> and <c>app@1</c> would have the same number.</summary>
-    private static bool IsNumbered(ScaledInstance one) =>
-        InstanceNumber.Of(one.Name) is not null && InstanceNumber.PaddingOf(one.Name) is null;
+    private static bool IsNumbered(string unit) => InstanceNumber.Of(unit) is not null && InstanceNumber.PaddingOf(unit) is null;
 }

@@ -60,7 +60,16 @@ internal sealed class AppNames
             from option in unit.Options
             where option is { Section: ContainerSection.Stored, Name: "ContainerName" or "Volume" or "Network" }
             select option.Value.Split(':')[0];
-        return new AppNames(app, files, [.. owned, .. twins]) { NamesInUse = [.. inUse] }.Apply(units);
+        var keptNames = inUse.ToHashSet(StringComparer.Ordinal);
+
+        // Only the records of the data still know the names of destroyed units.
+        var former = new FormerNames(app, await api.Data.ListDataAsync(withSizes: false, cancel));
+        var absent = renamed.Except(present.Select(unit => Instance.ServiceOf(unit.Name)));
+        string[] returning = [.. absent.Where(service => former.KeepsUnitName(service, names.Of(service), isAdopting))];
+        string[] adopted = isAdopting ? [.. services, .. returning] : [];
+        string[] unsettled = [.. units.SelectMany(VolumesOf).Distinct().Where(volume => !keptNames.Contains(names.InEngine(volume)))];
+        keptNames.UnionWith(unsettled.Where(volume => former.KeepsVolumeName(volume, names.InEngine(volume), adopted)));
+        return new AppNames(app, files, [.. owned, .. twins, .. returning]) { NamesInUse = keptNames }.Apply(units);
     }
 
     /// <summary>Renames the units, and what their files refer to.</summary>
@@ -74,6 +83,9 @@ internal sealed class AppNames
     }
 
     public UnitFile Follow(UnitFile file) => new([.. file.Options.Select(option => Follow(option, file))]);
+
+    private static IEnumerable<string> VolumesOf(LocalUnit unit) =>
+        unit.File.Values(ContainerSection.Stored, "Volume").Select(line => line.Split(':')[0]);
 
     private UnitOption Follow(UnitOption option, UnitFile file)
     {

@@ -22,7 +22,8 @@ internal static class OlderScale
         var working = (await api.ListStatesAsync(cancel)).Where(IsWorking).Select(state => state.Name).ToHashSet();
         var unavailable = ((await api.ReadAvailabilityAsync(cancel))?.Unavailable ?? []).Select(instance => instance.Unit).ToHashSet();
         var instances = units.Where(unit => UnitName.Template(unit.Name) == template).Select(Describe);
-        var (steps, refusal) = ScalePlan.For(template, count, [.. instances], hasFile || units.Exists(unit => unit.Name == template));
+        bool hasTemplate = hasFile || units.Exists(unit => unit.Name == template);
+        var (steps, refusal) = ScalePlan.For(template, count, [.. instances], hasTemplate, former: []);
         return refusal is null ? steps : throw new FleetApiException(refusal);
 
         bool IsWorking(UnitStateEntry state) =>

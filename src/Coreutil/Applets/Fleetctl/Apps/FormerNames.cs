@@ -1,0 +1,45 @@
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Applets.Fleetctl.Apps;
+
+/// <summary>
+/// Finds in the records of data which names an application's destroyed units had. An adopted unit and its volumes have no prefix, so
+/// with one they would come back empty. If both names have data, the one that was used last counts.
+/// </summary>
+internal sealed class FormerNames(string app, DataCopy[] copies)
+{
+    private static readonly SpecifierContext _anyMachine = new() { HostName = "%H" };
+
+    private readonly ILookup<(string? App, string Service), Use> _uses = copies
+        .SelectMany(copy => copy.Users, (copy, user) => new Use(user, copy))
+        .ToLookup(use => (use.User.App, Instance.ServiceOf(use.User.Unit)));
+
+    /// <param name="isAdopting">The data that the service had outside all applications counts too.</param>
+    public bool KeepsUnitName(string service, string prefixed, bool isAdopting)
+    {
+        var plain = _uses[(app, service)].Concat(isAdopting ? _uses[(null, service)] : []);
+        return LastOf(plain) > LastOf(_uses[(app, prefixed)]);
+    }
+
+    /// <param name="volume">The name in the file, which may have specifiers.</param>
+    /// <param name="adopted">The services that the deployment adopts.</param>
+    public bool KeepsVolumeName(string volume, string prefixed, IEnumerable<string> adopted)
+    {
+        Use[] uses =
+        [
+            .. _uses.Where(group => group.Key.App == app).SelectMany(group => group),
+            .. adopted.SelectMany(service => _uses[(null, service)]),
+        ];
+        return LastOf(uses.Where(use => use.IsOf(volume))) > LastOf(uses.Where(use => use.IsOf(prefixed)));
+    }
+
+    private static DateTimeOffset LastOf(IEnumerable<Use> uses) => uses.Select(use => use.Copy.LastUsed).DefaultIfEmpty().Max();
+
+    private sealed record Use(DataUser User, DataCopy Copy)
+    {
+        public bool IsOf(string volume) =>
+            Copy.Data == new DataPlace(DataKind.Volume, Specifiers.Expand(volume, User.Unit, _anyMachine)).Key;
+    }
+}
