@@ -94,6 +94,7 @@ internal sealed partial class RegistryOperations
         }
 
         await RestartKeptAsync(deployment, snapshot, cancel);
+        await RegistryCall.RunAsync(() => registry.ForgetRunsAsync(PrunedRuns.FindObsolete(plan.App, snapshot), cancel));
         await RegistryCall.RunAsync(() => registry.ForgetDeploymentsAsync(AppHistory.FindExpired(deployment, snapshot), cancel));
         if (!await RegistryCall.RunAsync(registry.BeginDeploymentAsync(deployment, files.Values.Distinct(), cancel)))
         {
@@ -164,7 +165,7 @@ internal sealed partial class RegistryOperations
         var overrides = new StepOverrides
         {
             Removed = [.. scope.Removals.Select(removal => removal.Unit)],
-            Runs = PrunedRuns.Find(scope.Files, snapshot),
+            Runs = PrunedRuns.Find(scope.Files, scope.App, snapshot),
         };
 
         // An older engine would change the files, and leave the desired states as they are.

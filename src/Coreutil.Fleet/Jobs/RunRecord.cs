@@ -88,6 +88,8 @@ public sealed record RunRecord(
 public sealed record UnitRun(
     string Machine, DateTimeOffset Started, RunResult Result, DateTimeOffset? Ended = null, int? ExitCode = null, string? Note = null)
 {
+    private const string MarkedAsDone = "marked as done by a user";
+
     /// <summary>
     /// True if a condition has skipped the start. The result is then <see cref="RunResult.Succeeded"/>, because 0.3.0 reads no further
     /// value, and because a deployment goes on after such a job.
@@ -101,6 +103,7 @@ public sealed record UnitRun(
     {
         RunResult.Running => "is running",
         RunResult.Succeeded when IsSkipped => $"was skipped: {Note}",
+        RunResult.Succeeded when Note == MarkedAsDone => $"was {Note}",
         RunResult.Succeeded => "has succeeded",
         RunResult.Failed when Note is null => $"has failed with exit code {ExitCode}",
         RunResult.Failed => $"has failed: {Note}",
@@ -110,7 +113,7 @@ public sealed record UnitRun(
     public bool IsSame(UnitRun other) => (Machine, Started) == (other.Machine, other.Started);
 
     public UnitRun MarkDone(DateTimeOffset now) =>
-        this with { Result = RunResult.Succeeded, Ended = Ended ?? now, ExitCode = null, Note = "a user has marked it as done" };
+        this with { Result = RunResult.Succeeded, Ended = Ended ?? now, ExitCode = null, Note = MarkedAsDone };
 
     public UnitRun Lose(string note = "its machine was lost or rebooted, or the registry was restored") =>
         this with { Result = RunResult.Unknown, Note = note };

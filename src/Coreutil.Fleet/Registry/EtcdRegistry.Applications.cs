@@ -89,6 +89,9 @@ public sealed partial class EtcdRegistry
     public Task RestoreRunsAsync(string name, string record, CancellationToken cancel) =>
         SwapAsync(paths.Runs(name), text => text is null, record, cancel);
 
+    public Task ForgetRunsAsync(IEnumerable<int> deployments, CancellationToken cancel) =>
+        Task.WhenAll(deployments.Select(number => TryDeleteAsync(paths.PrunedRuns(number), new(IsRecursive: true), cancel)));
+
     public Task NoteRepairAsync(string name, RepairRecord record, CancellationToken cancel) =>
         keys.SetAsync(paths.Repairs(name), JsonSerializer.Serialize(record, OperationJson.Default.RepairRecord), new(_repairTtl), cancel);
 

@@ -40,6 +40,9 @@ public interface IApplicationRegistry
     /// <summary>Writes such a record back before its unit is created. It never replaces another record.</summary>
     Task RestoreRunsAsync(string name, string record, CancellationToken cancel);
 
+    /// <summary>Removes all such records of these deployments.</summary>
+    Task ForgetRunsAsync(IEnumerable<int> deployments, CancellationToken cancel);
+
     /// <summary>Records for a day which machines a failing unit has left.</summary>
     Task NoteRepairAsync(string name, RepairRecord record, CancellationToken cancel);
 

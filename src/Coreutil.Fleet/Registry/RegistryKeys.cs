@@ -153,7 +153,9 @@ public sealed class RegistryKeys(string prefix)
     public string DeployProgress(int number) => $"{Deployment(number)}/progress";
 
     /// <summary>The last value of <see cref="Runs"/> of a unit that the deployment has removed.</summary>
-    public string PrunedRuns(int number, string name) => $"{Deployment(number)}/runs/{name}";
+    public string PrunedRuns(int number, string name) => $"{PrunedRuns(number)}/{name}";
+
+    public string PrunedRuns(int number) => $"{Deployment(number)}/runs";
 
     public string Unit(string hash) => $"{Units}/{hash}";
 

@@ -8,11 +8,31 @@ namespace Coreutil.Fleet.Deployments.Planning;
 /// <summary>Finds the runs of pruned jobs and timers in the history, so that they repeat nothing when their files come back.</summary>
 internal static class PrunedRuns
 {
+    /// <summary>
+    /// Returns the deployments whose records no longer count, because a user has destroyed their application, and all its jobs run anew.
+    /// An application that a rollback has emptied is not destroyed. That rollback has no files.
+    /// </summary>
+    public static int[] FindObsolete(string? app, RegistrySnapshot snapshot)
+    {
+        if (app is null || snapshot.Jobs.Values.Any(job => job.App == app))
+        {
+            return [];
+        }
+
+        var history = snapshot.Deployments.Values.Where(deployment => deployment.Plan.App == app).ToList();
+        if (history.FindLast(deployment => deployment.Progress.Phase == OperationPhase.Done) is not { Plan.Files.Count: > 0 })
+        {
+            return [];
+        }
+
+        return [.. history.Where(deployment => !deployment.PrunedRuns.IsEmpty).Select(deployment => deployment.Number)];
+    }
+
     /// <summary>Returns the stored records for the units that the files would create.</summary>
-    public static Dictionary<string, string> Find(IReadOnlyDictionary<string, StoredUnit> files, RegistrySnapshot snapshot)
+    public static Dictionary<string, string> Find(IReadOnlyDictionary<string, StoredUnit> files, string? app, RegistrySnapshot snapshot)
     {
         var records = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var deployment in snapshot.Deployments.Values)
+        foreach (var deployment in snapshot.Deployments.RemoveRange(FindObsolete(app, snapshot)).Values)
         {
             // A unit that came back has taken its record along. If it is missing again, 'destroy' has asked for a new beginning.
             var lasting = deployment.Plan.Steps.Where(step => step.RunsOnce || deployment.Progress.Phase == OperationPhase.Done);

@@ -51,7 +51,7 @@ internal static class TriggeredStates
     [
         .. from deployment in snapshot.Deployments.Values
            from step in deployment.Plan.Steps
-           where step.FromTarget is not null || (deployment.Plan.Undoes is not null && step.Target == TargetState.Loaded)
+           where step.FromTarget is not null || (deployment.Plan.Undoes is not null && step is { From: null, Target: TargetState.Loaded })
            select step.Unit,
     ];
 

@@ -92,6 +92,22 @@ public sealed class RollbackTests : IDisposable
         Assert.Equal(2, _fleet.RunsOf("a-job").Length);
     }
 
+    [Theory]
+    [InlineData("rollback --prune 1", 1)]
+    [InlineData("destroy a-web", 2)]
+    public void Only_a_destroyed_application_forgets_its_pruned_jobs(string removal, int runs)
+    {
+        var (web, job) = (("web", Text("v")), ("job", Text("j", "Once=true")));
+        _fleet.Release(web, job);
+        _fleet.Release(web);
+        _fleet.Type(removal);
+
+        _fleet.Release(web);
+        _fleet.Release(web, job);
+
+        Assert.Equal(runs, _fleet.RunsOf("a-job").Length);
+    }
+
     [Fact]
     public void A_pruned_timer_does_not_repeat_its_only_firing()
     {

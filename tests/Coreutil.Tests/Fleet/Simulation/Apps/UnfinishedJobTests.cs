@@ -71,6 +71,7 @@ public sealed class UnfinishedJobTests : IDisposable
         _fleet.Type("mark-done --app a job");
         _fleet.Type("mark-done a-job");
         _fleet.Pass(60);
+        _fleet.Why("a-job").Says("was marked as done");
         _fleet.Type(deploy);
 
         Assert.Single(_fleet.RunsOf("a-job"));
