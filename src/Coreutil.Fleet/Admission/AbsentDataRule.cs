@@ -1,27 +1,33 @@
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Admission;
 
 /// <summary>
-/// A deployment says before its first step that a new unit cannot reach its data. Other commands leave a strict unit waiting, so
-/// fleetctl asks after them.
+/// A deployment says before its first step that a unit cannot reach data that it newly names. Other commands leave a strict unit
+/// waiting, so fleetctl asks after them.
 /// </summary>
 internal sealed class AbsentDataRule : IAdmissionRule
 {
     public IEnumerable<Violation> Find(Outcome outcome)
     {
         var proposal = outcome.Proposal;
-        var created = outcome.Changed.Where(job => !proposal.Before.Jobs.ContainsKey(job.Name) && DataView.PlacesOf(job).Length > 0)
-            .Select(job => job.Name).ToHashSet(StringComparer.Ordinal);
-        if (proposal.Kind != ProposalKind.Deployment || created.Count == 0)
+        var units = outcome.Changed.Where(job => NamesNewData(job, proposal)).Select(job => job.Name).ToHashSet(StringComparer.Ordinal);
+        if (proposal.Kind != ProposalKind.Deployment || units.Count == 0)
         {
             yield break;
         }
 
         var notices = DataForecast.Of(ClusterState.Of(proposal.Before) with { Jobs = proposal.UnitsAfter });
-        foreach (var (unit, text, isWaiting) in notices.Where(notice => created.Contains(notice.Unit)))
+        foreach (var (unit, text, isWaiting) in notices.Where(notice => units.Contains(notice.Unit)))
         {
             yield return new(unit, $"{unit} {text}", unit) { Weight = isWaiting ? Weight.Always : Weight.Warning };
         }
+    }
+
+    private static bool NamesNewData(Job job, Proposal proposal)
+    {
+        var before = proposal.Before.Jobs.TryGetValue(job.Name, out var present) ? DataView.PlacesOf(present) : [];
+        return DataView.PlacesOf(job).Except(before).Any();
     }
 }

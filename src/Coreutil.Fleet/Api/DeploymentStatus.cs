@@ -75,8 +75,8 @@ public static class DeploymentStatus
         foreach (string name in Leftovers.FindKept(plan, jobs).Order(StringComparer.Ordinal))
         {
             string need = ofJobs.Contains(name) ? "a failed job needs it" : "a sticky unit needs it";
-            bool isSticky = jobs[name].Requirements.IsSticky;
-            yield return OperationStep.Skip(name, isSticky ? "it has Sticky=true, and its data is on its machine" : need);
+            var own = jobs[name].Requirements;
+            yield return OperationStep.Skip(name, own.IsSticky ? $"it has {own.StickySetting}, and its data is on its machine" : need);
         }
     }
 }

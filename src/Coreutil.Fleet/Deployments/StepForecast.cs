@@ -73,7 +73,7 @@ internal sealed class StepForecast(ClusterState state)
             ChangeScheduled(changed, effect);
             if (hasFitted && changed.Requirements.IsSticky && FindObstacleAtHome(changed) is { } obstacle)
             {
-                effect.Misfit = $"{changed.Name} {Forecast.StickyMisfit}: {obstacle}";
+                effect.Misfit = $"{changed.Name} {Forecast.StickyMisfit(changed)}: {obstacle}";
             }
         }
 

@@ -106,7 +106,7 @@ internal static class SurgePlan
         var extra = UnitText.ReadRequirements(name, UnitText.Read(instance.Unit.Text));
         if (own.IsSticky)
         {
-            return "Sticky=true ties it to the data on its machine";
+            return $"{own.StickySetting} ties it to the data on its machine";
         }
 
         if (follower is not null)

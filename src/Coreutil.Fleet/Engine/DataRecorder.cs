@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Engine;
@@ -8,6 +9,9 @@ namespace Coreutil.Fleet.Engine;
 /// </summary>
 internal sealed class DataRecorder(EngineWrites writes, TimeProvider time)
 {
+    // What the last import has read, so that a pass need not look at each machine.
+    private (Planner Planner, IReadOnlyDictionary<string, MachineState> Machines)? _imported;
+
     /// <summary>Records what users and earlier engines have done. Returns false if that has outdated the state.</summary>
     public async Task<bool> CatchUpAsync(Planner planner, ClusterState state, CancellationToken cancel)
     {
@@ -15,10 +19,12 @@ internal sealed class DataRecorder(EngineWrites writes, TimeProvider time)
         recording.Follow(planner.Unrecorded);
 
         // After a loss of the registry, the units that still run must be recorded first.
-        var marks = state.IsSettling ? [] : DataImport.AddTo(recording, planner.Registry.Snapshot.DataMarks);
+        bool isImportDue = !state.IsSettling && _imported != (planner, state.Machines);
+        var marks = isImportDue ? DataImport.AddTo(recording, planner.Registry.Snapshot.DataMarks) : [];
         if (await WriteAsync(recording, planner, cancel))
         {
             await writes.MarkDataAsync(marks, cancel);
+            _imported = state.IsSettling ? null : (planner, state.Machines);
         }
 
         return !recording.Changes.Any();

@@ -10,7 +10,8 @@ namespace Coreutil.Fleet.Jobs;
 public sealed record NamedData(string Setting, string Value, DataPlace Place)
 {
     // What differs between machines stays as it is written.
-    private static readonly SpecifierContext _anyMachine = new() { HostName = "%H", MachineId = "%m", BootId = "%b", KernelRelease = "%v" };
+    private static readonly SpecifierContext _anyMachine =
+        new() { HostName = "%H", MachineId = "%m", BootId = "%b", KernelRelease = "%v" };
 
     public bool IsWritable { get; init; } = true;
 

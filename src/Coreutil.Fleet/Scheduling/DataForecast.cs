@@ -17,7 +17,7 @@ internal static class DataForecast
             return [];
         }
 
-        if (state.Jobs.Values.Any(job => job.NeedsMachine))
+        if (state.Jobs.Values.Any(job => IsUnsettled(job, state)))
         {
             var decisions = Schedule.Decide(state);
             var recording = new DataRecording(state.With(decisions), now: default);
@@ -29,6 +29,9 @@ internal static class DataForecast
         var wanted = state.Jobs.Values.Where(job => !job.IsGlobal && job.TargetState != TargetState.Inactive);
         return [.. wanted.Select(job => FindNotice(job, state, board)).OfType<DataNotice>()];
     }
+
+    private static bool IsUnsettled(Job job, ClusterState state) =>
+        job.TargetMachine is { } machineId ? DataPull.WhyLeave(job, machineId, state) is not null : job.NeedsMachine;
 
     private static DataNotice? FindNotice(Job job, ClusterState state, Lazy<Board> board)
     {

@@ -19,7 +19,7 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
             return WhyUnknown(unit);
         }
 
-        if (machineId is not null && WhyNoCopy(views, machineId, isForced) is { } refusal)
+        if ((machineId is null ? WhyNotOwn(unit, views) : WhyNoCopy(views, machineId, isForced)) is { } refusal)
         {
             return refusal;
         }
@@ -95,14 +95,31 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
         return hasBegun ? machineId : null;
     }
 
-    private string? WhyNoCopy(DataView[] views, string machineId, bool isForced)
+    /// <summary>The name of a dump must not give up the data of its database.</summary>
+    private string? WhyNotOwn(string unit, DataView[] views)
     {
-        if (Array.Find(views, view => view.Foreign.Contains(machineId) && !view.Homes.Contains(machineId)) is { } taken)
+        foreach (var view in views.Where(view => !IsOwner(view)))
         {
-            return $"{taken.Place} on {Label(machineId)} is the data of another unit: see 'fleetctl data list'";
+            if (Array.Find(view.Uses, use => use is { Role: DataRole.Owner, Unit.Length: > 0 } && IsCurrent(use)) is { } owner)
+            {
+                return $"{view.Place} is the data of {owner.Unit}: name that unit to give it up";
+            }
         }
 
-        var lacking = Array.Find(views, view => view.Uses.All(use => use.Machine != machineId));
+        return null;
+
+        bool IsOwner(DataView view) => view.Uses.Any(use => use.Unit == unit && use.Role == DataRole.Owner)
+            || (state.Jobs.TryGetValue(unit, out var job) && DataView.RoleOf(job, view.Place) == DataRole.Owner);
+    }
+
+    private string? WhyNoCopy(DataView[] views, string machineId, bool isForced)
+    {
+        if (!isForced && Array.Find(views, view => view.Foreign.Contains(machineId) && !view.Homes.Contains(machineId)) is { } taken)
+        {
+            return $"{taken.Place} on {Label(machineId)} is the data of another unit: add --force if they share it";
+        }
+
+        var lacking = Array.Find(views, view => !view.HasCopyOn(machineId));
         if (lacking is null || (isForced && state.Machines.ContainsKey(machineId)))
         {
             return null;

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Data;
 
 namespace Coreutil.Fleet.Scheduling;
@@ -13,6 +14,7 @@ internal sealed class DataPull
     private readonly ClusterState _state;
     private readonly List<(Job User, DataView View)> _binding = [];
     private readonly List<string> _wishes = [];
+    private readonly HashSet<string> _foreign = new(StringComparer.Ordinal);
 
     public DataPull(Job job, ClusterState state, Board board)
     {
@@ -36,7 +38,7 @@ internal sealed class DataPull
     public IEnumerable<string> Wishes => _wishes.Distinct();
 
     /// <summary>True if data keeps the job from no machine.</summary>
-    public bool IsFree => _binding.Count == 0;
+    public bool IsFree => _binding.Count == 0 && _foreign.Count == 0;
 
     /// <summary>Returns why a placed job must give up its machine, or null.</summary>
     public static string? WhyLeave(Job job, string machineId, ClusterState state)
@@ -77,6 +79,14 @@ internal sealed class DataPull
     /// <summary>Returns the outdated uses on this machine by the job, by its followers, and by the service that it starts.</summary>
     public static IEnumerable<DataUse> FindOlderUses(Job job, string machineId, ClusterState state) =>
         UsesTiedTo(job, state).Where(use => use.Machine == machineId && use.Standing == DataStanding.Older);
+
+    /// <summary>For a job that gets none of its wishes. A machine where it would find another unit's files comes last.</summary>
+    public MachineState? ChooseOther(Board board, Func<MachineState, bool> fits)
+    {
+        var needs = _job.Requirements.Resources;
+        var blank = _foreign.Count == 0 ? null : board.Choose(_job.Service, needs, one => !_foreign.Contains(one.Id) && fits(one));
+        return blank ?? board.Choose(_job.Service, needs, fits);
+    }
 
     public string? FindObstacle(string machineId)
     {
@@ -161,6 +171,7 @@ internal sealed class DataPull
             .. byApartness[false].Select(other => other.MachineId),
         ];
         _wishes.AddRange(wishes.Except(foreign));
+        _foreign.UnionWith(foreign);
 
         static bool IsOwner(PlacedJob other) => DataView.RoleOf(other.Job) == DataRole.Owner;
     }

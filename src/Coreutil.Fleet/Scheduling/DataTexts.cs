@@ -67,7 +67,9 @@ internal static class DataTexts
             string places = string.Join(", and ", missed.Select(view => Where(view, state)));
             bool hasReturned = away.Uses.Any(use => use.Unit == job.Name && use.Machine == machineId && use.HasReturned);
             string what = hasReturned ? $"has two copies: it continues with what it began {how}" : $"{verb} {how}";
-            return $"{what} on {here}, and {places}: {Choice(job, machineId, away.Homes[0])}";
+            bool mayStay = away.HasCopyOn(machineId) || DataView.RoleOf(job, away.Place) == DataRole.Owner;
+            string advice = mayStay ? Choice(job, machineId, away.Homes[0]) : $"move it there with {Use(job, away.Homes[0])}";
+            return $"{what} on {here}, and {places}: {advice}";
         }
 
         if (Array.Find(views, view => view.Unchosen.Length > 0) is not { Unchosen: [var second, ..] } split)
@@ -80,8 +82,9 @@ internal static class DataTexts
     }
 
     private static string Choice(Job job, string here, string other) =>
-        $"keep this copy with 'fleetctl data use {job.Name} {ShortId(here)}', "
-        + $"or take the other with 'fleetctl data use {job.Name} {ShortId(other)}'";
+        $"keep this copy with {Use(job, here)}, or take the other with {Use(job, other)}";
+
+    private static string Use(Job job, string machineId) => $"'fleetctl data use {job.Name} {ShortId(machineId)}'";
 
     private static string ShortId(string machineId) => machineId[..Math.Min(machineId.Length, ShortIdLength)];
 }

@@ -9,7 +9,7 @@ internal sealed record PlacedJob(Job Job, string MachineId);
 internal sealed class DataUsers
 {
     // Sticky jobs have their own entries, so that thousands of other instances with one directory never read each other.
-    private readonly Dictionary<(DataPlace Place, bool IsInside, bool IsSticky), Dictionary<(string Unit, string Machine), Job>> _jobs = [];
+    private readonly Dictionary<(DataPlace Place, bool IsInside, bool IsSticky), Dictionary<(string, string Machine), Job>> _jobs = [];
 
     public bool IsEmpty => _jobs.Count == 0;
 

@@ -15,7 +15,10 @@ internal sealed class DataView
     {
         Place = place;
         _allUses = [.. state.Data.Overlapping(place).SelectMany(record => record.Uses)];
-        var byApartness = _allUses.ToLookup(use => AreApart(job, use.Unit, state));
+
+        // A backup of a whole tree must not draw the users of its other directories.
+        DataUse[] relevant = _allUses.Any(use => use.Role != DataRole.Guest) ? _allUses : [.. state.Data.Find(place)?.Uses ?? []];
+        var byApartness = relevant.ToLookup(use => AreApart(job, use.Unit, state));
         var otherOwners = byApartness[true].Where(use => use is { Role: DataRole.Owner, Standing: not DataStanding.Older });
         Foreign = otherOwners.Select(use => use.Machine).ToHashSet();
         Uses = [.. byApartness[false].Where(use => use.Unit == job.Name || !Foreign.Contains(use.Machine))];
@@ -66,9 +69,10 @@ internal sealed class DataView
             return [];
         }
 
-        DataPlace[] named = [.. own.Data.Where(data => !data.IsLink && data.Place.IsLasting).Select(data => data.Place).Distinct()];
+        var lasting = own.Data.RemoveAll(data => data.IsLink || !data.Place.IsLasting);
+        DataPlace[] named = [.. lasting.Select(data => data.Place).Distinct()];
         bool hasUnnamedData = own.IsStrict || (RoleOf(job) == DataRole.Owner && own.Application.Container is not null);
-        return named.Length == 0 && hasUnnamedData ? [new(DataKind.Unit, job.Name)] : named;
+        return hasUnnamedData && !lasting.Any(data => data.IsWritable) ? [.. named, new(DataKind.Unit, job.Name)] : named;
     }
 
     /// <summary>A unit that only reads the data has no say in where it is.</summary>
@@ -98,6 +102,13 @@ internal sealed class DataView
         bool areOwners = RoleOf(one) == DataRole.Owner && RoleOf(other) == DataRole.Owner;
         return one.Service == other.Service || Placement.IsConflict(one, other)
             || (areOwners && NeedDifferentMachines(one.Requirements, other.Requirements));
+    }
+
+    /// <summary>True if the machine has a copy of the service, and not just a directory in which one of its jobs has run.</summary>
+    public bool HasCopyOn(string machineId)
+    {
+        var highest = Uses.Select(use => use.Role).DefaultIfEmpty().Max();
+        return Uses.Any(use => use.Machine == machineId && use.Role == highest);
     }
 
     /// <summary>True if the unit would lack its data on this machine.</summary>

@@ -5,10 +5,10 @@ namespace Coreutil.Fleet.Scheduling;
 /// <summary>Runs the scheduler on a copy of the cluster, to find out whether new unit files would cost any unit its place.</summary>
 internal static class Forecast
 {
-    public const string StickyMisfit = "has Sticky=true and would not fit its machine";
-
     /// <summary>A unit leaves in one pass and is placed in the next. There it may replace another unit.</summary>
     private const int MostPasses = 8;
+
+    public static string StickyMisfit(Job job) => $"has {job.Requirements.StickySetting} and would not fit its machine";
 
     /// <summary>Describes the first loss, or returns null.</summary>
     public static string? FindLoss(ClusterState present, ClusterState planned)
@@ -27,7 +27,7 @@ internal static class Forecast
                     "would have no machine",
                 { IsGlobal: true } when Placement.ChoosesOthers(job, machine) => null,
                 { IsGlobal: true } => $"would lose Machine({machine.Id})",
-                { Requirements.IsSticky: true } => StickyMisfit,
+                { Requirements.IsSticky: true } => StickyMisfit(job),
                 { TargetMachine: null, TargetState: not TargetState.Inactive } => "would have no machine",
                 _ => null,
             }

@@ -48,7 +48,8 @@ public static class Schedule
             .ToLookup(pair => pair.Peer, pair => pair.Job, StringComparer.Ordinal);
 
         // A service chooses the machine of new data, and the jobs that name this data follow.
-        var owners = new Queue<Job>(homeless.Values.Where(job => DataView.RoleOf(job) == DataRole.Owner && !job.Requirements.Data.IsEmpty));
+        var owners = new Queue<Job>(
+            homeless.Values.Where(job => DataView.RoleOf(job) == DataRole.Owner && !job.Requirements.Data.IsEmpty));
         while (homeless.Count > 0)
         {
             var job = owners.TryDequeue(out var owner) ? owner : homeless.First().Value;
@@ -94,7 +95,8 @@ public static class Schedule
             { TargetMachine: { } on } when !state.Machines.ContainsKey(on) && IsStuck(job, on, board) => WhyStuck(job, state),
             { TargetMachine: { } on } when !state.Machines.ContainsKey(on) => $"its Machine({on}) does not answer; it stays assigned until the engine takes it away",
             { TargetMachine: { } on } when WhyLeave(job, on, state, board) is { } reason => $"leaves Machine({on}): {reason}",
-            { TargetMachine: { } on } when FindSticky(job, on, board) is { } setting => $"scheduled to Machine({on}), where {setting} keeps it",
+            { TargetMachine: { } on } when FindSticky(job, on, board) is { } setting =>
+                $"scheduled to Machine({on}), where {setting} keeps it",
             { TargetMachine: { } on } when state.Drains.ContainsKey(on) => $"scheduled to Machine({on})",
             { TargetMachine: { } on } => $"scheduled to Machine({on}), where nothing speaks against it",
             _ when FindCircular(job, board) is { } other => WhyNotBeside(other),
@@ -112,8 +114,7 @@ public static class Schedule
     internal static MachineState? Choose(Job job, ClusterState state, Board board)
     {
         var data = new DataPull(job, state, board);
-        return FindFirst(data.Wishes.Concat(FindPrepared(job, state)), state, Fits)
-            ?? board.Choose(job.Service, job.Requirements.Resources, Fits);
+        return FindFirst(data.Wishes.Concat(FindPrepared(job, state)), state, Fits) ?? data.ChooseOther(board, Fits);
 
         bool Fits(MachineState machine) => FindObstacle(job, machine, state, board, data) is null;
     }
@@ -304,7 +305,7 @@ public static class Schedule
         }
 
         // A record can change without any machine.
-        var best = data.IsFree ? misfits.Choose(job, board, Fits) : board.Choose(job.Service, job.Requirements.Resources, Fits);
+        var best = data.IsFree ? misfits.Choose(job, board, Fits) : data.ChooseOther(board, Fits);
         if (best is not null)
         {
             return new(job.Name, best.Id, $"least loaded machine that fits, with {board.On(best.Id).Count} units");

@@ -22,7 +22,8 @@ internal sealed class DataMeter(Func<EngineClient?> findEngine)
         try
         {
             // A network file system can block the walk for ever.
-            return await FindPathAsync(place, cancel) is { } path ? await Task.Run(() => Sum(path, cancel), cancel).WaitAsync(cancel) : null;
+            string? path = await FindPathAsync(place, cancel);
+            return path is null ? null : await Task.Run(() => Sum(path, cancel), cancel).WaitAsync(cancel);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or OperationCanceledException)
         {
@@ -52,7 +53,8 @@ internal sealed class DataMeter(Func<EngineClient?> findEngine)
         cancel.ThrowIfCancellationRequested();
         if (place.Kind == DataKind.Volume && findEngine() is { } engine)
         {
-            return (await engine.RunAsync(["volume", "inspect", "--format", "{{.Mountpoint}}", "--", place.Name], cancel)).FirstOrDefault();
+            string[] lines = await engine.RunAsync(["volume", "inspect", "--format", "{{.Mountpoint}}", "--", place.Name], cancel);
+            return lines.FirstOrDefault();
         }
 
         return place switch

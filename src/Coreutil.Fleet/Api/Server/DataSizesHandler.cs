@@ -7,8 +7,9 @@ using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Fleet.Api.Server;
 
-/// <summary>Serves <c>/x-data/sizes</c>. Each machine measures its own copies on request, so an idle cluster does nothing for it.</summary>
-internal sealed class DataSizesHandler(IRegistry registry, DataMeter meter, MachineForwarder forwarder, string machineId, TimeProvider time)
+/// <summary>Serves <c>/x-data/sizes</c>. Each machine measures its own copies on request, so an idle cluster does nothing.</summary>
+internal sealed class DataSizesHandler(
+    IRegistry registry, DataMeter meter, MachineForwarder forwarder, string machineId, TimeProvider time)
 {
     private const int MostAsked = 256;
     private const int MostWalks = 2;

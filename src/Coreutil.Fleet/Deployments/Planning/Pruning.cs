@@ -29,7 +29,8 @@ internal static class Pruning
     {
         var leaving = unwanted.ToHashSet(StringComparer.Ordinal);
         var kept = leaving.Where(name => planned[name].Requirements.IsSticky)
-            .Select(name => OperationStep.Skip(name, "it has Sticky=true: only 'fleetctl destroy' removes it")).ToList();
+            .Select(name => OperationStep.Skip(
+                name, $"it has {planned[name].Requirements.StickySetting}: only 'fleetctl destroy' removes it")).ToList();
         leaving.ExceptWith(kept.Select(step => step.Unit));
         var staying = new Queue<Job>(planned.Values.Where(job => !leaving.Contains(job.Name)));
         var served = staying.Select(job => job.Service).ToHashSet(StringComparer.Ordinal);

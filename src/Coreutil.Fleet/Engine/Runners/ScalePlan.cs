@@ -37,9 +37,10 @@ public static class ScalePlan
             return ([], $"the template {template} is neither in the cluster nor a local file\nStore it with 'fleetctl submit {template}'.");
         }
 
-        if (ranked.Skip(count).LastOrDefault(one => one.Requirements.IsSticky) is { Name: var sticky })
+        if (ranked.Skip(count).LastOrDefault(one => one.Requirements.IsSticky) is { } sticky)
         {
-            return ([], $"{sticky} has Sticky=true, and would lose its machine\nChoose the instances yourself with 'fleetctl destroy'.");
+            return ([], $"{sticky.Name} has {sticky.Requirements.StickySetting}, and would lose its machine\n"
+                + "Choose the instances yourself with 'fleetctl destroy'.");
         }
 
         string[] started = [.. wanted.Except(ranked.Where(one => one.IsLaunched).Select(one => one.Name))];

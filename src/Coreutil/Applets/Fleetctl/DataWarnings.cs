@@ -17,7 +17,8 @@ internal sealed class DataWarnings(IFleetApi api, AppletContext context)
     public async Task<string[]> TellAsync(IEnumerable<string> units, CancellationToken cancel)
     {
         var names = units.ToHashSet(StringComparer.Ordinal);
-        var all = names.Count == 0 ? [] : await api.Data.ListDataNoticesAsync(cancel);
+        var watch = new OperationWatch(context, "The change is made: see 'fleetctl status'.");
+        var all = names.Count == 0 ? [] : await watch.AskAsync(api.Data.ListDataNoticesAsync, cancel);
         var own = Array.FindAll(all, notice => names.Contains(notice.Unit) || names.Contains(Instance.ServiceOf(notice.Unit)));
         foreach (var notice in own)
         {

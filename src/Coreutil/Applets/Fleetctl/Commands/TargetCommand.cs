@@ -89,7 +89,8 @@ internal static class TargetCommand
 
         try
         {
-            var (all, before, sent) = await UnitTargets.KeepLaunchedAsync(api, context, await FindReplacedAsync(api, request, cancel), async () =>
+            string[] replaced = await FindReplacedAsync(api, request, cancel);
+            var (all, before, sent) = await UnitTargets.KeepLaunchedAsync(api, context, replaced, async () =>
             {
                 using var arguments = new UnitArguments(api, context)
                 {

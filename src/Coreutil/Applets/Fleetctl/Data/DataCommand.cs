@@ -83,7 +83,8 @@ internal static class DataCommand
     }
 
     /// <summary>Returns true when the unit has its desired state on the chosen copy.</summary>
-    private static async Task<bool> WaitAsync(IFleetApi api, AppletContext context, string name, WaitPolicy policy, CancellationToken cancel)
+    private static async Task<bool> WaitAsync(
+        IFleetApi api, AppletContext context, string name, WaitPolicy policy, CancellationToken cancel)
     {
         if (policy.IsNotWaiting || await api.FindUnitAsync(name, cancel) is not { DesiredState: not "inactive" } wanted)
         {

@@ -51,7 +51,8 @@ public sealed class ImportTests : IDisposable
             run.Output, StringComparison.Ordinal);
         Assert.Equal(
             "[Container]\nImage=docker.io/postgres:17\nNetwork=default-net\nNetworkAlias=sql\nVolume=data:/data\n"
-            + "Environment=POSTGRES_DB=shop\n\n[Service]\nRestart=always\n\n[X-Fleet]\nCredentialEnvironmentFile=@APP@-db.env\n",
+            + "Environment=POSTGRES_DB=shop\n\n[Service]\nRestart=always\n\n[X-Fleet]\nCredentialEnvironmentFile=@APP@-db.env\n"
+            + "Sticky=strict\n",
             Read("db.container"));
         Assert.Equal(
             "[Unit]\nAfter=db.service\n\n[Container]\nImage=localhost/shop-web\nExec=migrate\n\n"
@@ -78,14 +79,15 @@ public sealed class ImportTests : IDisposable
     [InlineData("`healthcheck`:{`test`:[`CMD-SHELL`,`[ -e $$F ]`]}", "HealthCmd=[\"/bin/sh\", \"-c\", \"[ -e $$F ]\"]")]
     [InlineData("`volumes`:[{`type`:`bind`,`source`:`~/conf`,`target`:`/c`,`read_only`:true}]", "Volume=../conf:/c:ro")]
     [InlineData("`volumes`:[{`type`:`bind`,`source`:`~/conf/site`,`target`:`/c`}]", "Volume=../conf/site:/c:ro")]
-    [InlineData("`volumes`:[{`type`:`bind`,`source`:`~/new`,`target`:`/c`}]", "Volume=dir-new:/c")]
-    [InlineData("`volumes`:[{`type`:`bind`,`source`:`/srv`,`target`:`/c`}]", "Volume=/srv:/c")]
-    [InlineData("`volumes`:[{`type`:`volume`,`target`:`/c`}]", "Volume=web-c:/c")]
-    public async Task A_key_becomes_its_setting(string keys, string lines)
+    [InlineData("`volumes`:[{`type`:`bind`,`source`:`~/new`,`target`:`/c`}]", "Volume=dir-new:/c", true)]
+    [InlineData("`volumes`:[{`type`:`bind`,`source`:`/srv`,`target`:`/c`}]", "Volume=/srv:/c", true)]
+    [InlineData("`volumes`:[{`type`:`volume`,`target`:`/c`}]", "Volume=web-c:/c", true)]
+    public async Task A_key_becomes_its_setting(string keys, string lines, bool hasData = false)
     {
         await ImportAsync(Web(keys));
 
-        Assert.Equal($"[Container]\nImage=example.com/app\n{lines}\n\n[Service]\nRestart=always\n", Read("web.container"));
+        string sticky = hasData ? "\n[X-Fleet]\nSticky=strict\n" : "";
+        Assert.Equal($"[Container]\nImage=example.com/app\n{lines}\n\n[Service]\nRestart=always\n{sticky}", Read("web.container"));
     }
 
     [Theory]

@@ -121,4 +121,18 @@ public sealed class DataChoiceTests : IDisposable
         Assert.Matches(@"^state:db\s+m2/m2\s+current\s+-\s+6min ago\s+shop-db.service\n$", _fleet.Type("data list --no-legend --app shop"));
         Says("""[{"data":"state:other","machine":"m1","host":null,"state":"current",""", _fleet.Type("data list -o json other"));
     }
+
+    [Fact]
+    public void The_empty_directory_of_a_guest_does_not_become_the_data_of_its_service()
+    {
+        _fleet.StartOn("m2", Service("Sticky=true"), "db");
+        _fleet.LoseSecond();
+        Says("move it there", _fleet.Type($"start {_fleet.Write("reader.service", Service(""))}"));
+        _fleet.BringSecondBack();
+
+        _fleet.Fails("data use reader m1", "no copy of state:db on m1");
+        _fleet.Fails("data use --empty reader", "is the data of db.service");
+        _fleet.Type("data use reader m2");
+        Assert.Equal("db/m2/db reader/m2/db", _fleet.Running);
+    }
 }

@@ -1,6 +1,7 @@
 using Coreutil.Cluster.Removal;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Scheduling;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
@@ -116,5 +117,20 @@ public sealed class DataRecordTests : IDisposable
         Assert.Empty(DataLoss.Find(_fleet.Registry, "m1", "n1"));
         _fleet.Type("data use --empty db");
         Assert.Empty(DataLoss.Find(_fleet.Registry, "m2", "n2"));
+    }
+
+    [Fact]
+    public void Ten_thousand_instances_get_one_record_each_and_none_lacks_its_data()
+    {
+        var file = new StoredUnit("hash", Service("Sticky=strict", "db/%i"));
+        var jobs = Enumerable.Range(1, 10_000).Select(number => Job.Planned($"db@{number}.service", file, TargetState.Launched));
+        var state = ClusterState.Of(_fleet.Registry);
+        state = state with { Jobs = state.Jobs.AddRange(jobs.ToDictionary(job => job.Name)) };
+
+        var recording = new DataRecording(state.With(Schedule.Decide(state)), _fleet.Now);
+        recording.Follow([.. state.Jobs.Keys]);
+
+        Assert.Equal(10_000, recording.Changes.Count());
+        Assert.Empty(DataForecast.Of(state with { Data = recording.State.Data }));
     }
 }

@@ -20,7 +20,7 @@ public sealed class ReturnToDataTests : IDisposable
         _fleet.Type("destroy --app shop --force");
         _fleet.RestartAll();
 
-        Assert.DoesNotContain("WARNING", _fleet.Type($"deploy --app shop {file}"), StringComparison.Ordinal);
+        Assert.DoesNotContain("starts", _fleet.Type($"deploy --app shop {file}"), StringComparison.Ordinal);
         Assert.Equal("shop-db/m2/db", _fleet.Running);
     }
 
@@ -138,5 +138,15 @@ public sealed class ReturnToDataTests : IDisposable
         _fleet.LoseSecond();
 
         Assert.Equal("volume:pages/m1/current volume:pages/m2/older", _fleet.Copies());
+    }
+
+    [Fact]
+    public void A_new_instance_avoids_the_files_of_another()
+    {
+        _fleet.Start(Service("Sticky=true"), "db@1");
+        _fleet.Type("unload db@1");
+        _fleet.Start(Service("Sticky=true"), "db@2");
+
+        Assert.Equal("db@2/m2/db", _fleet.Running);
     }
 }

@@ -115,4 +115,17 @@ public sealed class StrictDataTests : IDisposable
     {
         Assert.Equal(revision, new StoredUnit("", Service($"Sticky={value}")).NeededRevision);
     }
+
+    [Fact]
+    public void Each_unit_of_a_group_needs_its_own_order_to_begin_anew()
+    {
+        _fleet.StartOn("m2", Service("Sticky=strict"), "db");
+        _fleet.Start(Service("Sticky=strict\nMachineOf=db.service", "uploads"), "web");
+        _fleet.LoseSecond();
+
+        _fleet.Fails("data use --empty web", "follows db.service, which waits for its data");
+        Assert.Equal("", _fleet.Running);
+        _fleet.Type("data use --empty db");
+        _fleet.Until(() => _fleet.Running == "db/m1/db web/m1/db");
+    }
 }
