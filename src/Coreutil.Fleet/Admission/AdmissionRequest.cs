@@ -11,7 +11,7 @@ public sealed record AdmissionRequest
     /// <summary>The units to create, replace or start.</summary>
     public string[] Units { get => field ?? []; init; }
 
-    /// <summary>The local files of those units, and of their templates.</summary>
+    /// <summary>The local files of those units, and of their templates. Their local paths need no checksums yet.</summary>
     public DeployFile[] Files { get => field ?? []; init; }
 
     /// <summary>Null: a present unit keeps its desired state, and a new one is inactive.</summary>
@@ -50,7 +50,7 @@ public sealed record AdmissionRequest
     }
 
     private static StoredUnit? Read(DeployFile file) => file.Text is { } text && UnitName.Refusal(file.Name) is null
-        ? UnitText.FromOptions(file.Name, UnitText.Read(text)).Unit
+        ? UnitText.FromOptions(file.Name, [.. UnitText.Read(text).Select(LocalFetch.AsUploaded)]).Unit
         : null;
 
     /// <summary>Chooses the same file as fleetctl does (fleet.md §7).</summary>

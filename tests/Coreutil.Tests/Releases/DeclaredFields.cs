@@ -24,6 +24,7 @@ internal static class DeclaredFields
         .. List("operation-request", "", OperationsApiJson.Default.OperationRequest),
         .. List("operation-status", "", OperationsApiJson.Default.OperationStatus),
         .. List("secrets-request", "", OperationsApiJson.Default.SecretsRequest),
+        .. List("verdict", "", OperationsApiJson.Default.Verdict),
         .. List("deploy-request", "", OperationsApiJson.Default.DeployRequest),
         .. List("deployment", "", OperationsApiJson.Default.Deployment),
         .. List("deploy-status", "", OperationsApiJson.Default.DeployStatus),

@@ -44,6 +44,23 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         return await ShowAsync(await BeginAsync(request, cancel), request, cancel);
     }
 
+    /// <summary>Makes a silent dry run, so that a refusal comes before the uploads.</summary>
+    /// <exception cref="FleetApiException">The deployment would be refused.</exception>
+    public async Task AskAheadAsync(DeployRequest request, CancellationToken cancel)
+    {
+        var trial = request with { IsDryRun = true, WithTexts = false };
+        try
+        {
+            await api.Operations.DeployAsync(trial, cancel);
+        }
+        catch (FleetApiException) when (request.App is not null)
+        {
+            // An application waits for its turn, and the deployment under way may bring what it lacks.
+            await WaitForTurnAsync(cancel);
+            await api.Operations.DeployAsync(trial, cancel);
+        }
+    }
+
     /// <summary>Prints the answer to a request, follows the deployment, and returns the exit code.</summary>
     public async Task<int> ShowAsync(Deployment deployment, DeployRequest request, CancellationToken cancel)
     {

@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
+using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Applets.Fleetctl.Containers;
 using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Applets.Fleetctl.Shipping;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
+using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
@@ -32,6 +34,9 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
     /// <summary>True with --app. Local files then do not count, because only a deployment fills and renames them.</summary>
     public bool IsOfApp { get; init; }
 
+    /// <summary>The state that the command gives its units afterwards, or null.</summary>
+    public string? DesiredState { get; init; }
+
     /// <summary>Makes sure that each unit exists. Returns the names of all units, and of those that were created or replaced.</summary>
     /// <param name="arguments">The names or paths of the units.</param>
     /// <param name="isReplacing">True with --replace.</param>
@@ -44,6 +49,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
         var names = ImmutableArray.CreateBuilder<string>();
         var created = ImmutableArray.CreateBuilder<string>();
         await CheckAheadAsync(arguments, isReplacing, cancel);
+        await AdmitAsync(arguments, isReplacing, cancel);
         foreach (string argument in arguments)
         {
             string name = UnitName.Mangle(argument);
@@ -172,6 +178,44 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
             {
                 throw new UnitCreationException($"failed creating unit {name}: {refused.Message}", refused);
             }
+        }
+    }
+
+    /// <summary>Lets the cluster judge all units together, before the first one is uploaded or replaced.</summary>
+    private async Task AdmitAsync(IReadOnlyList<string> arguments, bool isReplacing, CancellationToken cancel)
+    {
+        var paths =
+            from argument in arguments
+            let name = UnitName.Mangle(argument)
+            from unit in (string[])[name, Instance.ServiceOf(name)]
+            select Path.Combine(Path.GetDirectoryName(argument) ?? "", unit);
+        var request = new AdmissionRequest
+        {
+            Units = [.. arguments.Select(UnitName.Mangle)],
+            Files = IsOfApp ? [] : [.. paths.Distinct().Select(TryLoad).OfType<DeployFile>()],
+            DesiredState = DesiredState,
+            IsReplacing = isReplacing,
+        };
+        var verdict = await api.JudgeAsync(request, cancel);
+        if (verdict.Refusal is { } refusal)
+        {
+            throw new UnitCreationException($"failed creating unit {verdict.Unit ?? request.Units[0]}: {refusal}");
+        }
+
+        await AdmissionCheck.WarnAsync(context, verdict.Warnings);
+    }
+
+    /// <summary>Returns null for a missing or faulty file. The creation of its unit reports that, if it needs the file.</summary>
+    private DeployFile? TryLoad(string path)
+    {
+        string name = Path.GetFileName(path);
+        try
+        {
+            return ReadLocal(name, path) is { } local ? new(name, _loader.Load(local).File.Serialise()) : null;
+        }
+        catch (Exception faulty) when (faulty is UnitCreationException or FleetApiException)
+        {
+            return null;
         }
     }
 

@@ -49,7 +49,12 @@ internal static class DeployCommand
             var units = await values.CreateLoader(parsed, request.App, session.Context.Error).LoadAllAsync(given, cancel);
             if (request.App is { } app)
             {
+                var typed = units;
                 units = await AppNames.ApplyAsync(api, app, units, parsed.GetValue(isAdopting), cancel);
+                foreach (var merged in MergedName.Find(typed, units))
+                {
+                    await merged.CheckAsync(api, session.Context, cancel);
+                }
             }
 
             using var shipment = new Shipment(api, session.Context, parsed.GetValue(pushesImages));
@@ -78,12 +83,15 @@ internal static class DeployCommand
             files.Add(new(unit.Name, (await shipment.PrepareAsync(unit, cancel)).Serialise()));
         }
 
-        if (!request.IsDryRun)
+        request = request with { Files = [.. files] };
+        var run = new DeployRun(api, context);
+        if (!request.IsDryRun && shipment.HasParcels)
         {
+            await run.AskAheadAsync(request, cancel);
             await shipment.UploadAsync(cancel);
         }
 
-        return await new DeployRun(api, context).RunAsync(request with { Files = [.. files] }, cancel);
+        return await run.RunAsync(request, cancel);
     }
 
     private static async Task WarnAsync(IFleetApi api, AppletContext context, List<LocalUnit> units, string? app, CancellationToken cancel)

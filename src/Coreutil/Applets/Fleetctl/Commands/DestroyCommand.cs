@@ -46,6 +46,7 @@ internal static class DestroyCommand
             return ExitCode.Success;
         }
 
+        await AdmissionCheck.AskAsync(api, context, new() { Remove = [.. units.Select(UnitName.Mangle)] }, cancel);
         var unknown = new List<string>();
         foreach (string[] names in units.Select(UnitName.Mangle).Chunk(atOnce))
         {

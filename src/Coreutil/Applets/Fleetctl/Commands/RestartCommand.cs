@@ -72,7 +72,7 @@ internal static class RestartCommand
 
         try
         {
-            using var arguments = new UnitArguments(api, context) { IsOfApp = request.IsOfApp };
+            using var arguments = new UnitArguments(api, context) { IsOfApp = request.IsOfApp, DesiredState = "launched" };
             var (names, _) = await arguments.CreateAsync(request.Units, isReplacing: false, [], cancel);
             var availability = await api.ReadAvailabilityAsync(cancel);
             if (availability is not { HasOperations: true } || await HasIdleGlobalAsync(api, names, cancel))

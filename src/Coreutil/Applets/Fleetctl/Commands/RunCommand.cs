@@ -5,6 +5,7 @@ using Coreutil.Applets.Fleetctl.Containers;
 using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Applets.Fleetctl.Shipping;
 using Coreutil.Core.CommandLine;
+using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Units.Files;
@@ -85,6 +86,8 @@ internal static class RunCommand
                 $"WARNING: {nameOfRun} starts empty, without {data}, because a run has its own name: write %p in place of %n or %N");
         }
 
+        var start = new AdmissionRequest { Units = [nameOfRun], Files = [new(nameOfRun, job.Serialise())], DesiredState = "launched" };
+        await AdmissionCheck.AskAsync(api, context, start, cancel);
         await shipment.UploadAsync(cancel);
         return await new JobRun(api, context, nameOfRun).RunAsync(job, cancel);
     }

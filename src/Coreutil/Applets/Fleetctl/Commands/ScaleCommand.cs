@@ -89,9 +89,9 @@ internal static class ScaleCommand
             IsImmediate = request.Policy.IsNotWaiting,
         };
         bool hasEngine = await OperationFollower.IsOfferedAsync(api, cancel);
-        var steps = hasEngine
-            ? (await api.Operations.BeginAsync(scale with { IsDryRun = true }, cancel)).Steps
-            : await OlderScale.PlanAsync(api, template, count, hasFile: local is not null, cancel);
+        var trial = hasEngine ? await api.Operations.BeginAsync(scale with { IsDryRun = true }, cancel) : null;
+        var steps = trial?.Steps ?? await OlderScale.PlanAsync(api, template, count, hasFile: local is not null, cancel);
+        await AdmissionCheck.WarnAsync(context, trial?.Warnings);
         var units = steps.ToLookup(step => step.Action, step => step.Unit);
         await TellPlanAsync(context, units, $"{template} is already scaled to {count}", request.IsDryRun);
         if (request.IsDryRun)

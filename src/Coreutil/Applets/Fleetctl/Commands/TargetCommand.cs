@@ -94,6 +94,7 @@ internal static class TargetCommand
             {
                 using var arguments = new UnitArguments(api, context)
                 {
+                    DesiredState = request.TargetState,
                     OffersReplace = request.OffersReplace,
                     Typed = request.Typed,
                     IsOfApp = request.IsOfApp,

@@ -18,6 +18,8 @@ internal sealed class Shipment(IFleetApi api, AppletContext context, bool pushes
 
     public FleetdRevision Revision { get; } = new(api);
 
+    public bool HasParcels => Parcels.Any();
+
     private IEnumerable<Parcel> Parcels => _paths.Parcels.Concat(_images.Parcels);
 
     /// <summary>Returns the directory where a unit file's paths begin. An instance that links to its template has that one's.</summary>

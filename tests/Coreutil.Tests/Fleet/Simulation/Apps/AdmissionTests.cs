@@ -47,7 +47,8 @@ public sealed class AdmissionTests : IDisposable
         Assert.Throws<FleetApiException>(() => _fleet.Do(cancel => _fleet.Operations.DeployAsync(rollback, cancel))).Message.Says(reason);
         Assert.Null(UnitChange.Judge("t@2.service", new(null, "launched", UnitText.Read(template.Text)), _fleet.Registry, out var put));
         put!.Message.Says(reason);
-        foreach (string command in new[] { $"deploy {counted}", "scale t 2", "scale --dry-run t 2" })
+        string harmless = _fleet.Write("first.service", Text("f"));
+        foreach (string command in new[] { $"deploy {counted}", "scale t 2", $"start {harmless} t@2", "load t@2", "restart t@2" })
         {
             _fleet.Expect(1, command).Says(reason);
             Assert.Equal(before, _fleet.Registry.Jobs.Keys);
@@ -73,6 +74,8 @@ public sealed class AdmissionTests : IDisposable
         _fleet.Expect(1, "scale db 3").Says("db@3.service shares");
         _fleet.Type("stop db@2");
         _fleet.Type("start db@2");
+        _fleet.Type("destroy db@2");
+        _fleet.Type("start db@2").Says("WARNING: db@2.service shares");
         Assert.DoesNotContain("shares", _fleet.Type($"deploy {_fleet.Folder(("db@", $"{_database}Conflicts=db@*\n"))}"), StringComparison.Ordinal);
     }
 
@@ -84,6 +87,10 @@ public sealed class AdmissionTests : IDisposable
 
         _fleet.Expect(1, $"deploy {folder}").Says("add --app shop");
         _fleet.Type($"deploy --dry-run {folder}/job.service").Says("WARNING: job.service is a new unit beside shop-job.service");
+        _fleet.Type("destroy --app shop");
+        _fleet.Expect(1, $"deploy {folder}").Says("has the data of the application shop: add --app shop");
+        _fleet.Expect(1, $"start {folder}/db.service").Says("add --app shop");
+        _fleet.Type($"deploy --app store {folder}").Says("WARNING: store-db.service: StateDirectory=db has the data of");
     }
 
     [Theory]
@@ -123,6 +130,7 @@ public sealed class AdmissionTests : IDisposable
 
         JudgeStart("db@1", apart).Refusal!.Says("the clients of Connect=db alternate");
         Assert.Single(JudgeStart("web@2", routed).Warnings).Says("the clients of Route=http://a.test alternate");
+        _fleet.Type("destroy db").Says("WARNING: client.service has Connect=db:5432, which reaches nothing");
     }
 
     [Fact]
@@ -136,6 +144,50 @@ public sealed class AdmissionTests : IDisposable
         var request = new DeployRequest([new("g.service", Text("g", "Global=true\nPort=auto"))], pace);
 
         Assert.Throws<FleetApiException>(() => _fleet.Do(cancel => operations.DeployAsync(request, cancel))).Message.Says("too old");
+    }
+
+    [Theory]
+    [InlineData("deploy")]
+    [InlineData("start")]
+    [InlineData("run")]
+    public void A_refusal_comes_before_the_upload(string command)
+    {
+        _fleet.Start(_database, "db");
+        _fleet.Write("program", "large");
+
+        // This driver takes no uploads, so an attempt would end with another error.
+        _fleet.Expect(1, $"{command} {_fleet.Write("copy.service", $"{_database}Fetch=./program\n")}").Says("StateDirectory=db");
+    }
+
+    [Fact]
+    public void A_refused_replacement_stops_no_unit_of_its_command_line()
+    {
+        _fleet.Start(Text("v1"), "a", "b");
+        string folder = _fleet.Folder(("a", Text("v2", "Port=80")), ("b", Text("v2", "Port=80")));
+
+        _fleet.Expect(1, $"start --replace {folder}/a.service {folder}/b.service").Says("Error creating units: failed creating unit");
+
+        Assert.Empty(_fleet.Stops);
+    }
+
+    [Theory]
+    [InlineData("Volume=data:/d", "Volume=wiki-data:/d")]
+    [InlineData("Volume=data:/d", "Volume=data.volume:/d")]
+    [InlineData("Network=back", "Network=wiki-back")]
+    public void Two_names_do_not_newly_become_one(string first, string second)
+    {
+        string deploy = $"deploy --app wiki {_fleet.Folder()}";
+        _fleet.Write("db.container", $"{_image}{first}\n");
+        _fleet.Type(deploy);
+
+        WriteWeb(second);
+        _fleet.Expect(1, deploy).Says("get the same name wiki-");
+        WriteWeb(first);
+        _fleet.Type(deploy);
+        WriteWeb(second);
+        Assert.Matches("(?s)Nothing to do.*WARNING: .* get the same name", _fleet.Type(deploy));
+
+        void WriteWeb(string line) => _fleet.Write("web.container", $"{_image}{line}\n[X-Fleet]\nMachineOf=db.service\n");
     }
 
     private Verdict JudgeStart(string unit, string text)

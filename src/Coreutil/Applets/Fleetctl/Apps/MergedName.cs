@@ -1,0 +1,70 @@
+using Coreutil.Applets.Fleetctl.Loading;
+using Coreutil.Core.CommandLine;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Applets.Fleetctl.Apps;
+
+/// <summary>
+/// A volume or a network that the files call by several names, because <see cref="AppNames"/> adds no prefix to a name that has it. Only
+/// fleetctl sees the names in the files. It must not keep them apart, because present units would get new, empty volumes.
+/// </summary>
+internal sealed class MergedName
+{
+    private readonly Use _use;
+
+    // The units and their final uses, by the name in their files.
+    private readonly ILookup<string, (string Unit, Use Use)> _users;
+
+    private MergedName(Use use, ILookup<string, (string Unit, Use Use)> users) => (_use, _users) = (use, users);
+
+    /// <param name="renamed">The same units in the same order, with the application's names.</param>
+    public static IEnumerable<MergedName> Find(List<LocalUnit> typed, List<LocalUnit> renamed) =>
+        from unit in typed.Zip(renamed)
+        from use in UsesOf(unit.First.Name, unit.First.File).Zip(UsesOf(unit.Second.Name, unit.Second.File))
+        group (Typed: use.First.Spelling, Unit: unit.Second.Name, Use: use.Second) by use.Second with { Target = "" } into same
+        let users = same.ToLookup(one => one.Typed, one => (one.Unit, one.Use))
+        where users.Count > 1
+        select new MergedName(same.Key, users);
+
+    /// <summary>Warns if the cluster has both names as one already.</summary>
+    /// <exception cref="FleetApiException">They would newly become one.</exception>
+    public async Task CheckAsync(IFleetApi api, AppletContext context, CancellationToken cancel)
+    {
+        var units = await api.ListUnitsAsync(cancel);
+        var stored = units.SelectMany(unit => UsesOf(unit.Name, unit.File), (unit, use) => (unit.Name, use)).ToHashSet();
+        if (!_users.All(users => stored.Overlaps(users)))
+        {
+            throw new FleetApiException($"{this}");
+        }
+
+        await AdmissionCheck.WarnAsync(context, [$"{this}"]);
+    }
+
+    public override string ToString()
+    {
+        string lines = string.Join(" and ", _users.Select(users => $"{_use.Setting}={users.Key} of {users.First().Unit}"));
+        return $"{lines} get the same name {_use.Name}: rename one, or write it alike if they should share it";
+    }
+
+    private static IEnumerable<Use> UsesOf(string unit, UnitFile file)
+    {
+        if (ContainerSection.Of(unit, file) is not { } container)
+        {
+            return [];
+        }
+
+        var volumes = container.Volumes.Where(volume => volume.IsNamed).Select(volume => new Use("Volume", volume.Source, volume.Target));
+        return volumes.Concat(container.NamedNetworks.Select(name => new Use("Network", name, Target: "")));
+    }
+
+    /// <param name="Target">Tells two volumes of one container apart.</param>
+    private sealed record Use(string Setting, string Name, string Target)
+    {
+        /// <summary>In an application, <c>back.network</c> and <c>back</c> are two ways to write one network.</summary>
+        public string Spelling => Setting == "Network" && Name.StartsWith(LocalName.DerivedPrefix, StringComparison.Ordinal)
+            ? Name[LocalName.DerivedPrefix.Length..]
+            : Name;
+    }
+}
