@@ -11,6 +11,7 @@ public static class AdmissionRules
     [
         new OwnerRule(),
         new RevisionRule(),
+        new HandoverRule(),
         new LiveDataRule(),
         new AppDataRule(),
         new FormerAppRule(),

@@ -35,7 +35,8 @@ internal sealed class AppDataRule : IAdmissionRule
     /// <summary>A unit of an application may go on sharing with a unit outside all applications, such as its backup.</summary>
     private static Weight? WeighMember(Job job, Job other, DataClaim claim, Outcome outcome)
     {
-        bool hadClaim = outcome.Proposal.Before.Jobs.TryGetValue(job.Name, out var present) && DataClaim.Of(present).Contains(claim);
+        var present = outcome.Proposal.Before.Jobs.GetValueOrDefault(outcome.PresentNameOf(job));
+        bool hadClaim = present is not null && DataClaim.Of(present).Contains(claim);
         if (other.App is null && hadClaim)
         {
             return null;

@@ -55,7 +55,9 @@ internal sealed class Outcome
         claim.Data is null ? [] : Proposal.Before.Data.Overlapping(claim.Data).SelectMany(record => record.Uses);
 
     /// <summary>True if a unit of this name has had the data, so that its start only brings back an earlier state.</summary>
-    public bool HasUsed(Job job, DataClaim claim) => UsesOf(claim).Any(use => use.Unit == job.Name);
+    public bool HasUsed(Job job, DataClaim claim) => UsesOf(claim).Any(use => use.Unit == PresentNameOf(job));
+
+    public string PresentNameOf(Job job) => Proposal.Renamed.GetValueOrDefault(job.Name, job.Name);
 
     private string GroupOf(string unit)
     {

@@ -10,6 +10,9 @@ public sealed record Proposal(RegistrySnapshot Before, IReadOnlyCollection<Job> 
 {
     public IReadOnlyCollection<string> Removed { get; init; } = [];
 
+    /// <summary>The present names of the renamed units, by their new names.</summary>
+    public IReadOnlyDictionary<string, string> Renamed { get; init; } = ImmutableDictionary<string, string>.Empty;
+
     public ProposalKind Kind { get; init; }
 
     /// <summary>The application of a deployment, or null.</summary>

@@ -57,6 +57,7 @@ public static class DeploymentStatus
                 "it has run, and does not run again",
             { Target: TargetState.Loaded } => "only loaded, so not tested",
             { Target: TargetState.Inactive } when !UnitName.IsTemplate(step.Unit) => "not loaded, so not tested",
+            { Renames: { } old } => $"with the data of {old.Unit}",
             { IsExcused: true } => "down before, so not tested",
             _ when job?.OnlyRun is { IsSkipped: true } run => $"it {run.Outcome}",
             _ => null,

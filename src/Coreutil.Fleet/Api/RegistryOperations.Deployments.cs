@@ -166,6 +166,7 @@ internal sealed partial class RegistryOperations
         {
             Removed = [.. scope.Removals.Select(removal => removal.Unit)],
             Runs = PrunedRuns.Find(scope.Files, scope.App, snapshot),
+            Renamed = scope.Proposal.Renamed,
         };
 
         // An older engine would change the files, and leave the desired states as they are.
@@ -257,6 +258,7 @@ internal sealed partial class RegistryOperations
             IsWhole = request.IsWhole,
             IsPruning = request.IsPruning,
             Remove = request.Remove,
+            Undone = snapshot.Deployments.GetValueOrDefault(request.Undoes ?? 0)?.Plan,
         };
         var (scope, refusal) = DeployScope.OfFiles(order, snapshot);
         return scope ?? throw new FleetApiException(refusal!);

@@ -28,6 +28,11 @@ internal sealed class BatchChooser(Deployment deployment, ClusterState state)
     {
         if (deployment.IsRestoring)
         {
+            TakeRenamed(open);
+        }
+
+        if (deployment.IsRestoring && _chosen.Count == 0)
+        {
             TakeUrgent(open);
         }
 
@@ -66,6 +71,34 @@ internal sealed class BatchChooser(Deployment deployment, ClusterState state)
         }
     }
 
+    /// <summary>
+    /// A restore undoes renames first, because the old files of the other units need the old names. It takes one instance of each service,
+    /// together with the further new instances, which may use the same data.
+    /// </summary>
+    private void TakeRenamed(ImmutableArray<DeployStep> open)
+    {
+        foreach (var service in open.Where(step => step.From is null).GroupBy(step => Instance.ServiceOf(step.Unit)))
+        {
+            if (service.Where(step => step.Renames is not null).MaxBy(IsDown) is { } rename)
+            {
+                Take(service.Where(step => step.Renames is null).Append(rename), most: open.Length);
+            }
+        }
+    }
+
+    /// <summary>Other new units may need a renamed one or use its data, so they do not begin without a rename that has to wait.</summary>
+    private void TakeNew(DeployStep[] steps)
+    {
+        Take(steps, most: steps.Length);
+        if (steps.Any(step => step.Renames is not null && !_chosen.ContainsKey(step)))
+        {
+            foreach (var step in steps.Where(step => step.Renames is null))
+            {
+                _chosen.Remove(step);
+            }
+        }
+    }
+
     private void TakeLikeFirst(ImmutableArray<DeployStep> open)
     {
         var first = open[0];
@@ -76,7 +109,7 @@ internal sealed class BatchChooser(Deployment deployment, ClusterState state)
         else if (first.From is null)
         {
             // New units begin together, because they may need each other.
-            Take(open.TakeWhile(step => step.From is null && step.Stage == first.Stage), most: open.Length);
+            TakeNew([.. open.TakeWhile(step => step.From is null && step.Stage == first.Stage)]);
         }
         else if (IsLastOfGlobal(first))
         {

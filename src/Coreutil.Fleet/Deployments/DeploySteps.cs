@@ -29,6 +29,14 @@ public static class DeploySteps
             var old = state.Jobs.GetValueOrDefault(name);
             var file = files.GetValueOrDefault(name) ?? files[Instance.ServiceOf(name)];
             var target = overrides.Targets.GetValueOrDefault(name, old?.TargetState ?? FirstTarget(name, triggered));
+            var former = overrides.Renamed.TryGetValue(name, out string? formerName) ? state.Jobs[formerName] : null;
+            if (former is not null)
+            {
+                // A rename starts no unit that a user has stopped or unloaded.
+                bool isIdle = former.IsStopped || former.TargetState == TargetState.Inactive;
+                target = isIdle ? former.TargetState : FirstTarget(name, triggered);
+            }
+
             var changed = old is null ? Job.Planned(name, file, target) : old.With(file) with { TargetState = target };
             string? refusal = changed.Requirements.FindContradiction() ?? WhyUnusable(changed, triggered);
             if ((refusal ?? WhyImpossible(old, changed, state, files)) is { } reason)
@@ -39,7 +47,8 @@ public static class DeploySteps
             jobs[name] = old?.Requirements.IsSticky == true ? changed.AsSticky() : changed;
             if (old is null)
             {
-                steps.Add(Creating(changed, overrides.Runs.GetValueOrDefault(name)));
+                var renames = former is null ? null : new RenamedUnit(former.Name, former.TargetState, former.TargetMachine);
+                steps.Add(Creating(changed, overrides.Runs.GetValueOrDefault(name)) with { Renames = renames });
             }
             else if (old.TargetState != target)
             {
@@ -60,7 +69,8 @@ public static class DeploySteps
             return ([], overtaking);
         }
 
-        if (Forecast.FindLoss(state, state with { Jobs = jobs.ToImmutable() }) is { } loss)
+        state = state with { Handovers = ClusterState.HandoversOf(steps) };
+        if (Forecast.FindLoss(state, state with { Jobs = WithoutRenamed(jobs.ToImmutable(), overrides) }) is { } loss)
         {
             return ([], loss);
         }
@@ -127,6 +137,20 @@ public static class DeploySteps
     {
         bool isDone = (job with { Runs = OperationJson.ReadRuns(runs) }).OnlyRun?.Result == RunResult.Succeeded;
         return new(job.Name, job.Unit.Hash, Healthy: [], job.TargetState, job.RunsOnce && !isDone) { Runs = runs };
+    }
+
+    /// <summary>Unloads the renamed units, and the pruned ones that follow them. Their places are no loss.</summary>
+    private static ImmutableSortedDictionary<string, Job> WithoutRenamed(
+        ImmutableSortedDictionary<string, Job> jobs, StepOverrides overrides)
+    {
+        var followers = overrides.Removed.Where(jobs.ContainsKey)
+            .SelectMany(name => jobs[name].Requirements.Peers, (name, peer) => (name, peer)).ToLookup(tie => tie.peer, tie => tie.name);
+        foreach (string name in overrides.Renamed.Values.SelectMany(old => Dependents.Of(old, peer => followers[peer]).Add(old)))
+        {
+            jobs = jobs.SetItem(name, jobs[name] with { TargetState = TargetState.Inactive, TargetMachine = null });
+        }
+
+        return jobs;
     }
 
     /// <summary>Returns the steps that give a unit another desired state together with its file.</summary>

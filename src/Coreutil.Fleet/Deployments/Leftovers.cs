@@ -11,8 +11,13 @@ namespace Coreutil.Fleet.Deployments;
 internal static class Leftovers
 {
     /// <summary>Returns the new units that a restore does not destroy, apart from the commands that have begun.</summary>
-    public static HashSet<string> FindKept(DeployPlan plan, IReadOnlyDictionary<string, Job> jobs) =>
-        [.. FindKeptForData(plan, jobs), .. FindKeptForJobs(plan, jobs)];
+    public static HashSet<string> FindKept(DeployPlan plan, IReadOnlyDictionary<string, Job> jobs)
+    {
+        // The data of a renamed service goes back to its old unit.
+        var renamed = plan.Steps.Where(step => step.Renames is not null).Select(step => Instance.ServiceOf(step.Unit)).ToHashSet();
+        var kept = FindKeptForData(plan, jobs).Concat(FindKeptForJobs(plan, jobs));
+        return [.. kept.Where(name => !renamed.Contains(Instance.ServiceOf(name)))];
+    }
 
     /// <summary>Returns the new units that a failed job needs. The job stays, and could not be restarted without them.</summary>
     public static HashSet<string> FindKeptForJobs(DeployPlan plan, IReadOnlyDictionary<string, Job> jobs)

@@ -106,9 +106,20 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
             return Fail(ReasonCode.RegistryError, $"{lost.Unit} has no such file in the registry");
         }
 
+        var handover = new Handover(deployment, state);
+        if (handover.BeforeChanges() is { } before)
+        {
+            return before;
+        }
+
         if (!changes.IsEmpty)
         {
             return new RolloutAction.Change(changes);
+        }
+
+        if (handover.AfterChanges() is { } after)
+        {
+            return after;
         }
 
         bool hasCreated = !deployment.IsRestoring && batch.Any(step => step.From is null);

@@ -33,6 +33,9 @@ public abstract record RolloutAction
     public sealed record Advance(DeployProgress Progress, TimeSpan After = default) : RolloutAction;
 
     public sealed record Replan(ImmutableArray<DeployStep> Steps) : RolloutAction;
+
+    /// <summary>Unloads a renamed unit, or loads it again.</summary>
+    public sealed record SetTarget(string Unit, TargetState Present, TargetState Next) : RolloutAction;
 }
 
 /// <param name="Present">Null: the unit is created with <paramref name="FirstTarget"/>.</param>
@@ -41,6 +44,9 @@ public sealed record VersionChange(string Unit, JobVersion? Present, JobVersion?
 {
     /// <summary>Another desired state for a present unit, which is then either loaded or launched.</summary>
     public TargetState? Switch { get; init; }
+
+    /// <summary>The new unit takes the place of one that a user has stopped, so no other unit may start it.</summary>
+    public bool IsStopped { get; init; }
 
     /// <inheritdoc cref="DeployStep.Runs"/>
     public string? Runs { get; init; }

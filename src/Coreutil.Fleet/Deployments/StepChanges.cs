@@ -59,7 +59,10 @@ internal sealed class StepChanges(Deployment deployment, ClusterState state)
             var target = FindSwitch(own.First(), job, next);
             if (next != job?.Version || target is not null)
             {
-                changes.Add(new(own.Key, job?.Version, next, own.First().Target) { Switch = target, Runs = own.First().Runs });
+                var first = own.First();
+                bool isStopped = job is null && first.Renames is { Target: TargetState.Loaded } old
+                    && state.Jobs.GetValueOrDefault(old.Unit)?.StopId is not null;
+                changes.Add(new(own.Key, job?.Version, next, first.Target) { Switch = target, Runs = first.Runs, IsStopped = isStopped });
             }
         }
 

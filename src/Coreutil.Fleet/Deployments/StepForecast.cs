@@ -62,6 +62,10 @@ internal sealed class StepForecast(ClusterState state)
         {
             Change(step.Unit, null, effect);
         }
+        else if (step.Renames is { } old && present is null)
+        {
+            TakeOver(old, next, effect);
+        }
         else if (next.IsGlobal)
         {
             ChangeGlobal(next, effect);
@@ -139,6 +143,22 @@ internal sealed class StepForecast(ClusterState state)
         job is { TargetState: not TargetState.Inactive, TargetMachine: { } id } && _board.Machines.ContainsKey(id)
             ? _board.On(id).FindObstacle(job)
             : null;
+
+    /// <summary>The followers of the old unit stop with it. They lose nothing, because their own steps tie them to the new one.</summary>
+    private void TakeOver(RenamedUnit old, Job next, StepEffect effect)
+    {
+        if (_jobs.GetValueOrDefault(old.Unit) is { TargetMachine: not null } former)
+        {
+            TakeDisplaced(former with { TargetState = TargetState.Inactive }, left: [], effect);
+        }
+
+        ChangeScheduled(next, effect);
+        if (_jobs[next.Name].NeedsMachine && old.Machine is { } home)
+        {
+            string obstacle = FindObstacleAtHome(next with { TargetMachine = home }) ?? "it does not answer";
+            effect.Misfit = $"{next.Name} would not fit Machine({home}), which has the data of {old.Unit}: {obstacle}";
+        }
+    }
 
     private void ChangeGlobal(Job next, StepEffect effect)
     {

@@ -124,6 +124,12 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
     /// <summary>The units that were displaced, stopped with the step's unit or are tied to it must recover.</summary>
     private OperationReason? FindOthersTrouble(DeployStep step)
     {
+        // The followers of a renamed unit recover only by their own steps.
+        if (step.Renames is not null && !deployment.IsRestoring)
+        {
+            return null;
+        }
+
         string? machineId = step.Machine ?? state.Jobs.GetValueOrDefault(step.Unit)?.TargetMachine;
         return FirstOf(
             from name in step.Healthy

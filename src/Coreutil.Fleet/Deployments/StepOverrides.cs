@@ -17,6 +17,9 @@ public sealed class StepOverrides
     /// <summary>The stored records of the runs that new units had before they were pruned.</summary>
     public Dictionary<string, string> Runs { get; init; } = [];
 
+    /// <summary>The present names of the renamed units, by their new names.</summary>
+    public IReadOnlyDictionary<string, string> Renamed { get; init; } = new Dictionary<string, string>();
+
     /// <summary>Sentences for the user about these decisions.</summary>
     public List<string> Remarks { get; } = [];
 }

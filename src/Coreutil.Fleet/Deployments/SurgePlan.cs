@@ -21,7 +21,7 @@ internal static class SurgePlan
             return ([], refusal);
         }
 
-        var state = Surge.WithoutExtras(ClusterState.Of(snapshot));
+        var state = Surge.WithoutExtras(ClusterState.Of(snapshot)) with { Handovers = ClusterState.HandoversOf(steps) };
         var forecast = new StepForecast(state);
         var followers = FindFollowers(state, steps, files);
         string[] taken = [.. snapshot.BrokenJobs.Keys, .. state.Jobs.Keys, .. files.Keys];

@@ -154,12 +154,19 @@ public sealed record DeployStep(
     [JsonIgnore]
     public bool IsDemoting => FromTarget == TargetState.Launched;
 
+    /// <summary>The unit whose data this new unit takes over. It is among the removals.</summary>
+    public RenamedUnit? Renames { get; init; }
+
     public static DeployStep Replacing(Job job, string to) =>
         new(job.Name, to, Healthy: [], job.TargetState, job.RunsOnce, job.Unit.Hash, WasSticky: job.Requirements.IsSticky);
 
     /// <summary>Returns the hash of the file that the job has in the place of this step.</summary>
     public string FileOf(Job job) => Machine is null ? job.Unit.Hash : job.Version.On(Machine);
 }
+
+/// <param name="Target">The desired state that a restore gives back.</param>
+/// <param name="Machine">The machine that has the unit and its data. Null if it is not loaded.</param>
+public sealed record RenamedUnit(string Unit, TargetState Target, string? Machine = null);
 
 /// <summary>The position in the steps. The steps between the two numbers are the present batch. Both numbers fall while the old version is restored.</summary>
 /// <param name="Applied">The steps before this one have their new file.</param>

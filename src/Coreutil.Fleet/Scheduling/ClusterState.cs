@@ -50,6 +50,9 @@ public sealed record ClusterState(
     /// <summary>The deployment that is under way, or null.</summary>
     public Deployment? Deployment { get; init; }
 
+    /// <summary>The only machine for the old and the new unit of each rename under way.</summary>
+    public ImmutableDictionary<string, string> Handovers { get; init; } = ImmutableDictionary<string, string>.Empty;
+
     public static ClusterState Of(RegistrySnapshot snapshot, IEnumerable<string> late)
     {
         var deployment = snapshot.Deployments.Values.LastOrDefault() is { Progress.IsOver: false } last ? last : null;
@@ -70,6 +73,7 @@ public sealed record ClusterState(
             Move = hasOperations ? snapshot.Move : null,
             Restarts = hasOperations ? [.. restarts] : [],
             Deployment = deployment,
+            Handovers = HandoversOf(deployment?.Plan.Steps ?? []),
         };
     }
 
@@ -141,6 +145,20 @@ public sealed record ClusterState(
         }
 
         return this with { Jobs = jobs.ToImmutable() };
+    }
+
+    internal static ImmutableDictionary<string, string> HandoversOf(IEnumerable<DeployStep> steps)
+    {
+        var homes = ImmutableDictionary<string, string>.Empty;
+        foreach (var step in steps)
+        {
+            if (step.Renames is { Machine: { } home } old)
+            {
+                homes = homes.SetItem(old.Unit, home).SetItem(step.Unit, home);
+            }
+        }
+
+        return homes;
     }
 
     /// <summary>A restore must find a sticky unit on the machine that has its data, even if the new file is not sticky.</summary>

@@ -19,6 +19,7 @@ internal static class Forecast
             from machine in before.Machines.Values
             from old in boardBefore.UnitsOn(machine.Id)
             let job = after.Jobs[old.Name]
+            where job.TargetState != TargetState.Inactive
             let obstacle = boardAfter.On(machine.Id).FindObstacle(job)
             where obstacle is not null && boardBefore.On(machine.Id).FindObstacle(old) is null
             let loss = job switch
@@ -28,7 +29,7 @@ internal static class Forecast
                 { IsGlobal: true } when Placement.ChoosesOthers(job, machine) => null,
                 { IsGlobal: true } => $"would lose Machine({machine.Id})",
                 { Requirements.IsSticky: true } => StickyMisfit(job),
-                { TargetMachine: null, TargetState: not TargetState.Inactive } => "would have no machine",
+                { TargetMachine: null } => "would have no machine",
                 _ => null,
             }
             where loss is not null

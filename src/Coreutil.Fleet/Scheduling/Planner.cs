@@ -111,7 +111,7 @@ internal sealed class Planner(RegistrySnapshot first, IPassWitness? witness = nu
         && one.Preparations == other.Preparations && StickyUnitsOf(one).SequenceEqual(StickyUnitsOf(other));
 
     private static IEnumerable<string> StickyUnitsOf(ClusterState state) =>
-        (state.Deployment?.Plan.Steps ?? []).Where(step => step.WasSticky).Select(step => step.Unit);
+        (state.Deployment?.Plan.Steps ?? []).Where(step => step.WasSticky || step.Renames is not null).Select(step => step.Unit);
 
     /// <summary>True if the job has changed, and is global or has a global trigger.</summary>
     private static bool ConcernsAllMachines(string name, ClusterState before, ClusterState after, Board board)

@@ -251,6 +251,12 @@ public static class Schedule
             return "its fleetd has ended";
         }
 
+        // A rename moves nothing, so it also works on a drained machine.
+        if (state.Handovers.TryGetValue(job.Name, out string? home))
+        {
+            return home == machine.Id ? null : $"a rename keeps it with the data on Machine({home})";
+        }
+
         if (job.TargetMachine != machine.Id && (Ties.FindObstacle(job, machine, board) ?? data.FindObstacle(machine.Id)) is { } tie)
         {
             return tie;

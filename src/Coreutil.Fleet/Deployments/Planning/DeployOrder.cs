@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Deployments.Planning;
 
@@ -14,6 +15,9 @@ internal sealed record DeployOrder(IReadOnlyDictionary<string, StoredUnit> Files
 
     /// <summary>Further units that go.</summary>
     public string[] Remove { get; init; } = [];
+
+    /// <summary>The plan that a rollback undoes, or null.</summary>
+    public DeployPlan? Undone { get; init; }
 
     public string? WhyMalformed()
     {

@@ -10,6 +10,8 @@ namespace Coreutil.Fleet.Deployments.Planning;
 /// <param name="Proposal">The same change for <see cref="AdmissionRules"/>.</param>
 public sealed record DeployScope(string? App, Dictionary<string, StoredUnit> Files, Proposal Proposal)
 {
+    private const string NeedsPrune = "only --prune removes it";
+
     public DeployRemoval[] Removals { get; init; } = [];
 
     /// <summary>The units that are adopted, and those that stay although their files are gone.</summary>
@@ -47,12 +49,23 @@ public sealed record DeployScope(string? App, Dictionary<string, StoredUnit> Fil
 
         var files = DeployFiles.Pin(instances.Files, snapshot);
         var covered = FindCovered(files, order.App, snapshot);
-        var (removed, kept) = ChooseRemoved(order, instances, covered, snapshot);
+        string[] withoutFile = order is { App: { } app, IsWhole: true } ? [.. Pruning.FindDropped(app, instances, snapshot)] : [];
+        var (renames, doubt) = order.Undone is { } undone
+            ? Renames.Undo(undone, covered, snapshot)
+            : Renames.Find(withoutFile.Except(instances.Surplus).Select(name => snapshot.Jobs[name]), covered, snapshot);
+        string[] surplus = [.. instances.Surplus.Union(FindNamed(order, renames).Where(snapshot.Jobs.ContainsKey))];
+        var (removed, kept) = ChooseRemoved(order, surplus, withoutFile, renames, covered, snapshot);
+        if ((doubt ?? WhyNotRenamed(renames, kept, snapshot)) is { } badRename)
+        {
+            return (null, badRename);
+        }
+
         var proposal = new Proposal(snapshot, [.. covered.ExceptBy(removed, job => job.Name)])
         {
             Kind = ProposalKind.Deployment,
             App = order.App,
             Removed = removed,
+            Renamed = renames.ToDictionary(rename => rename.New.Name, rename => rename.Old.Name),
         };
         var scope = new DeployScope(order.App, files.ExceptBy(removed, file => file.Key).ToDictionary(), proposal)
         {
@@ -85,24 +98,48 @@ public sealed record DeployScope(string? App, Dictionary<string, StoredUnit> Fil
         .OrderBy(job => job.Name, StringComparer.Ordinal)
         .Select(job => new OperationStep(StepAction.Adopt, [job.Name]));
 
-    /// <summary>Divides the units that the order does not want into those that go, and those that stay for a reason.</summary>
-    private static (string[] Removed, OperationStep[] Kept) ChooseRemoved(
-        DeployOrder order, InstancePlan instances, List<Job> covered, RegistrySnapshot snapshot)
-    {
-        // Surplus instances and named units go in any case. Units without a file go only with --prune.
-        string[] surplus = [.. instances.Surplus.Union(order.Remove.Where(snapshot.Jobs.ContainsKey))];
-        var withoutFile = order is { App: { } app, IsWhole: true } ? Pruning.FindDropped(app, instances, snapshot) : [];
-        string[] unwanted = [.. surplus.Union(withoutFile)];
+    /// <summary>Returns the units that the order removes by name. The rollback of a rename adds the new unit and its template.</summary>
+    private static IEnumerable<string> FindNamed(DeployOrder order, List<Rename> renames) => order.Undone is { } undone
+        ? order.Remove.Union(renames.SelectMany(rename => (string[])[rename.Old.Name, rename.Old.Service]).Where(undone.Creates))
+        : order.Remove;
 
+    private static string? WhyNotRenamed(List<Rename> renames, OperationStep[] kept, RegistrySnapshot snapshot)
+    {
+        foreach (var rename in renames)
+        {
+            if (Array.Find(kept, step => step.Unit == rename.Old.Name) is { Note: var reason })
+            {
+                string advice = reason == NeedsPrune ? "add --prune to rename it" : "write the new name into that unit's file too";
+                return $"{rename}, which stays, because {reason}: {advice}";
+            }
+
+            if (Renames.WhyNotNow(rename, snapshot) is { } obstacle)
+            {
+                return obstacle;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Divides the units that the order does not want into those that go, and those that stay for a reason.</summary>
+    /// <param name="surplus">They go without --prune.</param>
+    /// <param name="withoutFile">They go only with --prune.</param>
+    private static (string[] Removed, OperationStep[] Kept) ChooseRemoved(
+        DeployOrder order, string[] surplus, string[] withoutFile, List<Rename> renames, List<Job> covered, RegistrySnapshot snapshot)
+    {
+        string[] unwanted = [.. surplus.Union(withoutFile)];
         var wanted = covered.ExceptBy(unwanted, job => job.Name).ToDictionary(job => job.Name);
-        var needed = Pruning.FindKept(unwanted, snapshot.Jobs.SetItems(wanted));
+        var succeeded = renames.Select(rename => rename.Old.Name).Concat(Renames.FindSuperseded(snapshot))
+            .SelectMany(name => (string[])[name, Instance.ServiceOf(name)]);
+        var needed = Pruning.FindKept(unwanted, succeeded, snapshot.Jobs.SetItems(wanted));
         string[] removable = [.. unwanted.Except(needed.Select(step => step.Unit))];
         if (order.IsPruning)
         {
             return (removable, needed);
         }
 
-        var unpruned = removable.Except(surplus).Select(name => OperationStep.Skip(name, "only --prune removes it"));
+        var unpruned = removable.Except(surplus).Select(name => OperationStep.Skip(name, NeedsPrune));
         return ([.. removable.Intersect(surplus)], [.. needed, .. unpruned]);
     }
 }

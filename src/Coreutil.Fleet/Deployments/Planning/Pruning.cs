@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -24,17 +25,22 @@ internal static class Pruning
     }
 
     /// <summary>Returns the unwanted units that must stay: the sticky ones, and all that a remaining unit cannot do without.</summary>
+    /// <param name="succeeded">The units whose data a renamed unit takes over, and their templates. They may go if sticky.</param>
     /// <param name="planned">All units of the cluster, with their new files.</param>
-    public static OperationStep[] FindKept(IEnumerable<string> unwanted, IReadOnlyDictionary<string, Job> planned)
+    public static OperationStep[] FindKept(
+        IEnumerable<string> unwanted, IEnumerable<string> succeeded, IReadOnlyDictionary<string, Job> planned)
     {
         var leaving = unwanted.ToHashSet(StringComparer.Ordinal);
-        var kept = leaving.Where(name => planned[name].Requirements.IsSticky)
+        var kept = leaving.Except(succeeded).Where(name => planned[name].Requirements.IsSticky)
             .Select(name => OperationStep.Skip(
                 name, $"it has {planned[name].Requirements.StickySetting}: only 'fleetctl destroy' removes it")).ToList();
         leaving.ExceptWith(kept.Select(step => step.Unit));
         var staying = new Queue<Job>(planned.Values.Where(job => !leaving.Contains(job.Name)));
-        var served = staying.Select(job => job.Service).ToHashSet(StringComparer.Ordinal);
-        var services = leaving.Where(name => !served.Contains(Instance.ServiceOf(name))).ToLookup(UnitName.Prefix);
+
+        // Connect= needs no leaving unit if a staying one answers under the same name.
+        var served = staying.Where(job => job.Requirements.Service.EndpointPort is not null).Select(job => UnitName.Prefix(job.Name))
+            .ToHashSet(StringComparer.Ordinal);
+        var services = leaving.Where(name => !served.Contains(UnitName.Prefix(name))).ToLookup(UnitName.Prefix);
         while (leaving.Count > 0 && staying.TryDequeue(out var job))
         {
             var connected = job.Application.Connections.SelectMany(connection => services[connection.Service]);
@@ -54,6 +60,6 @@ internal static class Pruning
         return new(job.Name, job.Unit.Hash, CanReturn: !isIdle && !job.RunsOnce) { WasLoaded = job.TargetState == TargetState.Loaded };
     }
 
-    private static string[] NeedsOf(Job job) =>
-        [.. job.Requirements.Needs, .. job.Requirements.Peers, job.Requirements.Triggered ?? job.Name, job.Service];
+    private static IEnumerable<string> NeedsOf(Job job) =>
+        Dependency.UnitsOf(job, DependencyKinds.Tie | DependencyKinds.Trigger).Append(job.Service);
 }

@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Units.Files;
@@ -12,8 +13,9 @@ public sealed class RollbackPlan
     public RollbackPlan(Deployment undone, IReadOnlySet<string>? selected, IReadOnlySet<string> present, bool isPruning)
     {
         var (number, plan, progress) = undone;
+        var renamed = UndoRenames(plan, present, IsSelected);
         var steps = plan.Steps.Where(step => step is { Machine: null, IsCheck: false } && IsSelected(step.Unit));
-        foreach (var step in steps.IntersectBy(present, step => step.Unit))
+        foreach (var step in steps.IntersectBy(present.Except(renamed), step => step.Unit))
         {
             string? old = UnitName.IsTemplate(step.Unit) ? plan.FindOldFile(step.Unit) : step.From;
             if (old is not null && step.RunsOnce)
@@ -34,7 +36,8 @@ public sealed class RollbackPlan
             }
         }
 
-        foreach (var removal in plan.Removals.Where(one => progress.IsCommitted && IsSelected(one.Unit) && !present.Contains(one.Unit)))
+        var removals = plan.Removals.ExceptBy(renamed, removal => removal.Unit);
+        foreach (var removal in removals.Where(one => progress.IsCommitted && IsSelected(one.Unit) && !present.Contains(one.Unit)))
         {
             if (removal.CanReturn)
             {
@@ -67,4 +70,25 @@ public sealed class RollbackPlan
     internal static string KeepsFile(string unit) => $"{unit} keeps its file, because the old command would run again.";
 
     internal static string StaysAway(string unit) => $"{unit} does not come back, because it was stopped or would run again.";
+
+    /// <summary>Adds the old file of each rename, whose return removes the new unit. Returns the units of both sides.</summary>
+    private HashSet<string> UndoRenames(DeployPlan plan, IReadOnlySet<string> present, Func<string, bool> isSelected)
+    {
+        var units = new HashSet<string>(StringComparer.Ordinal);
+        foreach (var step in plan.Steps.Where(step => present.Contains(step.Unit)))
+        {
+            if (step.Renames is { Unit: var old } && (isSelected(step.Unit) || isSelected(old)))
+            {
+                units.UnionWith(new[] { step.Unit, Instance.ServiceOf(step.Unit) }.Where(plan.Creates));
+                var removed = plan.Removals.Where(removal => removal.Unit == old || removal.Unit == Instance.ServiceOf(old));
+                foreach (var removal in removed.Where(removal => !units.Contains(removal.Unit)))
+                {
+                    units.Add(removal.Unit);
+                    Files.Add(new(removal.Unit, Hash: removal.From));
+                }
+            }
+        }
+
+        return units;
+    }
 }

@@ -54,6 +54,7 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
                 new RolloutAction.Advance(deployment.Progress with { Phase = OperationPhase.Done, Error = TimeOut(wait) }),
             RolloutAction.Wait wait => isLate ? Fail(TimeOut(wait)) : null,
             RolloutAction.Change stuck when isLate => FailToWrite(stuck.Units[0].Unit),
+            RolloutAction.SetTarget stuck when steady >= timeout => FailToWrite(stuck.Unit),
             RolloutAction.ChangeExtra stuck when steady >= timeout => FailToWrite(stuck.Unit),
             _ => action,
         };
@@ -78,7 +79,7 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
 
         var waiting =
             from step in deployment.Batch
-            from id in state.HoldersOf(step.Unit)
+            from id in state.HoldersOf(step.Unit).Union(state.HoldersOf(step.Renames?.Unit ?? step.Unit))
             where !state.Jobs.TryGetValue(step.Unit, out var job) || state.StateOf(job, id) is null
             from unit in step.Healthy.Prepend(step.Unit)
             where WaitsToStop(unit, id)
@@ -99,6 +100,7 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
             RolloutAction.Withdraw job => WithdrawAsync(job, cancel),
             RolloutAction.Change change => ChangeVersionsAsync(change, deployment, cancel),
             RolloutAction.ChangeExtra change => ChangeExtraAsync(change, cancel),
+            RolloutAction.SetTarget change => SetTargetAsync(change, cancel),
             RolloutAction.Replan replan => registry.ReplanDeploymentAsync(deployment, replan.Steps, cancel),
             _ => throw new InvalidOperationException("unknown action"),
         };
@@ -182,6 +184,12 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
             await registry.RestoreRunsAsync(unit, runs, cancel);
         }
 
+        if (change.IsStopped)
+        {
+            await registry.SetTargetStateAsync(unit, firstTarget, cancel);
+            await registry.MarkStoppedAsync(unit, cancel);
+        }
+
         if (change.Switch == TargetState.Loaded)
         {
             await registry.SwapTargetStateAsync(unit, TargetState.Launched, TargetState.Loaded, cancel);
@@ -192,6 +200,12 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
         {
             await registry.SwapTargetStateAsync(unit, TargetState.Loaded, TargetState.Launched, cancel);
         }
+    }
+
+    private async Task<ulong> SetTargetAsync(RolloutAction.SetTarget change, CancellationToken cancel)
+    {
+        await registry.SwapTargetStateAsync(change.Unit, change.Present, change.Next, cancel);
+        return 0;
     }
 
     private Task<ulong> ChangeExtraAsync(RolloutAction.ChangeExtra change, CancellationToken cancel) =>

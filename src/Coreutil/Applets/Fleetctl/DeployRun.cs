@@ -88,6 +88,11 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
             await context.Out.WriteLineAsync(DeployDiff.Format(FileChange.Join(FileChange.Of(deployment.Plan)), texts));
         }
 
+        foreach (var step in deployment.Plan.Steps.Where(step => step.Renames is not null))
+        {
+            await context.Out.WriteLineAsync($"{step.Renames!.Unit} stops first, and then {step.Unit} takes over its data.");
+        }
+
         await SurgeRun.TellAsync(deployment.Plan, context);
         if (request.IsDryRun)
         {
@@ -237,6 +242,11 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         foreach (var step in deployment.Plan.Steps.Where(step => step is { RunsOnce: true, IsCheck: false, Machine: null }))
         {
             await context.Error.WriteLineAsync($"{step.Unit} is a oneshot command. If it has begun with its new file, it keeps it.");
+        }
+
+        foreach (var step in deployment.Plan.Steps.Where(step => step.Renames is not null && end.Phase == OperationPhase.Halted))
+        {
+            await context.Error.WriteLineAsync($"To undo the rename, destroy {step.Unit}, and then start {step.Renames!.Unit}.");
         }
 
         foreach (var kept in end.Steps.Where(step => step.Action == StepAction.Skip))

@@ -75,6 +75,7 @@ public sealed class AdmissionTests : IDisposable
         _fleet.Type("stop db@2");
         _fleet.Type("start db@2");
         _fleet.Type("destroy db@2");
+        _fleet.Pass(5);
         _fleet.Type("start db@2").Says("WARNING: db@2.service shares");
         Assert.DoesNotContain("shares", _fleet.Type($"deploy {_fleet.Folder(("db@", $"{_database}Conflicts=db@*\n"))}"), StringComparison.Ordinal);
     }

@@ -1,0 +1,120 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Registry;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Fleet.Deployments.Planning;
+
+/// <summary>A sticky service whose file is gone, and the new service that takes over its data.</summary>
+internal sealed record Rename(Job Old, Job New)
+{
+    public override string ToString() => $"{New.Name} would take over the data of {Old.Name}";
+}
+
+/// <summary>Finds the renames of a deployment. <see cref="Handover"/> carries them out.</summary>
+internal static class Renames
+{
+    /// <summary>Pairs vanished and new services by their data. Returns a refusal if the files leave doubt about a pair.</summary>
+    /// <param name="covered">The units that have a file in the deployment.</param>
+    public static (List<Rename> Renames, string? Refusal) Find(IEnumerable<Job> vanished, List<Job> covered, RegistrySnapshot snapshot)
+    {
+        var byPresence = covered.Where(IsService).ToLookup(job => snapshot.Jobs.ContainsKey(job.Name));
+        var heirs = byPresence[false].SelectMany(DataOf, (job, place) => (job, place)).ToLookup(use => use.place, use => use.job);
+        var stillUsed = byPresence[true].SelectMany(DataOf).ToHashSet();
+        var renames = new Dictionary<string, Rename>(StringComparer.Ordinal);
+        var owners = vanished.ExceptBy(FindSuperseded(snapshot), job => job.Name);
+        foreach (var old in owners.Where(job => IsService(job) && job.Requirements.IsSticky))
+        {
+            var data = DataOf(old);
+            Job[] candidates = [.. data.SelectMany(place => heirs[place]).DistinctBy(job => job.Name)];
+            var complete = Array.FindAll(candidates, job => data.IsSubsetOf(DataOf(job)));
+
+            // A part that remaining services share too says nothing about a successor.
+            if (complete.Length == 0 && data.Except(stillUsed).SelectMany(place => heirs[place]).FirstOrDefault() is { } partial)
+            {
+                string lacking = string.Join(" and ", data.Except(DataOf(partial)));
+                return ([], $"{new Rename(old, partial)}, but lacks {lacking}: keep that during the rename, or destroy {old.Name} first");
+            }
+
+            if (WhyAmbiguous(old, complete, renames) is { } doubt)
+            {
+                return ([], $"{doubt}: rename one service at a time, and add others in a later deployment");
+            }
+
+            // Instances may name the same data. Each then keeps its instance name if it can.
+            var free = complete.Where(job => !renames.ContainsKey(job.Name));
+            if (free.MinBy(job => UnitName.Instance(job.Name) != UnitName.Instance(old.Name)) is { } heir)
+            {
+                renames[heir.Name] = new(old, heir);
+            }
+        }
+
+        return ([.. renames.Values], null);
+    }
+
+    /// <summary>Returns the renames by which a rollback gives the data back to the old units among its files.</summary>
+    public static (List<Rename> Renames, string? Refusal) Undo(DeployPlan undone, List<Job> covered, RegistrySnapshot snapshot)
+    {
+        var returning = covered.ToDictionary(job => job.Name);
+        var renames = new List<Rename>();
+        foreach (var step in undone.Steps.Where(step => snapshot.Jobs.ContainsKey(step.Unit)))
+        {
+            if (step.Renames is not { Unit: var name } || !returning.TryGetValue(name, out var old))
+            {
+                continue;
+            }
+
+            if (snapshot.Jobs.ContainsKey(name))
+            {
+                return ([], $"the rename of {name} has not finished: run 'fleetctl destroy {name}', which keeps the data, and try again");
+            }
+
+            renames.Add(new(snapshot.Jobs[step.Unit], old));
+        }
+
+        return (renames, null);
+    }
+
+    /// <summary>Returns the units that an earlier deployment has unloaded for their successors, and has not come to remove.</summary>
+    public static IEnumerable<string> FindSuperseded(RegistrySnapshot snapshot) =>
+        from deployment in snapshot.Deployments.Values
+        from step in deployment.Plan.Steps
+        where step.Renames is not null && snapshot.Jobs.ContainsKey(step.Unit)
+        let old = snapshot.Jobs.GetValueOrDefault(step.Renames!.Unit)
+        where old is { TargetState: TargetState.Inactive } && old.CreatedIndex <= deployment.Plan.KnownIndex
+        select old.Name;
+
+    /// <summary>Returns why the cluster cannot carry out the rename now, or null.</summary>
+    public static string? WhyNotNow(Rename rename, RegistrySnapshot snapshot)
+    {
+        // Any engine may come to lead, and an older one would start the new unit beside the old one.
+        var engines = snapshot.Machines.Values.Where(machine => !machine.IsEngineDisabled);
+        if (engines.FirstOrDefault(machine => machine.Revision < Revisions.Release05) is { } older)
+        {
+            return $"{rename}, but the fleetd of Machine({older.Id}) is too old for a rename: upgrade it first";
+        }
+
+        if (rename.Old.TargetMachine is { } home && snapshot.Machines.GetValueOrDefault(home) is not { LeavesWith: null })
+        {
+            return $"{rename}, but its Machine({home}) does not answer: keep the old name until that is back";
+        }
+
+        return null;
+    }
+
+    private static string? WhyAmbiguous(Job old, Job[] heirs, Dictionary<string, Rename> found)
+    {
+        if (Array.Find(heirs, job => job.Service != heirs[0].Service) is { } second)
+        {
+            return $"{heirs[0].Name} and {second.Name} both name the data of {old.Name}, whose file is gone";
+        }
+
+        var taken = heirs.Select(job => found.GetValueOrDefault(job.Name)).OfType<Rename>();
+        return taken.FirstOrDefault(rename => rename.Old.Service != old.Service) is { } other ? $"{other} and of {old.Name}" : null;
+    }
+
+    private static bool IsService(Job job) => job is { IsGlobal: false, Requirements.IsOneTime: false };
+
+    private static HashSet<DataPlace> DataOf(Job job) =>
+        [.. job.Requirements.Data.Where(data => data.IsWritable && !data.IsLink && data.Place.IsLasting).Select(data => data.Place)];
+}
