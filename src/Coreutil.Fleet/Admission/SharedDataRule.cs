@@ -10,7 +10,7 @@ internal sealed class SharedDataRule : IAdmissionRule
 {
     public static string Describe(string unit, string line, string other) =>
         $"{unit} shares {line} with {other}, but each machine has its own: "
-        + "tie them with MachineOf= in [X-Fleet], or give each its own, with %i in a template";
+        + "tie them with MachineOf= in [X-Fleet], or give each its own, with %i in the name or with Conflicts=";
 
     public static bool IsWriter(Job job) => job is { IsGlobal: false, Requirements: { IsSticky: true, IsOneTime: false } }
         && job.TargetState != TargetState.Inactive;
@@ -18,6 +18,7 @@ internal sealed class SharedDataRule : IAdmissionRule
     public IEnumerable<Violation> Find(Outcome outcome)
     {
         var changed = outcome.Changed.Select(job => job.Name).ToHashSet(StringComparer.Ordinal);
+        var renames = new Lazy<HashSet<(string, string)>>(() => [.. FindRenames(outcome.Proposal)]);
         foreach (var job in outcome.Changed.Where(IsWriter))
         {
             foreach (var claim in DataClaim.DataOf(job))
@@ -26,14 +27,28 @@ internal sealed class SharedDataRule : IAdmissionRule
                     .Where(other => IsWriter(other) && !Outcome.NeverMeet(job, other) && !outcome.AreTied(job, other));
 
                 // A unit that was destroyed or unloaded may return to what it has shared before.
-                var harmed = outcome.HasUsed(job, claim)
-                    ? null
-                    : rivals.FirstOrDefault(other => !MayBeMeant(job, other, changed.Contains(other.Name), outcome.Proposal));
+                var newRivals = outcome.HasUsed(job, claim)
+                    ? rivals.Where(other => renames.Value.Contains((job.Name, other.Name)))
+                    : rivals;
+                var harmed = newRivals.FirstOrDefault(other => !MayBeMeant(job, other, changed.Contains(other.Name), outcome.Proposal));
                 if ((harmed ?? rivals.FirstOrDefault()) is { } rival)
                 {
                     var weight = harmed is null ? Weight.Warning : Weight.IfNew;
                     yield return new($"{job.Name} {claim.Place}", Describe(job.Name, $"{claim}", rival.Name), job.Name) { Weight = weight };
                 }
+            }
+        }
+    }
+
+    /// <summary>Returns both names of each earlier rename, in both orders. Those units have had the data only in turn.</summary>
+    private static IEnumerable<(string, string)> FindRenames(Proposal proposal)
+    {
+        foreach (var step in proposal.Before.Deployments.Values.SelectMany(deployment => deployment.Plan.Steps))
+        {
+            if (step.Renames is { } old)
+            {
+                yield return (old.Unit, step.Unit);
+                yield return (step.Unit, old.Unit);
             }
         }
     }

@@ -102,10 +102,6 @@ public static class DeploySteps
         bool IsDownAnywhere(DeployStep step) => steps.Any(other => other.Unit == step.Unit && IsDown(other));
     }
 
-    /// <summary>Returns a job that is not in the registry yet. It counts as later than all others.</summary>
-    internal static Job NewJob(string name, StoredUnit file, TargetState target) =>
-        new() { Name = name, Unit = file, CreatedIndex = ulong.MaxValue, TargetState = target };
-
     /// <summary>Returns a step for each machine where a global unit has another file than the new one, and stays.</summary>
     internal static IEnumerable<DeployStep> OnMachines(Job old, Job changed, Board board) =>
         from id in old.IsGlobal ? board.MachinesOf(old) : []

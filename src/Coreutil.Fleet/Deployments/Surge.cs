@@ -51,7 +51,7 @@ internal sealed class Surge(Deployment deployment, ClusterState state)
         var present = Array.Find(_extras, extra => extra.Service == service);
         string name = present?.Name ?? ChooseName(service);
         var marked = SurgeMark.Add(file, name, deployment.Number);
-        var wanted = (present ?? DeploySteps.NewJob(name, marked, TargetState.Launched)).With(marked);
+        var wanted = (present ?? Job.Planned(name, marked, TargetState.Launched)).With(marked);
 
         // No waiting would bring a lost machine back, and the service must not keep the failed version for that.
         if (deployment.IsRestoring && Schedule.HasNoPlace(wanted, state, new(state)))

@@ -30,7 +30,7 @@ internal static class SurgePlan
         {
             var file = FileOf(step, files);
             var old = state.Jobs.GetValueOrDefault(step.Unit);
-            var changed = (old ?? DeploySteps.NewJob(step.Unit, file, step.Target)).With(file);
+            var changed = (old ?? Job.Planned(step.Unit, file, step.Target)).With(file);
             if (old is not null && !step.IsDemoting && CanSurge(old) && CanSurge(changed))
             {
                 bool isFirst = !extras.TryGetValue(old.Service, out string? name);
@@ -91,8 +91,7 @@ internal static class SurgePlan
     private static ILookup<string, string> FindFollowers(
         ClusterState state, ImmutableArray<DeployStep> steps, IReadOnlyDictionary<string, StoredUnit> files)
     {
-        var coming = steps.Select(step => DeploySteps.NewJob(step.Unit, FileOf(step, files), step.Target))
-            .Select(job => job.With(job.Unit));
+        var coming = steps.Select(step => Job.Planned(step.Unit, FileOf(step, files), step.Target));
         return state.Jobs.Values.Concat(coming).Where(job => job.TargetState != TargetState.Inactive)
             .SelectMany(job => Dependency.UnitsOf(job, DependencyKinds.Tie), (job, needed) => (Needed: needed, job.Name))
             .ToLookup(pair => pair.Needed, pair => pair.Name, StringComparer.Ordinal);
@@ -127,7 +126,7 @@ internal static class SurgePlan
     /// <summary>Adds the extra instance to the forecast. Returns why it gets no place of its own, or null.</summary>
     private static string? Place(string name, StoredUnit file, DeployStep step, StepForecast forecast)
     {
-        var extra = DeploySteps.NewJob(name, file, TargetState.Launched).With(file);
+        var extra = Job.Planned(name, file, TargetState.Launched);
         if (forecast.WhyNowhere(extra) is { } reasons)
         {
             return $"no machine fits {name} ({reasons})";

@@ -15,6 +15,7 @@ public sealed class FleetApiFieldTests
         ("operation-request", "OperationRequest"),
         ("operation-status", "OperationStatus"),
         ("secrets-request", "SecretsRequest"),
+        ("verdict", "Verdict"),
         ("deploy-request", "DeployRequest"),
         ("deployment", "Deployment"),
         ("deploy-status", "DeployStatus"),

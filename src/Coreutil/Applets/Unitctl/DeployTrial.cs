@@ -17,7 +17,12 @@ internal static class DeployTrial
     {
         if (app is not null)
         {
+            var typed = units;
             units = new AppNames(app, units.Select(unit => unit.Name), owned: []).Apply(units);
+            if (MergedName.Find(typed, units).FirstOrDefault() is { } merged)
+            {
+                throw new FleetApiException($"{merged}");
+            }
         }
 
         await AdmissionCheck.WarnAsync(context, [.. DeployWarnings.Find(units, app, stored: [])]);

@@ -35,6 +35,18 @@ public sealed class VerifyDeploymentTests : IDisposable
     }
 
     [Fact]
+    public async Task Two_names_of_one_volume_are_an_error()
+    {
+        string folder = _fleet.Folder();
+        _fleet.Write("a.container", "[Container]\nImage=a\nVolume=data:/a\nVolume=shop-data:/b\n");
+
+        var (exit, output, error) = await ProgramRun.OfAsync($"unitctl verify --app shop {folder}");
+
+        Assert.Equal(1, exit);
+        (output + error).Says("get the same name shop-data");
+    }
+
+    [Fact]
     public async Task What_a_cluster_may_have_is_no_error()
     {
         string folder = _fleet.Folder(("a", Text("elsewhere", $"{Routed}\nCredential=pw\nConnect=db:5432")));

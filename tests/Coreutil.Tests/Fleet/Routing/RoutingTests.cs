@@ -1,5 +1,4 @@
 using Coreutil.Fleet.Admission;
-using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Ingress.Certificates;
 using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
@@ -155,6 +154,6 @@ public sealed class RoutingTests
     private static Job JobOf(string name, string settings)
     {
         var file = new StoredUnit("", $"[X-Fleet]\n{settings}\n");
-        return DeploySteps.NewJob($"{name}.service", file, TargetState.Launched).With(file);
+        return Job.Planned($"{name}.service", file, TargetState.Launched);
     }
 }

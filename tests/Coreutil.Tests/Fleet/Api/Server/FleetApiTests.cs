@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
+using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Agent;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
@@ -196,6 +197,23 @@ public sealed partial class FleetApiTests : IAsyncLifetime
         }
 
         Assert.Empty(await _client.ListUnitsAsync(Cancel));
+    }
+
+    [Fact]
+    public async Task A_verdict_has_the_words_of_the_refused_submit()
+    {
+        const string Text = "[Service]\nExecStart=/bin/a\n[X-Fleet]\nPort=80\n";
+        using var reader = new FleetApiClient(new($"unix://{_directory}/read.sock"));
+        await _client.PutUnitAsync("a.service", "inactive", UnitText.Read(Text), Cancel);
+        var request = new AdmissionRequest { Units = ["b.service"], Files = [new("b.service", Text)] };
+
+        var verdict = await _client.JudgeAsync(request, Cancel);
+
+        var put = await Assert.ThrowsAsync<FleetApiException>(
+            () => _client.PutUnitAsync("b.service", "inactive", UnitText.Read(Text), Cancel));
+        Assert.Equal(("b.service", put.Message), (verdict.Unit, verdict.Refusal));
+        Assert.StartsWith("googleapi: Error 409: b.service: Port=80 collides", verdict.Refusal, StringComparison.Ordinal);
+        Assert.Null((await reader.JudgeAsync(request, Cancel)).Refusal);
     }
 
     [Fact]

@@ -147,6 +147,25 @@ public sealed class AdmissionTests : IDisposable
         Assert.Throws<FleetApiException>(() => _fleet.Do(cancel => operations.DeployAsync(request, cancel))).Message.Says("too old");
     }
 
+    [Fact]
+    public void A_global_unit_leaves_no_machine_that_lacks_an_engine_and_no_worker_in_silence()
+    {
+        _fleet.Start(Text("g", "Global=true"), "g");
+        var registry = _fleet.Registry;
+        var bare = registry.Machines.Values.Last() with { ContainerEngine = null, IsMember = false };
+        var member = registry.Machines.Values.First() with { IsMember = true };
+        registry = registry with { Machines = registry.Machines.SetItem(bare.Id, bare).SetItem(member.Id, member) };
+        var pace = new DeployPace(Batch: 1, MaxUnavailable: 1, TimeSpan.Zero, TimeSpan.FromMinutes(1));
+        Deployment? plan = null;
+
+        Assert.Throws<FleetApiException>(() => Plan("[X-Fleet-Container]\nImage=g\n[X-Fleet]\nGlobal=true\n")).Message.Says("would lose");
+        Plan(Text("g", "Global=true\nMembersOnly=true"));
+        plan!.Warnings![^1].Says($"g.service stops on Machine({bare.Id})");
+
+        void Plan(string text) => _fleet.Do(async cancel =>
+            plan = await _fleet.OperationsOn(() => registry).DeployAsync(new([new("g.service", text)], pace, IsDryRun: true), cancel));
+    }
+
     [Theory]
     [InlineData("deploy")]
     [InlineData("start")]
@@ -189,6 +208,16 @@ public sealed class AdmissionTests : IDisposable
         Assert.Matches("(?s)Nothing to do.*WARNING: .* get the same name", _fleet.Type(deploy));
 
         void WriteWeb(string line) => _fleet.Write("web.container", $"{_image}{line}\n[X-Fleet]\nMachineOf=db.service\n");
+    }
+
+    [Fact]
+    public void A_rollback_brings_no_timer_back_to_a_service_that_has_become_a_job()
+    {
+        var timer = ("purge.timer", "[Timer]\nOnCalendar=2040-01-01\n");
+        _fleet.Type($"deploy --app shop {_fleet.Folder(timer, ("purge", Text("p", settings: "Type=oneshot\n")))}");
+        _fleet.Type($"deploy --app shop --prune {_fleet.Folder(("purge", Text("p", "Once=true")))}");
+
+        _fleet.Expect(1, "rollback --app shop").Says("cannot start shop-purge.service, which has Once=true by now");
     }
 
     private Verdict JudgeStart(string unit, string text)

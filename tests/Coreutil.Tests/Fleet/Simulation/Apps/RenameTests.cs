@@ -133,6 +133,16 @@ public sealed class RenameTests : IDisposable
     }
 
     [Fact]
+    public void The_old_file_does_not_start_beside_its_successor()
+    {
+        string text = Text("db", "Sticky=true", "StateDirectory=db\n");
+        _fleet.Type($"{Deploy} {_fleet.Folder(("db", text))}");
+        _fleet.Type($"{Deploy} {_fleet.Folder(("pg", text))}");
+
+        _fleet.Expect(1, $"deploy --app shop {_fleet.Write("db.service", text)}").Says("shares StateDirectory=db with shop-pg");
+    }
+
+    [Fact]
     public void A_stopped_unit_stays_stopped()
     {
         _fleet.Type($"{Deploy} {_fleet.Folder(("db", Database()))}");
