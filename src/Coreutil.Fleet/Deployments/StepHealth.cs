@@ -133,11 +133,14 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
         string? machineId = step.Machine ?? state.Jobs.GetValueOrDefault(step.Unit)?.TargetMachine;
         return FirstOf(
             from name in step.Healthy
-            where name != step.Unit && state.Jobs.ContainsKey(name) && !AwaitsRestore(name)
+            where name != step.Unit && state.Jobs.ContainsKey(name) && !AwaitsRestore(name) && !AwaitsRemoval(name)
             let job = state.Jobs[name]
             where !Readiness.IsLeftBehind(state, Instance.Of(job, machineId)) && !(deployment.IsRestoring && HasNoPlace(job))
             select FindTrouble(job, machineId));
     }
+
+    /// <summary>True if the deployment prunes the unit. It need not work with the new files, as a timer does not with a job.</summary>
+    private bool AwaitsRemoval(string unit) => !deployment.IsRestoring && deployment.Plan.Removals.Any(removal => removal.Unit == unit);
 
     /// <summary>True if a later step of the restore takes the unit's new file away. That file need not work with old versions.</summary>
     private bool AwaitsRestore(string unit) => deployment.IsRestoring
