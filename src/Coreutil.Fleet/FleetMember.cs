@@ -98,7 +98,7 @@ internal sealed class FleetMember
         var paths = new RegistryKeys(config.EtcdKeyPrefix);
         var beats = config.Fence ? new BeatRecord(Path.Combine(config.StateDirectory, "beat"), ground.Boot) : null;
         Mirror = new(ground.Keys, paths, _time, _log) { PollInterval = config.DisableWatches ? config.EngineReconcileInterval : null };
-        Watch = new(ground.Keys, paths, _id, _time, _log) { LastBeat = beats?.Read() ?? _time.GetTimestamp() };
+        Watch = new(ground.Keys, paths, _id, _time, _log) { LastBeat = beats?.Read() ?? _time.GetTimestamp(), Disk = readMachine().Disk };
         Registry = new(ground.Keys, paths, Mirror) { DepartureTtl = config.DepartureTtl };
         var engine = new EngineSettings
         {

@@ -54,6 +54,7 @@ public sealed class FleetServer : IAsyncDisposable
     {
         (_log, _time) = (log, time);
         string instance = LocalInstance.Read(config.StateDirectory);
+        string? disk = LocalDisk.Read(config.StateDirectory);
         var worker = roster?.Own is { IsWorker: true } own ? own : null;
         if (worker is not null && config.Ingress.IsEnabled)
         {
@@ -128,7 +129,7 @@ public sealed class FleetServer : IAsyncDisposable
             new(registry, _member.Agent.LastFailureOf, _id),
             new(registry, new(workloads, manager, _containers, time), _forwarder, _id, time),
             new(registry, new(workloads, _id, time), _forwarder, _id, time),
-            new(registry, new(new MachineEngine(config).Find), _forwarder, _id, time),
+            new(registry, new(engine.Find), _forwarder, _id, time),
             new(registry, etcd, async cancel => !_isStopped && await IsAvailableAsync(config.EtcdRequestTimeout, cancel), time),
             Metrics,
             _changes,
@@ -146,7 +147,7 @@ public sealed class FleetServer : IAsyncDisposable
 
         MachineState ReadMachine()
         {
-            var machine = LocalMachine.Read(config, instance);
+            var machine = LocalMachine.Read(config, instance) with { Disk = disk };
             string? keyId = key?.Id ?? worker?.SecretKeyId;
             return machine with
             {

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 
@@ -67,8 +68,16 @@ public static class AgentState
     public static Assignment? ReadOrders(RegistrySnapshot snapshot, string machineId) => snapshot.Machines.TryGetValue(machineId, out var machine)
         ? AssignmentPlan.OrdersFor(
             machineId,
-            new ClusterState(snapshot.Machines, snapshot.Jobs).UnitsOn(machine),
+            UnitsOn(machine, snapshot),
             snapshot.States.Where(state => state.MachineId == machineId).Select(state => state.UnitName),
             snapshot.Epoch)
         : null;
+
+    /// <summary>No engine may have seen yet that a strict unit lacks its data here.</summary>
+    private static ImmutableArray<Job> UnitsOn(MachineState machine, RegistrySnapshot snapshot)
+    {
+        var recording = new DataRecording(new(snapshot.Machines, snapshot.Jobs) { Data = snapshot.Data }, now: default);
+        recording.FollowDisks();
+        return recording.State.UnitsOn(machine).RemoveAll(job => DataPull.WhyBarred(job, machine.Id, recording.State) is not null);
+    }
 }

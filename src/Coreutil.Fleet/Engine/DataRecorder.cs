@@ -16,10 +16,16 @@ internal sealed class DataRecorder(EngineWrites writes, TimeProvider time)
     public async Task<bool> CatchUpAsync(Planner planner, ClusterState state, CancellationToken cancel)
     {
         var recording = new DataRecording(state, time.GetUtcNow());
+        bool hasNewMachines = _imported != (planner, state.Machines);
+        if (hasNewMachines)
+        {
+            recording.FollowDisks();
+        }
+
         recording.Follow(planner.Unrecorded);
 
         // After a loss of the registry, the units that still run must be recorded first.
-        bool isImportDue = !state.IsSettling && _imported != (planner, state.Machines);
+        bool isImportDue = hasNewMachines && !state.IsSettling;
         var marks = isImportDue ? DataImport.AddTo(recording, planner.Registry.Snapshot.DataMarks) : [];
         if (await WriteAsync(recording, planner, cancel))
         {

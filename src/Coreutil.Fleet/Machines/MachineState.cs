@@ -65,6 +65,9 @@ public sealed record MachineState
     /// <summary>The processor, as images name it. Only a machine with an engine publishes it.</summary>
     public string Architecture { get; init; } = "";
 
+    /// <summary>A random ID that a machine loses with its disk, even if it keeps its own ID. Null before 0.5.0.</summary>
+    public string? Disk { get; init; }
+
     /// <inheritdoc cref="LoadedVolumes"/>
     public ImmutableSortedDictionary<string, string> DataOf { get; init; } = NoMetadata;
 

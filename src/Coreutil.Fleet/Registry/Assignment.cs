@@ -18,6 +18,9 @@ public sealed record Assignment(bool IsStandby, ImmutableArray<DesiredUnit> Unit
 
     /// <summary>The name of the registry that the orders come from. Null if no coreutil engine has led yet.</summary>
     public string? Epoch { get; init; }
+
+    /// <summary>The disk that the engine has seen in the machine. With another one, the units might start without their data.</summary>
+    public string? Disk { get; init; }
 }
 
 /// <summary>A unit that should be on a machine, with the hash of its unit file.</summary>

@@ -109,6 +109,9 @@ public sealed class AssignmentWatch(IKeysApi keys, RegistryKeys paths, string ma
         }
     }
 
+    /// <summary>The disk of this machine. An assignment for another one does not count.</summary>
+    public string? Disk { get; init; }
+
     /// <summary>
     /// The layout of the keys that this machine writes. Without assignments, an upstream fleetd may read them. A machine that has only lost
     /// its own assignment keeps the engine's layout, because states with a short TTL would expire while their units still run.
@@ -191,6 +194,7 @@ public sealed class AssignmentWatch(IKeysApi keys, RegistryKeys paths, string ma
         lock (_lock)
         {
             var assignment = text is null ? null : RegistryJson.ReadAssignment(text);
+            assignment = assignment?.Disk is null || assignment.Disk == Disk ? assignment : null;
             if (!_isLive || (assignment is null && _assignment is not null))
             {
                 _waitingSince = time.GetTimestamp();

@@ -32,6 +32,7 @@ internal static class RegistryJson
     private const string EngineMember = "x-container-engine";
     private const string ArchitectureMember = "x-architecture";
     private const string DataMember = "x-data-of";
+    private const string DiskMember = "x-disk";
     private const string EndpointMember = "x-endpoint";
     private const string WithdrawalMember = "x-withdrawal";
     private const string CheckWarningMember = "x-check-warning";
@@ -84,6 +85,11 @@ internal static class RegistryJson
             json.WriteString(ArchitectureMember, machine.Architecture);
         }
 
+        if (machine.Disk is { } disk)
+        {
+            json.WriteString(DiskMember, disk);
+        }
+
         if (!machine.DataOf.IsEmpty)
         {
             WritePairs(json, DataMember, machine.DataOf);
@@ -126,6 +132,7 @@ internal static class RegistryJson
         SecretKeyId = Text(root, KeyMember),
         HasLostAddress = root.TryGetProperty(AddressLostMember, out _),
         ContainerEngine = Enum.TryParse(Text(root, EngineMember), out ContainerEngine engine) ? engine : null,
+        Disk = LocalDisk.Parse(Text(root, DiskMember)),
         DataOf = ReadPairs(root, DataMember),
         Architecture = ForeignName.Clean(Text(root, ArchitectureMember)),
         Ingress = root.TryGetProperty(IngressMember, out var ingress) ? ingress.Deserialize(OperationJson.Default.IngressState) : null,
@@ -358,6 +365,11 @@ internal static class RegistryJson
             json.WriteRawValue(OperationJson.WritePreparations(assignment.Preparations));
         }
 
+        if (assignment.Disk is { } disk)
+        {
+            json.WriteString("disk", disk);
+        }
+
         if (assignment.Epoch is { } epoch)
         {
             json.WriteString("epoch", epoch);
@@ -371,6 +383,7 @@ internal static class RegistryJson
         Leaving = ReadNames(root, "leaving") ?? [],
         Finished = ReadNames(root, "finished") ?? [],
         Preparations = root.TryGetProperty("prepare", out var list) ? OperationJson.ReadPreparations(list.GetRawText()) : [],
+        Disk = Text(root, "disk"),
         Epoch = Text(root, "epoch"),
     });
 

@@ -38,6 +38,7 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
         Assignment OrdersOf(string id) => OrdersFor(id, UnitsOn(id, board, after), registry.StatesOn(id), snapshot.Epoch) with
         {
             IsStandby = standbys.Contains(id),
+            Disk = snapshot.Machines[id].Disk,
             Preparations = [.. preparations[id]],
         };
     }
@@ -90,7 +91,7 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
     /// True if the machine already has these orders. Units that have left since then do not matter to the machine, so they are not worth a write.
     /// </summary>
     private static bool IsTold(Assignment? told, Assignment wanted) =>
-        told is not null && (told.IsStandby, told.Epoch) == (wanted.IsStandby, wanted.Epoch)
+        told is not null && (told.IsStandby, told.Epoch, told.Disk) == (wanted.IsStandby, wanted.Epoch, wanted.Disk)
         && told.Preparations.SequenceEqual(wanted.Preparations) && told.Finished.SequenceEqual(wanted.Finished)
         && told.Units.SequenceEqual(wanted.Units) && wanted.Leaving.All(told.Leaving.Contains);
 }

@@ -125,7 +125,9 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
             return null;
         }
 
-        string advice = state.Machines.ContainsKey(machineId) ? "add --force if you have put the files there" : DataTexts.Silent;
+        string advice = state.Machines.ContainsKey(machineId)
+            ? "add --force if you have put the files there"
+            : DataTexts.WhyAbsent(machineId);
         return $"no copy of {lacking.Place} on {Label(machineId)} is on record: {advice}";
     }
 
@@ -158,7 +160,7 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
     {
         if (!state.HasAgent(machineId))
         {
-            return DataTexts.Silent;
+            return DataTexts.WhyAbsent(machineId);
         }
 
         var alone = job with { Requirements = job.Requirements with { Peers = [] } };
@@ -178,7 +180,7 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
         var uses = _recording.UsesOf(view.Place);
         if (chosen is not null && keeper is not null && !uses.Any(use => use.Machine == chosen && use.Unit == keeper.Unit))
         {
-            _recording.Set(view.Place, uses.Add(Judge(keeper with { Machine = chosen, IsPlaced = false, Time = now })));
+            _recording.Set(view.Place, uses.Add(Judge(keeper with { Machine = chosen, Disk = null, IsPlaced = false, Time = now })));
         }
 
         DataUse Judge(DataUse use) => use with { Standing = use.Machine == chosen ? DataStanding.Current : DataStanding.Older };

@@ -167,6 +167,7 @@ internal sealed class DataPull
             .. served.Select(other => other.MachineId).OrderByDescending(id => own.Any(use => use.Machine == id)),
             .. homes.OrderByDescending(home => home.Value).Select(home => home.Key),
             .. views.SelectMany(view => view.Unchosen).Select(use => use.Machine),
+            .. homes.Select(home => FormerDisk.MachineOf(home.Key)),
             .. FindByName(member),
             .. byApartness[false].Select(other => other.MachineId),
         ];

@@ -25,7 +25,16 @@ internal sealed class DataRecording(ClusterState first, DateTimeOffset now)
     public void Set(DataPlace place, IEnumerable<DataUse> uses)
     {
         _touched.Add(place);
-        State = State with { Data = State.Data.With(place, [.. uses]) };
+        State = State with { Data = State.Data.With(place, [.. uses.Select(OnItsDisk)]) };
+    }
+
+    /// <summary>Takes the copies from each machine that has another disk, and gives them back when the old disk returns.</summary>
+    public void FollowDisks()
+    {
+        foreach (var record in State.Data.Records.Where(record => record.Uses.Any(use => OnItsDisk(use) != use)))
+        {
+            Set(record.Place, record.Uses);
+        }
     }
 
     /// <param name="units">At least the units that have changed or vanished since their last recording.</param>
@@ -49,6 +58,23 @@ internal sealed class DataRecording(ClusterState first, DateTimeOffset now)
 
             Array.ForEach(DataView.PlacesOf(job), place => RecordUse(job, job.TargetMachine!, place));
         }
+    }
+
+    private DataUse OnItsDisk(DataUse use)
+    {
+        bool isFormer = use.Disk is not null && use.Machine.StartsWith(FormerDisk.IdOf(use.Disk, ""), StringComparison.Ordinal);
+        string machineId = isFormer ? FormerDisk.MachineOf(use.Machine) : use.Machine;
+        if (State.Machines.GetValueOrDefault(machineId)?.Disk is not { } disk)
+        {
+            return use;
+        }
+
+        if (use.Disk is null || use.Disk == disk)
+        {
+            return use with { Machine = machineId, Disk = disk };
+        }
+
+        return use with { Machine = FormerDisk.IdOf(use.Disk, machineId), IsPlaced = false, Time = use.IsPlaced ? now : use.Time };
     }
 
     private void EndUses(string unit)

@@ -6,12 +6,18 @@ namespace Coreutil.Fleet.Scheduling;
 /// <summary>What commands, <c>why</c> and <c>status</c> say about data. A warning or a wait continues the name of its unit.</summary>
 internal static class DataTexts
 {
-    public const string Silent = "the machine does not answer";
-
     private const int ShortIdLength = 8;
+
+    public static string WhyAbsent(string machineId) =>
+        FormerDisk.Is(machineId) ? "the machine has come back with another disk" : "the machine does not answer";
 
     public static string Label(string machineId, ClusterState state)
     {
+        if (FormerDisk.Is(machineId))
+        {
+            return $"a former disk of {Label(FormerDisk.MachineOf(machineId), state)}";
+        }
+
         string? name = state.Machines.GetValueOrDefault(machineId)?.HostName ?? state.Hosts.GetValueOrDefault(machineId)?.Name;
         return string.IsNullOrEmpty(name) ? ShortId(machineId) : $"{name} ({ShortId(machineId)})";
     }
@@ -39,7 +45,7 @@ internal static class DataTexts
         }
 
         var view = Array.Find(DataView.Of(job, state), one => one.IsStrict && one.Homes.Contains(machineId));
-        return view is null ? null : Waits(job, view, Silent, state);
+        return view is null ? null : Waits(job, view, WhyAbsent(machineId), state);
     }
 
     /// <summary>A job that no machine fits at present may get one when no command is there to warn.</summary>
@@ -81,8 +87,9 @@ internal static class DataTexts
             + $"{Label(second.Machine, state)}: {Choice(job, machineId, second.Machine)}";
     }
 
-    private static string Choice(Job job, string here, string other) =>
-        $"keep this copy with {Use(job, here)}, or take the other with {Use(job, other)}";
+    private static string Choice(Job job, string here, string other) => FormerDisk.Is(other)
+        ? $"restore the files if they are missing, and keep this copy with {Use(job, here)}"
+        : $"keep this copy with {Use(job, here)}, or take the other with {Use(job, other)}";
 
     private static string Use(Job job, string machineId) => $"'fleetctl data use {job.Name} {ShortId(machineId)}'";
 

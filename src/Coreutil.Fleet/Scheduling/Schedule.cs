@@ -128,8 +128,9 @@ public static class Schedule
             return null;
         }
 
-        return data.ExplainWait(
-            id => state.Machines.TryGetValue(id, out var machine) ? FindObstacle(job, machine, state, board, data) : DataTexts.Silent);
+        return data.ExplainWait(id => state.Machines.TryGetValue(id, out var machine)
+            ? FindObstacle(job, machine, state, board, data)
+            : DataTexts.WhyAbsent(id));
     }
 
     /// <summary>True if the job waits because no machine fits, and not because a copy of it still stops.</summary>

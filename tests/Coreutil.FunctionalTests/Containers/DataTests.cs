@@ -47,6 +47,9 @@ public sealed class DataTests
             member, "state:notes 10.0.0.2 current 12", "volume:shop-data 10.0.0.2 current 12", "volume:shop-data 10.0.0.1 older 4");
         await member.ShellAsync("fleetctl data forget shop-db 10.0.0.1 && docker volume inspect shop-data && test ! -e /var/lib/notes");
 
+        await worker.ShellAsync("systemctl stop fleet && rm /var/lib/fleet/disk-id && systemctl start fleet");
+        await member.UntilAsync("fleetctl why shop-notes | grep 'former disk'");
+
         Task<string> FailAsync(string command) => member.ShellAsync($"! {command} 2>&1");
     }
 

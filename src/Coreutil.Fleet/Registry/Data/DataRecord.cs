@@ -25,9 +25,10 @@ public sealed record DataRecord(DataKind Kind, string Name, ImmutableArray<DataU
 /// <param name="IsPlaced">The unit is still on the machine.</param>
 /// <param name="Peers">The units that it follows by <c>MachineOf=</c>, directly or not, with spaces between them.</param>
 /// <param name="HasReturned">The unit has come back to a copy that awaits a choice, so this start was no empty one.</param>
+/// <param name="Disk">The machine's disk at that time, if it has published one. See <see cref="FormerDisk"/>.</param>
 public sealed record DataUse(
     string Machine, string Unit, DataStanding Standing, DataRole Role, DateTimeOffset Time,
-    bool IsPlaced = false, bool IsStrict = false, string? App = null, string? Peers = null, bool HasReturned = false)
+    bool IsPlaced = false, bool IsStrict = false, string? App = null, string? Peers = null, bool HasReturned = false, string? Disk = null)
 {
     /// <summary>The unit started here although its data was elsewhere, and no user has chosen between the copies since.</summary>
     [JsonIgnore]

@@ -57,6 +57,9 @@ internal sealed class SimulatedMachine
     /// <summary>The revision that the next fleetd publishes.</summary>
     public int Revision { get; set; } = MachineState.CurrentRevision;
 
+    /// <summary>The disk that the next fleetd finds.</summary>
+    public string? Disk { get; set; } = "first";
+
     public SimulatedDownloads Downloads { get; }
 
     /// <summary>The values of the secrets that the machine has in plain files.</summary>
@@ -111,6 +114,7 @@ internal sealed class SimulatedMachine
             Architecture = "amd64",
             IsNative = true,
             Instance = boot,
+            Disk = Disk,
             Version = FleetVersion.Current,
             Revision = Revision,
             SecretKeyId = Key?.Id,

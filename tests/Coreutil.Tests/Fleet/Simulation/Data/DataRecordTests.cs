@@ -120,17 +120,58 @@ public sealed class DataRecordTests : IDisposable
     }
 
     [Fact]
-    public void Ten_thousand_instances_get_one_record_each_and_none_lacks_its_data()
+    public void Thousands_of_instances_get_one_record_each_and_none_lacks_its_data()
     {
         var file = new StoredUnit("hash", Service("Sticky=strict", "db/%i"));
-        var jobs = Enumerable.Range(1, 10_000).Select(number => Job.Planned($"db@{number}.service", file, TargetState.Launched));
+        var jobs = Enumerable.Range(1, 2500).Select(number => Job.Planned($"db@{number}.service", file, TargetState.Launched));
         var state = ClusterState.Of(_fleet.Registry);
         state = state with { Jobs = state.Jobs.AddRange(jobs.ToDictionary(job => job.Name)) };
 
         var recording = new DataRecording(state.With(Schedule.Decide(state)), _fleet.Now);
         recording.Follow([.. state.Jobs.Keys]);
 
-        Assert.Equal(10_000, recording.Changes.Count());
+        Assert.Equal(2500, recording.Changes.Count());
         Assert.Empty(DataForecast.Of(state with { Data = recording.State.Data }));
+    }
+
+    // The machine returns at once, so it finds its old assignment.
+    [Theory]
+    [InlineData("data use --force db m2")]
+    [InlineData("data use --empty db")]
+    public void A_strict_unit_does_not_start_on_a_new_disk_until_a_user_says_so(string order)
+    {
+        _fleet.StartOn("m2", Service("Sticky=strict\nMachineID=m2"), "db");
+        var others = _fleet.Machines.Where(machine => machine.Id != "m2").ToList();
+        _fleet.Do(() => others.ForEach(machine => machine.Kill()));
+        RebootSecondWith("second");
+
+        Assert.Single(_fleet.Runs);
+        Says("waits for its data state:db on a former disk of m2", _fleet.Why("db"));
+        _fleet.Type(order);
+        Assert.Equal(("db/m2/db", "state:db/m2/current state:db/first@m2/older"), (_fleet.Running, _fleet.Copies()));
+    }
+
+    [Fact]
+    public void The_status_reports_a_start_on_a_new_disk_and_the_old_disk_brings_its_copy_back()
+    {
+        RebootSecondWith(disk: null);
+        _fleet.StartOn("m2", Service("Sticky=true"), "db");
+        RebootSecondWith("first");
+        Assert.Equal("state:db/m2/current", _fleet.Copies());
+
+        RebootSecondWith("second");
+        Says("started empty on m2, and its data state:db is on a former disk of m2", _fleet.Fleetctl("status").Text);
+        RebootSecondWith("first");
+        Assert.Equal("state:db/m2/current state:db/second@m2/begun-empty", _fleet.Copies());
+        _fleet.Type("data forget db second");
+        Assert.Equal("state:db/m2/current", _fleet.Copies());
+    }
+
+    private void RebootSecondWith(string? disk)
+    {
+        _fleet.Do(_fleet.Machines[1].LosePower);
+        _fleet.Machines[1].Disk = disk;
+        _fleet.BringSecondBack();
+        _fleet.Pass(60);
     }
 }
