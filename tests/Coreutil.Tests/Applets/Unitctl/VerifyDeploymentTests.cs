@@ -47,6 +47,30 @@ public sealed class VerifyDeploymentTests : IDisposable
     }
 
     [Fact]
+    public async Task Two_names_that_become_one_volume_are_refused()
+    {
+        _fleet.Write("a.container", ContainerText("a", "data"));
+        string file = _fleet.Write("b.container", ContainerText("b", "wiki-data", "MachineOf=a.service"));
+
+        var (exit, _, error) = await ProgramRun.OfAsync($"unitctl verify --app wiki {Path.GetDirectoryName(file)}");
+
+        Assert.Equal(1, exit);
+        error.Says("get the same name wiki-data");
+    }
+
+    [Theory]
+    [InlineData("true", 0)]
+    [InlineData("false", 1)]
+    public async Task A_calendar_that_only_systemd_refuses_is_no_error_if_fleet_fires_it(string once, int code)
+    {
+        string file = _fleet.Write("a.timer", $"[Timer]\nOnCalendar=*:*/5\n[X-Fleet]\nOnce={once}\n");
+
+        var (exit, _, _) = await ProgramRun.OfAsync($"unitctl verify {file}");
+
+        Assert.Equal(code, exit);
+    }
+
+    [Fact]
     public async Task What_a_cluster_may_have_is_no_error()
     {
         string folder = _fleet.Folder(("a", Text("elsewhere", $"{Routed}\nCredential=pw\nConnect=db:5432")));

@@ -36,6 +36,11 @@ internal static partial class UnitFileProblems
         var lines = ofFleet.Select(problem => problem.Line).ToHashSet();
         var ofSystemd = verified
             .Where(problem => !lines.Contains(problem.Line) || !problem.What.StartsWith("unknown", StringComparison.OrdinalIgnoreCase));
+        if (IsFiredByFleet(name, text))
+        {
+            ofSystemd = ofSystemd.Select(problem => IsLenientCalendar(problem) ? problem with { IsAdvice = true } : problem);
+        }
+
         UnitProblem[] all = [.. ofFleet.Concat(ofSystemd).OrderBy(problem => problem.Line)];
         if (all.Length <= MostProblems)
         {
@@ -49,6 +54,14 @@ internal static partial class UnitFileProblems
         };
         return [.. all.Take(MostProblems), summary];
     }
+
+    /// <summary>fleet fires a timer with <c>Once=true</c> itself, so its calendar may have a form that only systemd refuses.</summary>
+    private static bool IsFiredByFleet(string name, string text) => UnitName.Suffix(name) == "timer"
+        && TypedUnitFile.Parse(text) is UnitFileResult.Parsed parsed
+        && XFleetRequirements.Read(name, parsed.File).Application.Schedule is not null;
+
+    private static bool IsLenientCalendar(UnitProblem problem) =>
+        problem.What.StartsWith("systemd ignores OnCalendar=", StringComparison.Ordinal);
 
     /// <summary>Gives a container's section and its references to Quadlet's files their stored names. All lines stay.</summary>
     private static string AsService(string container)
