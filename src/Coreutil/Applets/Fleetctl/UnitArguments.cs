@@ -22,7 +22,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
 {
     private readonly Shipment _shipment = new(api, context);
     private readonly UnitLoader _loader = new(context.Error);
-    private readonly Dictionary<string, Lazy<UnitSource?>> _sources = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, TextFile> _texts = new(StringComparer.Ordinal);
     private readonly HashSet<string> _differing = new(StringComparer.Ordinal);
 
     /// <summary>False for a command without --replace, so that its warnings name another way.</summary>
@@ -131,20 +131,17 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
 
     public void Dispose() => _shipment.Dispose();
 
+    private UnitSource? ReadLocal(string name, string path) => IsOfApp ? null : UnitSource.Read(name, path, ReadOnce);
+
     /// <summary>Reads each file only once, because it may be a pipe.</summary>
-    private UnitSource? ReadLocal(string name, string path)
+    private TextFile ReadOnce(string path)
     {
-        if (IsOfApp)
+        if (!_texts.TryGetValue(path, out var text))
         {
-            return null;
+            _texts[path] = text = TypedUnitFile.Read(path);
         }
 
-        if (!_sources.TryGetValue(path, out var source))
-        {
-            _sources[path] = source = new(() => UnitSource.Read(name, path));
-        }
-
-        return source.Value;
+        return text;
     }
 
     /// <summary>Refuses a faulty container, and a file that the fleetd is too old for, before any unit is created.</summary>

@@ -28,7 +28,7 @@ internal sealed class AppOption(string description = "Only the units of this app
 
         if (words.Length == 0)
         {
-            throw new FleetApiException($"name units of {app.Name}, or write '*' for all of them");
+            throw new FleetApiException($"name units of {app.Name}: see 'fleetctl list-unit-files --app {app.Name}'");
         }
 
         return words.SelectMany(app.Resolve).Distinct().ToImmutableArray();

@@ -19,7 +19,7 @@ internal sealed record UnitSource(UnitFile File, string Path = "", TextFile? Tex
         TypedUnitFile.Parse(ContainerPaths.IsContainer(path) ? TypedUnitFile.Tidy(text.Text) : text.WithOwnLineEnds);
 
     /// <summary>Reads a local file and follows links. Returns null if it does not exist.</summary>
-    public static UnitSource? Read(string name, string path)
+    public static UnitSource? Read(string name, string path, Func<string, TextFile>? readText = null)
     {
         path = ContainerPaths.FileOf(path);
         if (!System.IO.File.Exists(path))
@@ -29,7 +29,7 @@ internal sealed record UnitSource(UnitFile File, string Path = "", TextFile? Tex
 
         try
         {
-            var text = TypedUnitFile.Read(path);
+            var text = readText?.Invoke(path) ?? TypedUnitFile.Read(path);
             return Parse(path, text) switch
             {
                 UnitFileResult.Parsed parsed => new(parsed.File, path, text),
