@@ -15,7 +15,9 @@ public sealed class AppOptionTests : IDisposable
     public AppOptionTests()
     {
         string folder = _fleet.Folder(
-            ("web@", Text("web", "Instances=2")), ("tick", Text("tick")), ("tick.timer", "[Timer]\nOnCalendar=2040-01-01\n"));
+            ("web@", Text("web", "Instances=2", "StateDirectory=@APP@-%i\n")),
+            ("tick", Text("tick")),
+            ("tick.timer", "[Timer]\nOnCalendar=2040-01-01\n"));
         _fleet.Type($"deploy --app shop {folder}");
         _fleet.Type($"deploy --app blog {folder}");
     }
@@ -83,7 +85,8 @@ public sealed class AppOptionTests : IDisposable
     [Fact]
     public void A_run_fills_and_renames_a_file_like_a_deployment()
     {
-        string path = _fleet.Write("dump.service", Text("@APP@-@DAY@", "MachineOf=web@1.service"));
+        string text = Text("@APP@-@DAY@", "MachineOf=web@1.service", "Type=oneshot\nStateDirectory=@APP@-1\n");
+        string path = _fleet.Write("dump.service", text);
 
         _ = _fleet.Begin($"run --app shop --set DAY=7 {path}", TestContext.Current.CancellationToken);
         _fleet.Until(() => _fleet.Registry.Jobs.Keys.Any(IsRun));

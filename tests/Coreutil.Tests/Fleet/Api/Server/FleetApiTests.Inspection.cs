@@ -42,6 +42,19 @@ public sealed partial class FleetApiTests
     }
 
     [Fact]
+    public async Task A_command_on_an_older_machine_names_its_release()
+    {
+        await CreateAsync(Unit, TargetState.Launched);
+        var older = Fleets.Machine("m2") with { IsNative = true, Instance = "1", Revision = 4 };
+        await _machine.Registry.RegisterMachineAsync(older, TimeSpan.FromDays(1), Cancel);
+        await Eventually.IsTrueAsync(() => _machine.Registry.Snapshot.Machines.ContainsKey("m2"), "the machine does not arrive");
+
+        var refusal = await Assert.ThrowsAsync<FleetApiException>(() => _client.OpenExecAsync(Unit, "m2", Cancel));
+
+        Assert.StartsWith("Machine(m2) has coreutil 0.3.0, which is too old for exec", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_machine_that_cannot_be_measured_fails_alone()
     {
         var usages = await _client.MeasureAsync(["m9", "m1"], Cancel);
