@@ -37,7 +37,7 @@ internal sealed class XFleetSection(string unit, UnitFile file)
         return FindHighestRevision(XFleetTable.Rows, needed);
     }
 
-    /// <summary>Like <see cref="FindNeededRevision"/>, for <c>Route=</c> and the settings that need it, which every ingress reads.</summary>
+    /// <summary>Like <see cref="FindNeededRevision"/>, for <c>Route=</c> and the settings that need it, which an ingress reads.</summary>
     public (int Revision, string? Setting) FindRevisionOfIngress()
     {
         var ofRoutes = XFleetTable.Rows.Where(row => row.DependsOn(XFleetTable.Route));

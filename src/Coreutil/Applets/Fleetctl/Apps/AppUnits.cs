@@ -57,7 +57,7 @@ internal sealed class AppUnits(string app, ImmutableArray<string> units)
     /// <summary>Like <see cref="ResolveOne"/>, but a template stands for itself.</summary>
     public string ResolveFile(string word) => FindExact(word) ?? FindExact($"{word}@") ?? ResolveOne(word);
 
-    /// <summary>Returns the unit with this short or full name. An instance need not exist yet, because it belongs to its template.</summary>
+    /// <summary>Returns the unit with this short or full name. An instance needs only its template.</summary>
     private string? FindExact(string word)
     {
         if (UnitPatterns.IsPattern(word) || word.Contains('/', StringComparison.Ordinal))
