@@ -77,7 +77,19 @@ public sealed class AdmissionTests : IDisposable
         _fleet.Type("destroy db@2");
         _fleet.Pass(5);
         _fleet.Type("start db@2").Says("WARNING: db@2.service shares");
-        Assert.DoesNotContain("shares", _fleet.Type($"deploy {_fleet.Folder(("db@", $"{_database}Conflicts=db@*\n"))}"), StringComparison.Ordinal);
+        string repair = _fleet.Type($"deploy {_fleet.Folder(("db@", $"{_database}Conflicts=db@*\n"))}");
+        Assert.DoesNotContain("shares", repair, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_collision_that_exists_is_a_warning_but_excuses_no_other_one()
+    {
+        const string Routed = "Port=auto\nCheck=/\nRoute=http://a.test";
+        _fleet.Start(Text("v1", Routed), "a", "b");
+        _fleet.Start(Text("v1", $"{Routed}/c"), "c");
+
+        _fleet.Type($"deploy {_fleet.Folder(("b", Text("v2", Routed)))}").Says("WARNING: b.service: Route=http://a.test collides");
+        _fleet.Expect(1, $"deploy {_fleet.Folder(("b", Text("v3", $"{Routed}\nRoute=http://a.test/c")))}").Says("of c.service");
     }
 
     [Fact]

@@ -133,6 +133,22 @@ public sealed class RenameTests : IDisposable
     }
 
     [Fact]
+    public void A_sticky_unit_that_requires_the_renamed_one_runs_again_after_a_failure_and_after_success()
+    {
+        _fleet.Type($"{Deploy} {Files("db", "db")}");
+
+        _fleet.Expect(1, $"{Deploy} {Files("pg", "false")}").Says("The old version is restored");
+        Assert.Equal("shop-db=db shop-side=s", _fleet.Programs());
+        _fleet.Type($"{Deploy} {Files("pg", "db")}");
+        Assert.Equal("shop-pg=db shop-side=s", _fleet.Programs());
+        AssertHasData("pg");
+
+        string Files(string unit, string program) => _fleet.Folder(
+            (unit, Database(program)),
+            ("side", Text("s", $"Sticky=true\nMachineOf={unit}.service\n[Unit]\nRequires={unit}.service\nAfter={unit}.service")));
+    }
+
+    [Fact]
     public void The_old_file_does_not_start_beside_its_successor()
     {
         string text = Text("db", "Sticky=true", "StateDirectory=db\n");
