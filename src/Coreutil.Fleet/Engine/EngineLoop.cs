@@ -375,6 +375,7 @@ public sealed class EngineLoop(
         bool isBehind = !refused.IsEmpty && !refused.SetEquals(_refused);
         _refused = refused;
         Decision[] accepted = [.. decisions.Where(decision => !refused.Contains(decision.UnitName))];
+        await Writes.RestoreLaunchKeysAsync(accepted, snapshot, snapshot.Layout.StateTtl(settings.AgentTtl), cancel);
         bool isRecorded = await Data.RecordAsync(planner, state, accepted, cancel);
         if (isRecorded && !isBehind && _pace.TryBegin())
         {

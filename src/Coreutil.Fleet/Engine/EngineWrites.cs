@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Scheduling;
@@ -62,6 +63,20 @@ internal sealed class EngineWrites(IRegistry registry, Func<CancellationToken, T
     {
         await WriteAllAsync(orders.Written, async pair => Note(await registry.WriteAssignmentAsync(pair.Key, pair.Value, cancel)), cancel);
         await WriteAllAsync(orders.Removed, id => registry.RemoveAssignmentAsync(id, cancel), cancel);
+    }
+
+    /// <summary>
+    /// A unit that is destroyed and started again between two assignments just continues. Its machine sees no change, so it does not know
+    /// that the launch key is gone, and <c>fleetctl start</c> would wait for that key in vain.
+    /// </summary>
+    public Task RestoreLaunchKeysAsync(Decision[] accepted, RegistrySnapshot snapshot, TimeSpan ttl, CancellationToken cancel)
+    {
+        var unnoticed = accepted.OfType<Decision.Schedule>().Where(one => IsUnnoticed(snapshot.Jobs[one.UnitName], one.MachineId));
+        return WriteAllAsync(unnoticed, one => registry.BeatLaunchedAsync(one.UnitName, one.MachineId, ttl, cancel), cancel);
+
+        bool IsUnnoticed(Job job, string machineId) => job is { TargetState: TargetState.Launched, LaunchedOn: null }
+            && snapshot.StatesOf(job.Name).Any(state => state.MachineId == machineId)
+            && snapshot.Assignments.GetValueOrDefault(machineId)?.Orders?.Units.Contains(DesiredUnit.Of(job, machineId)) == true;
     }
 
     /// <summary>Returns false if a user has changed one of the records meanwhile.</summary>

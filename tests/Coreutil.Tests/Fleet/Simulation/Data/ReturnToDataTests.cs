@@ -149,4 +149,17 @@ public sealed class ReturnToDataTests : IDisposable
 
         Assert.Equal("db@2/m2/db", _fleet.Running);
     }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("Sticky=strict")]
+    public void A_start_right_after_a_destroy_ends(string demands)
+    {
+        string start = $"start --block-attempts 10 {_fleet.Write("db.service", Service(demands))}";
+        _fleet.TypeOnSecond(start);
+
+        Assert.Equal(0, _fleet.Fleetctl("destroy db").Exit);
+        _fleet.Type(start);
+        Assert.Equal("db/m2/db", _fleet.Running);
+    }
 }
