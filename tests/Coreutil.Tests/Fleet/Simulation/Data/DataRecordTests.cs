@@ -134,16 +134,17 @@ public sealed class DataRecordTests : IDisposable
         Assert.Empty(DataForecast.Of(state with { Data = recording.State.Data }));
     }
 
-    // The machine returns at once, so it finds its old assignment.
+    // The machine returns at once, and the engine is held up, so the agent finds its old assignment.
     [Theory]
     [InlineData("data use --force db m2")]
     [InlineData("data use --empty db")]
     public void A_strict_unit_does_not_start_on_a_new_disk_until_a_user_says_so(string order)
     {
         _fleet.StartOn("m2", Service("Sticky=strict\nMachineID=m2"), "db");
-        var others = _fleet.Machines.Where(machine => machine.Id != "m2").ToList();
-        _fleet.Do(() => others.ForEach(machine => machine.Kill()));
+        _fleet.Store.FailingKey = (_fleet.Paths.Data(new(DataKind.StateDirectory, "db")), new EtcdUnavailableException(["timeout"]));
         RebootSecondWith("second");
+        _fleet.Store.FailingKey = null;
+        _fleet.Pass(15);
 
         Assert.Single(_fleet.Runs);
         Says("waits for its data state:db on a former disk of m2", _fleet.Why("db"));
