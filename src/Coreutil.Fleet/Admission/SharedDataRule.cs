@@ -30,6 +30,11 @@ internal sealed class SharedDataRule : IAdmissionRule
                 var newRivals = outcome.HasUsed(job, claim)
                     ? rivals.Where(other => renames.Value.Contains((job.Name, other.Name)))
                     : rivals;
+                if (CanInstancesStayApart(job, claim, outcome))
+                {
+                    newRivals = newRivals.Where(other => other.Service != job.Service);
+                }
+
                 var harmed = newRivals.FirstOrDefault(other => !MayBeMeant(job, other, changed.Contains(other.Name), outcome.Proposal));
                 if ((harmed ?? rivals.FirstOrDefault()) is { } rival)
                 {
@@ -38,6 +43,37 @@ internal sealed class SharedDataRule : IAdmissionRule
                 }
             }
         }
+    }
+
+    /// <summary>
+    /// True if the instances of a template neither mix nor split the data of a common state directory, so that earlier releases ran them
+    /// well: each uses a path of its own in it, or each gets a machine of its own, and no <c>Port=</c> divides the clients among them.
+    /// </summary>
+    private static bool CanInstancesStayApart(Job job, DataClaim claim, Outcome outcome)
+    {
+        if (claim.Setting == DataClaim.Volume)
+        {
+            return false;
+        }
+
+        if (job.Unit.Text.Split(' ', '\n').Any(word => IsPathOfInstance(word, claim)))
+        {
+            return true;
+        }
+
+        var (before, needs) = (outcome.Proposal.Before, job.Requirements);
+        int machines = before.Machines.Values
+            .Count(machine => !before.Drained.Contains(machine.Id) && needs.FirstUnmetMetadata(machine.Metadata) is null);
+        var siblings = outcome.FindSharing(job, claim).Where(use => use.Job.Service == job.Service);
+        bool hasEnoughMachines = outcome.Proposal.Kind == ProposalKind.FilesOnly || siblings.Take(machines).Count() < machines;
+        return hasEnoughMachines && needs.Service.EndpointPort is null;
+    }
+
+    private static bool IsPathOfInstance(string word, DataClaim claim)
+    {
+        string[] parts = word.Split([$"/{claim.Path}/", "STATE_DIRECTORY"], count: 2, StringSplitOptions.None);
+        return parts is [_, var below]
+            && (below.Contains("%i", StringComparison.OrdinalIgnoreCase) || below.Contains("%n", StringComparison.OrdinalIgnoreCase));
     }
 
     /// <summary>Returns both names of each earlier rename, in both orders. Those units have had the data only in turn.</summary>

@@ -11,7 +11,7 @@ namespace Coreutil.Tests.Fleet.Simulation.Apps;
 public sealed class AdmissionTests : IDisposable
 {
     private static readonly string _image = $"[Container]\nImage=web@sha256:{new string('a', 64)}\n";
-    private static readonly string _database = Text("db", "Sticky=true", "StateDirectory=db\n");
+    private static readonly string _database = Text("db", "Sticky=true\nPort=auto", "StateDirectory=db\n");
 
     // Templates whose second instance breaks a rule, by the words of the refusal.
     private static readonly Dictionary<string, (string File, string Text)> _templates = new()
@@ -63,6 +63,19 @@ public sealed class AdmissionTests : IDisposable
 
         _fleet.Expect(1, $"deploy --surge {_fleet.Write("t@.service", Text("new", "Port=800%i"))}").Says("Port=8002 collides");
         _fleet.Expect(1, $"drain --surge {_fleet.MachineOf("t@1").Id}").Says("Port=8002 collides");
+    }
+
+    [Theory]
+    [InlineData("", 1)]
+    [InlineData("Environment=DATA=/var/lib/db/%i\n", 0)]
+    public void Instances_with_one_state_directory_start_as_in_earlier_releases_until_they_would_mix(string setting, int code)
+    {
+        _fleet.Type($"submit {_fleet.Write("db@.service", Text("db", "Sticky=true", $"StateDirectory=db\n{setting}"))}");
+
+        _fleet.Type("start db@1 db@2 db@3");
+
+        Assert.Equal(3, Enumerable.Range(1, 3).Select(number => _fleet.MachineOf($"db@{number}")).Distinct().Count());
+        _fleet.Expect(code, "start db@4").Says("shares StateDirectory=db");
     }
 
     [Fact]
