@@ -1,5 +1,4 @@
 using Coreutil.FunctionalTests.Containers;
-using Coreutil.FunctionalTests.Units;
 
 namespace Coreutil.FunctionalTests.Upgrades;
 

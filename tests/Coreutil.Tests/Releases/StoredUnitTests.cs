@@ -1,6 +1,5 @@
 using Coreutil.Tests.Fleet.Simulation;
 using Coreutil.Tests.Fleet.Simulation.Applications;
-using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Releases;
 

@@ -1,5 +1,4 @@
 using Coreutil.Fleet.Ingress.Routing;
-using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
