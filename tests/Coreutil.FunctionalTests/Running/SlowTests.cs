@@ -9,6 +9,7 @@ using Coreutil.FunctionalTests.Routes;
 using Coreutil.FunctionalTests.Shipping;
 using Coreutil.FunctionalTests.SmallMachines;
 using Coreutil.FunctionalTests.Upgrades;
+using Coreutil.FunctionalTests.Users;
 
 namespace Coreutil.FunctionalTests.Running;
 
@@ -47,6 +48,7 @@ internal static class SlowTests
         new(Pace.Sleeping, typeof(Etcd3ClusterTests)),
         new(Pace.Sleeping, typeof(StaticStabilityOnBuiltInEtcdTests)),
         new(Pace.Sleeping, typeof(StaticStabilityOnEtcd3Tests)),
+        new(Pace.Sleeping, typeof(RandomUserOnNodesTests)),
         new(Pace.Sleeping, typeof(StuckMemberTests)),
     ];
 

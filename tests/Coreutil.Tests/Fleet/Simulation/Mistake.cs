@@ -78,4 +78,7 @@ internal enum Mistake
 
     /// <summary>A member gets only the uploads that happen while it answers.</summary>
     NeverCatchUp,
+
+    /// <summary>Each start finds its volume or state directory empty.</summary>
+    LoseTheDisk,
 }

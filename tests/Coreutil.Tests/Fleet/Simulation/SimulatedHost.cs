@@ -47,6 +47,9 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
     /// <summary>Called when the program of a service begins.</summary>
     public Action<SimulatedUnit>? OnRun { get; set; }
 
+    /// <summary>Called when a program ends by itself.</summary>
+    public Action<SimulatedUnit>? OnEnd { get; set; }
+
     /// <summary>Called after each change of a unit.</summary>
     public Action? OnChange { get; set; }
 
@@ -454,6 +457,7 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
     /// <summary>The program of the unit ends by itself.</summary>
     private void End(SimulatedUnit unit, bool hasFailed)
     {
+        OnEnd?.Invoke(unit);
         unit.HasFailed = hasFailed;
         unit.Enter(UnitPhase.Dead);
         StopBoundTo(unit);

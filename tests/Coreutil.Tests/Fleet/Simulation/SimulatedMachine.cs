@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet;
@@ -60,6 +61,9 @@ internal sealed class SimulatedMachine
     /// <summary>The disk that the next fleetd finds.</summary>
     public string? Disk { get; set; } = "first";
 
+    /// <summary>The metadata that the next fleetd publishes.</summary>
+    public ImmutableSortedDictionary<string, string> Metadata { get; set; } = MachineState.NoMetadata;
+
     public SimulatedDownloads Downloads { get; }
 
     /// <summary>The values of the secrets that the machine has in plain files.</summary>
@@ -108,6 +112,7 @@ internal sealed class SimulatedMachine
         {
             Id = Id,
             PublicIp = Id,
+            Metadata = Metadata,
             Memory = 1 << 30,
             Cpus = 2,
             ContainerEngine = ContainerEngine.Docker,

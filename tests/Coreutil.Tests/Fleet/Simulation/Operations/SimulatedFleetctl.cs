@@ -32,6 +32,9 @@ internal sealed class SimulatedFleetctl
 
     public string Output => _output.ToString().Replace($"{_cluster.Directory}/", "", StringComparison.Ordinal);
 
+    /// <summary>Presses Ctrl-C.</summary>
+    public void Interrupt() => _interrupt.Cancel();
+
     /// <summary>Ends the process like SIGKILL, so it can repair nothing.</summary>
     public void Kill()
     {

@@ -1,0 +1,74 @@
+namespace Coreutil.Tests.Shared.Users;
+
+/// <summary>No job runs twice, too early or only in part, and the command of a timer runs only by order.</summary>
+internal sealed class CommandCheck
+{
+    private readonly HashSet<(string Unit, int Version, bool NamesPrefix)> _done = [];
+    private readonly HashSet<string> _startedByHand = [];
+
+    public IEnumerable<string> Judge(Step step)
+    {
+        NoteOrder(step);
+        foreach (var start in step.Started.Where(start => !start.IsOfRun))
+        {
+            // After an adoption, the same file can name another database, which makes it another job.
+            bool namesPrefix = step.After.Find(start.Unit)?.Text.Has($"={start.Tag.App}-{start.Tag.App[0]}") ?? true;
+            if (start.Tag.Role == Role.Job && !_done.Add((start.Unit, start.Tag.Version, namesPrefix)))
+            {
+                yield return $"twice: {start} has run before";
+            }
+
+            if (start.Tag.Role == Role.Triggered && !_startedByHand.Contains(start.Unit))
+            {
+                yield return $"unasked: {start} runs although nothing has fired";
+            }
+
+            if (FindLateDatabase(start, step) is { } database)
+            {
+                yield return $"order: {start} begins before {database}";
+            }
+        }
+
+        bool mustWait = step.Order.Verb is "scale" or "deploy" or "rollback" or "drain" or "rebalance" or "secret set";
+
+        // docs/reference/operations.md: a run that begins while the order to stop is on its way can be cut short.
+        foreach (var job in step.Stopped.Except(step.Order.Verb == "deploy" ? [] : step.Started).Where(start => mustWait && start.Tag.Role == Role.Job))
+        {
+            yield return $"cut: {job} is killed in mid-run";
+        }
+    }
+
+    /// <summary>Each job and each web service depends on the first database.</summary>
+    private static ProgramStart? FindLateDatabase(ProgramStart start, Step step)
+    {
+        bool IsNew(ProgramStart one) => step.Order.Files.Any(file => file.Tag == one.Tag) && step.Before.Find(one.Unit)?.Tag != one.Tag;
+
+        if (step is not { Order.Verb: "deploy", Exit: 0, After.Off: null } || start.Tag.Role is not (Role.Job or Role.Web) || !IsNew(start))
+        {
+            return null;
+        }
+
+        var first = Array.Find(step.Started, one => one.Tag.Role == Role.Database && (!one.Unit.Has("@") || one.Unit.Has("@1.")));
+        return first is not null && IsNew(first) && first.Serial > start.Serial ? first : null;
+    }
+
+    // docs/reference/job-rules.md: a job runs again after restart, and after destroy and start.
+    private void NoteOrder(Step step)
+    {
+        var order = step.Order;
+        if (order.Verb is "restart" or "destroy" || order.Arguments.Has("--replace"))
+        {
+            _done.RemoveWhere(run => order.Units.Contains(run.Unit));
+        }
+
+        if (order.Verb == "scale")
+        {
+            _done.RemoveWhere(run => step.Before.Find(run.Unit) is not null && step.After.Find(run.Unit) is null);
+        }
+
+        if (order.Verb is "start" or "restart")
+        {
+            _startedByHand.UnionWith(order.Units);
+        }
+    }
+}

@@ -1,0 +1,131 @@
+namespace Coreutil.Tests.Shared.Users;
+
+/// <summary>No program gets empty or older data without a warning or an order, and no data has two writers.</summary>
+internal sealed class DataCheck
+{
+    private static readonly string[] _warnings = [" empty on ", " on an older copy ", " has two copies"];
+
+    // The last start on each volume or directory, on any machine.
+    private readonly Dictionary<string, ProgramStart> _newest = [];
+
+    // The units that were named in a warning or an order since their last start. An order without a machine is for an empty start.
+    private readonly HashSet<string> _warned = [];
+    private readonly Dictionary<string, string?> _chosen = [];
+
+    // The name that the cluster has given to the data of each application's database.
+    private readonly Dictionary<string, string> _names = [];
+
+    /// <summary>Takes note of what the user has read.</summary>
+    public void Read(string output, Sight sight)
+    {
+        foreach (string line in output.Split('\n').Where(line => _warnings.Any(line.Has)))
+        {
+            var named = sight.Units.Select(unit => unit.Name).Concat(sight.Starts.Select(start => start.Unit));
+            _warned.UnionWith(named.Where(line.Has));
+        }
+    }
+
+    public IEnumerable<string> Judge(Step step)
+    {
+        Read(step.Output, step.After);
+        NoteOrder(step);
+        foreach (var start in step.Started.Where(start => start.Data.Length > 0))
+        {
+            if ((FindSecondWriter(start, step.After) ?? FindOtherName(start, step) ?? FindLoss(start, step)) is { } fault)
+            {
+                yield return fault;
+            }
+
+            _newest[start.Data] = start;
+            _chosen.Remove(start.Data);
+        }
+
+        // A warning about a running unit says nothing of its next start.
+        _warned.ExceptWith(step.Started.Concat(step.After.Running).Select(start => start.Unit));
+    }
+
+    private static string WithoutShard(string data) => data.TrimEnd("-0123456789".ToCharArray());
+
+    private static string? FindSecondWriter(ProgramStart start, Sight sight)
+    {
+        var earlier = sight.Starts.Where(other => other.Data == start.Data && other.Serial < start.Serial).ToList();
+        var neighbours = earlier.FindAll(other => start.Beside.Contains(other.Serial));
+        if (earlier.Find(other => other.Tag.Data != start.Tag.Data) is { } stranger)
+        {
+            return $"mixed: {start} has got the data of {stranger}";
+        }
+
+        // The file of a job asks for the data of its database.
+        return start.Tag.IsService && neighbours.Find(other => other.Tag.IsService) is { } writer
+            ? $"writers: {start} runs beside {writer}"
+            : null;
+    }
+
+    private void NoteOrder(Step step)
+    {
+        if (step.Order.Verb is not ("data use" or "data forget") || (step.Exit != 0 && step.Started.Length == 0))
+        {
+            return;
+        }
+
+        foreach (var use in step.After.Starts.Where(start => step.Order.Units.Contains(start.Unit)))
+        {
+            _chosen[use.Data] = step.Order.Machine;
+        }
+    }
+
+    /// <summary>A database also starts empty if fleet gives it another volume, or another number.</summary>
+    private string? FindOtherName(ProgramStart start, Step step)
+    {
+        if (start.Tag.Role != Role.Database || step.After.Find(start.Unit) is not { Owner: { } app } unit)
+        {
+            return null;
+        }
+
+        string name = WithoutShard(start.Data);
+        string former = _names.GetValueOrDefault(app, name);
+        _names[app] = name;
+        if (former != name && !step.Output.Has(former) && !step.Order.Arguments.Has("--adopt"))
+        {
+            return $"volume: {start} has left {former} without a word";
+        }
+
+        if (_newest.ContainsKey(start.Data) || step.Order.Verb is not ("deploy" or "scale") || step.Before.Find(unit.Name) is not null)
+        {
+            return null;
+        }
+
+        var siblings = _newest.Values.Where(use => use.Unit.StartsWith($"{unit.Stem}@", StringComparison.Ordinal));
+        var left = siblings.FirstOrDefault(use => string.CompareOrdinal(use.Unit, unit.Name) < 0 && step.After.Find(use.Unit) is null);
+        return left is null || _chosen.ContainsKey(left.Data) ? null : $"number: {start} is new, while nothing uses the data of {left}";
+    }
+
+    private string? FindLoss(ProgramStart start, Step step)
+    {
+        bool isWarned = _warned.Contains(start.Unit);
+        if (_chosen.TryGetValue(start.Data, out string? chosen))
+        {
+            return chosen is null || chosen == start.Machine || isWarned ? null : $"choice: {start} ignores the choice of {chosen}";
+        }
+
+        if (_newest.GetValueOrDefault(start.Data) is not { } newest || newest.Serial == start.Found)
+        {
+            return null;
+        }
+
+        if (!isWarned)
+        {
+            return $"silent: {start} lacks the data of {newest}";
+        }
+
+        bool hasOneCopy = step.After.Starts[..newest.Serial].All(use => use.Data != start.Data || use.Machine == newest.Machine);
+        if (hasOneCopy && step.After.Find(start.Unit) is { } unit && unit.Tag == start.Tag && unit.Text.Has("Sticky=strict"))
+        {
+            return $"strict: {start} lacks the data of {newest}";
+        }
+
+        bool couldReturn = hasOneCopy && step.Before.TakesUnits(newest.Machine) && step.After.TakesUnits(newest.Machine);
+        bool wasPlaced = step.Before.Units.Any(other => other.Tag.Data == start.Tag.Data && other.Machine == start.Machine);
+        return couldReturn && !wasPlaced ? $"away: {start} could have gone to the data of {newest}" : null;
+    }
+}

@@ -1,0 +1,220 @@
+using Coreutil.Tests.Raft.Simulation;
+
+namespace Coreutil.Tests.Shared.Users;
+
+/// <summary>Edits two applications and types every changing command, in an order that the seed chooses (README.md).</summary>
+internal sealed class RandomUser
+{
+    private readonly IUserCluster _cluster;
+    private readonly SeededRandom _random;
+    private readonly UserOrders _orders;
+    private readonly AppFiles[] _apps;
+
+    public RandomUser(IUserCluster cluster, int seed)
+    {
+        (_cluster, _random) = (cluster, new((ulong)seed));
+        Session = new(cluster);
+        _orders = new(cluster, _random);
+        _apps =
+        [
+            new(new("shop", "blog", _random, cluster), cluster, connectPort: 15432, hasGlobalUnit: _random.Chance(15)),
+            new(new("blog", "shop", _random, cluster), cluster, connectPort: 16432, hasGlobalUnit: false),
+        ];
+    }
+
+    public UserSession Session { get; }
+
+    private Sight Sight => Session.Sight;
+
+    private bool HasFailed => Session.Faults.Count > 0;
+
+    /// <summary>Ends after the move with the first fault.</summary>
+    public async Task RunAsync(int moves)
+    {
+        await Session.TypeAsync(_orders.SetAllSecrets());
+        foreach (var app in _apps)
+        {
+            Edit(app, edits: 5);
+            await DeployAsync(app, forgetsApp: _random.Chance(12));
+        }
+
+        for (int move = 0; move < moves && !HasFailed; move++)
+        {
+            // Most faults need several moves on the same units.
+            await MoveAsync(_apps[_random.Chance(80) ? 0 : 1]);
+        }
+
+        if (!HasFailed)
+        {
+            await RestoreMachinesAsync();
+            await new Repair(Session, _orders, _cluster.Machines).RunAsync(_apps);
+        }
+    }
+
+    private Task MoveAsync(AppFiles app) => _random.Next(100) switch
+    {
+        < 24 => ReleaseAsync(app),
+        < 28 => DeployAsync(app, forgetsApp: _random.Chance(50)),
+        < 35 => Session.RunAsync(_orders.Rollback(app)),
+        < 37 => AbortAsync(app),
+        < 55 => WithAnyAsync(app, unit => !unit.IsTemplate, unit => Session.RunAsync(_orders.AnyFor(unit))),
+        < 58 => Session.RunAsync(_orders.FromFile(app)),
+        < 65 => WithAnyAsync(app, unit => unit.IsTemplate, ScaleAsync),
+        < 70 => RecreateAsync(app),
+        < 77 => WithAnyAsync(app, IsPlacedDatabase, unit => EvacuateAsync(app, unit)),
+        < 80 => WithAnyAsync(app, unit => unit is { IsTemplate: false, Tag.Role: Role.Database }, ChooseDataAsync),
+        < 86 => ChangeSecretAsync(app),
+        < 90 => Session.RunAsync(_orders.ForMachines(Sight)),
+        < 94 => CutPowerAsync(_cluster.Machines[_random.Next(1, 3)]),
+        _ => RestoreMachinesAsync(),
+    };
+
+    private static bool IsPlacedDatabase(ListedUnit unit) => unit is { Tag.Role: Role.Database, Machine: not null };
+
+    private Task WithAnyAsync(AppFiles app, Predicate<ListedUnit> fits, Func<ListedUnit, Task> move)
+    {
+        var units = Array.FindAll(Sight.UnitsOf(app.Name), unit => fits(unit) && !unit.Name.Has("-run-"));
+        return units.Length == 0 ? ReleaseAsync(app) : move(_random.Of<ListedUnit>(units));
+    }
+
+    private void Edit(AppFiles app, int edits)
+    {
+        app.Design.Correct();
+        for (int edit = 0; edit < edits; edit++)
+        {
+            app.Design.Edit();
+        }
+
+        if (_random.Chance(15))
+        {
+            app.Design.MakeMistake();
+        }
+
+        Session.Write(app);
+    }
+
+    private async Task ReleaseAsync(AppFiles app)
+    {
+        Edit(app, _random.Next(1, 4));
+        await DeployAsync(app, forgetsApp: _random.Chance(4));
+        if (_random.Chance(20))
+        {
+            await Session.RunAsync(_orders.Rollback(app));
+        }
+    }
+
+    private async Task DeployAsync(AppFiles app, bool forgetsApp = false)
+    {
+        bool adopts = Sight.UnitsOf(app.Name).Any(unit => unit.Owner is null) && _random.Chance(80);
+        string options = forgetsApp ? "" : $"--app {app.Name} {_orders.Maybe(80, "--prune")} {(adopts ? "--adopt" : "")}";
+        bool losesMachine = Sight.Off is null && _random.Chance(4);
+        var victim = (_cluster.Machines[_random.Next(1, 3)], TimeSpan.FromSeconds(_random.Next(1, 10)));
+        var step = await Session.RunAsync(UserOrders.Deploy(app, $"{options} {_orders.Maybe(12, "--surge")}"), losesMachine ? victim : null);
+        var failed = Array.Find(step.Started, start => start.Tag is { Role: Role.Job, IsFaulty: true });
+        if (Sight.Find(failed?.Unit) is { } job && _random.Chance(70))
+        {
+            await Session.RunAsync(_orders.SettleJob(job));
+            await Session.RunAsync(step.Order);
+        }
+
+        if (step.Exit == 0 && Sight.Off is null && _random.Chance(40))
+        {
+            var again = await Session.RunAsync(UserOrders.Deploy(app, options));
+            if (again.Exit != 0 || again.Stopped.Any(start => Sight.TakesUnits(start.Machine)))
+            {
+                Session.Fail("again: the same deployment fails or stops a unit");
+            }
+        }
+    }
+
+    private async Task AbortAsync(AppFiles app)
+    {
+        Edit(app, edits: 2);
+        var deploy = UserOrders.Deploy(app, $"--app {app.Name} --prune");
+        await Session.TypeAsync(deploy with { Interrupt = TimeSpan.FromSeconds(_random.Next(2, 9)) });
+        await Session.RunAsync(_orders.Rollback(app) with { Interrupt = TimeSpan.FromMinutes(10) });
+    }
+
+    private async Task ScaleAsync(ListedUnit template)
+    {
+        if (_random.Chance(40))
+        {
+            await Session.RunAsync(_orders.AddInstance(template));
+        }
+
+        await Session.RunAsync(_orders.Scale(template));
+    }
+
+    private async Task RecreateAsync(AppFiles app)
+    {
+        await (_random.Chance(50)
+            ? Session.RunAsync(UserOrders.ForApp("destroy", app, Sight))
+            : WithAnyAsync(app, IsPlacedDatabase, unit => Session.RunAsync(_orders.For("destroy", unit))));
+        await DeployAsync(app);
+    }
+
+    /// <summary>Does what a recovery script does when the machine of a database is drained or dead.</summary>
+    private async Task EvacuateAsync(AppFiles app, ListedUnit database)
+    {
+        string machine = database.Machine!;
+        await (machine == _cluster.Machines[0] || _random.Chance(60) ? Session.RunAsync(_orders.Drain(machine)) : CutPowerAsync(machine));
+        await (_random.Chance(70) ? ReloadAsync(database) : RecreateAsync(app));
+        if (_random.Chance(60))
+        {
+            await RestoreMachinesAsync();
+            await (_random.Chance(50) ? ReloadAsync(database) : ChooseDataAsync(database));
+        }
+    }
+
+    private async Task ReloadAsync(ListedUnit unit)
+    {
+        await Session.RunAsync(_orders.For("unload", unit));
+        await Session.RunAsync(_orders.For("start", unit));
+    }
+
+    private async Task ChooseDataAsync(ListedUnit database) => await Session.RunAsync(_orders.ChooseData(database, Sight));
+
+    private async Task ChangeSecretAsync(AppFiles app)
+    {
+        string name = _random.Of($"{app.Name}-key", AppDesign.SharedSecret);
+        if (_random.Chance(30))
+        {
+            await Session.RunAsync(new("secret rm", name) { Secret = (name, "") });
+        }
+
+        var order = _orders.SetSecret(name);
+        var template = Array.Find(Sight.UnitsOf(app.Name), unit => unit is { IsTemplate: true, Tag.Role: Role.Web });
+        await (template is not null && _random.Chance(50) ? StartDuringAsync(order, template) : Session.RunAsync(order));
+    }
+
+    /// <summary>A unit that is created during the change of a secret can miss the new value.</summary>
+    private async Task StartDuringAsync(Order change, ListedUnit template)
+    {
+        var changing = Session.TypeAsync(change);
+        await _cluster.PauseAsync(TimeSpan.FromSeconds(_random.Next(1, 4)));
+        await Session.TypeAsync(_orders.AddInstance(template));
+        bool isSet = (await changing).Exit == 0;
+        var secret = isSet ? change.Secret : change.Secret with { Value = "" };
+        await Session.RunAsync(new("status", "") { Secret = secret });
+        await Session.RunAsync(UserOrders.DeploySecret(secret));
+    }
+
+    private async Task CutPowerAsync(string machine)
+    {
+        await Session.BootAsync();
+        await Session.CutPowerAsync(machine, TimeSpan.FromSeconds(_random.Of(1, 40, 40)));
+        if (_random.Chance(25))
+        {
+            await Session.RunAsync(new("forget-machine", machine));
+        }
+    }
+
+    private async Task RestoreMachinesAsync()
+    {
+        await Session.BootAsync();
+        foreach (string machine in _cluster.Machines.Where(Sight.Drained.Contains))
+        {
+            await Session.RunAsync(new("undrain", machine) { Machine = machine });
+        }
+    }
+}

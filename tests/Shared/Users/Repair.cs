@@ -1,0 +1,110 @@
+using System.Text.RegularExpressions;
+
+namespace Coreutil.Tests.Shared.Users;
+
+/// <summary>The end of each story: no command may have led to a state in which correct files cannot be deployed.</summary>
+internal sealed partial class Repair(UserSession session, UserOrders orders, IReadOnlyList<string> machines)
+{
+    private const int Attempts = 6;
+
+    public async Task RunAsync(AppFiles[] apps)
+    {
+        // An application that has got the other's route while that was free must give it back first.
+        foreach (var app in apps.OrderByDescending(HasOtherRoute))
+        {
+            app.Design.Correct();
+            session.Write(app);
+            if (!await TryDeployAsync(app))
+            {
+                session.Fail($"stuck: the files of {app.Name} cannot be deployed");
+                return;
+            }
+        }
+    }
+
+    [GeneratedRegex(@"waits for its data \S+ on (?<machine>\w+).* data use (?<unit>\S+) MACHINE")]
+    private static partial Regex OpenChoice();
+
+    /// <summary>No deployment removes a sticky unit, except in a rename. So the user must destroy one that it no longer wants.</summary>
+    private static bool IsInTheWay(ListedUnit unit, AppFiles app, string error)
+    {
+        if (unit.Tag.Role == Role.Database)
+        {
+            return error.Has($"destroy {unit.Name}") || (error.Has(unit.Name) && error.Has("Choose the instances yourself"));
+        }
+
+        return error.Has(unit.Name) && !app.Files.Any(file => file.Tag.Role == unit.Tag.Role && file.Tag.Data == unit.Tag.Data);
+    }
+
+    private Order? FindChoice(AppFiles app, string error)
+    {
+        if (OpenChoice().Match(error) is not { Success: true, Groups: var advice })
+        {
+            return null;
+        }
+
+        string unit = advice["unit"].Value;
+        string machine = machines.First(id => id.Has(advice["machine"].Value));
+        return new("data use", $"{unit} {machine}") { App = app.Name, Units = [unit], Machine = machine };
+    }
+
+    private bool HasOtherRoute(AppFiles app) =>
+        session.Sight.UnitsOf(app.Name).Any(unit => unit.Text.Has("Route=") && !unit.Text.Has($"{app.Name}.test"));
+
+    private async Task<bool> TryDeployAsync(AppFiles app)
+    {
+        for (int attempt = 0; attempt < Attempts; attempt++)
+        {
+            var step = await session.RunAsync(UserOrders.Deploy(app, $"--app {app.Name} --prune --adopt --max-unavailable 3"));
+            if (step.Exit == 0)
+            {
+                return true;
+            }
+
+            var found = session.Sight.Units.Select(unit => FindRemedy(unit, app, step.Output)).Prepend(FindChoice(app, step.Output));
+            Order[] remedies = [.. found.OfType<Order>()];
+            if (remedies.Length == 0)
+            {
+                return false;
+            }
+
+            foreach (var remedy in remedies)
+            {
+                await session.RunAsync(remedy);
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>The user takes back only what it has done by hand, and decides what fleet must not: about jobs and data.</summary>
+    private Order? FindRemedy(ListedUnit unit, AppFiles app, string error)
+    {
+        if (unit.Owner is null)
+        {
+            return orders.For("destroy", unit);
+        }
+
+        if (unit.Owner != app.Name || unit.IsTemplate)
+        {
+            return null;
+        }
+
+        if (unit.Tag.Data.Length > 0 && IsInTheWay(unit, app, error))
+        {
+            return orders.For("destroy", unit);
+        }
+
+        if (unit.Tag.Role == Role.Triggered)
+        {
+            return unit.Desired == "inactive" ? orders.For("load", unit) : null;
+        }
+
+        if (!unit.IsLaunched)
+        {
+            return orders.For("start", unit);
+        }
+
+        return unit.Tag.Role == Role.Job && error.Has($"restart {unit.Name}") ? orders.SettleJob(unit) : null;
+    }
+}

@@ -1,0 +1,131 @@
+namespace Coreutil.Tests.Shared.Users;
+
+/// <summary>The exit code 0 means the wanted state, and the machines run what the registry says.</summary>
+internal sealed class ResultCheck
+{
+    // The desired states that the user has set. A deployment keeps them, also through a rename.
+    private readonly HashSet<(string Unit, string Desired)> _setByHand = [];
+
+    /// <summary>Returns what is wrong when the command ends.</summary>
+    public IEnumerable<string> Judge(Step step)
+    {
+        var named = step.Order.Units.Select(step.After.Find).OfType<ListedUnit>();
+        _setByHand.UnionWith(named.Select(StateOf));
+        _setByHand.IntersectWith(step.After.Units.Where(unit => !unit.IsTemplate).Select(StateOf));
+        var faults = step.Exit == 0 ? JudgeSuccess(step.Order, step.After, step.Output) : JudgeFailure(step);
+        return faults.Select(fault => $"result: {fault}");
+    }
+
+    /// <summary>Returns what the machines have yet to do.</summary>
+    public static IEnumerable<string> FindUnsettled(Sight sight)
+    {
+        foreach (var unit in sight.Units.Where(unit => unit.Machine is not null && IsMissing(unit, sight)))
+        {
+            yield return $"settle: {unit.Name} does not run";
+        }
+
+        foreach (var start in sight.Running)
+        {
+            bool isWanted = sight.Find(start.Unit) is { IsLaunched: true } unit && sight.Runs(unit);
+            if (!isWanted || !(start.Tag.IsService || start.Tag.Behaviour == Behaviour.Slow))
+            {
+                yield return $"settle: {start} still runs";
+            }
+        }
+    }
+
+    /// <summary>A unit with <c>Requires=</c> stays down with its job, which the user stops, breaks and destroys.</summary>
+    private static bool IsMissing(ListedUnit unit, Sight sight) => unit is { IsLaunched: true, Tag: { IsService: true, IsFaulty: false } }
+        && !unit.Name.Has("-run-") && !unit.Text.Has("Requires=") && !sight.IsOff(unit) && !sight.Runs(unit);
+
+    private static IEnumerable<string> JudgeFailure(Step step)
+    {
+        bool hasExcuse = !step.Before.HasAllMachines || step.Order.Interrupt is not null || step.Started.Any(start => start.Tag.IsFaulty)
+            || step.Before.UnitsOf(step.Order.App ?? "").Any(unit => unit.Tag.IsFaulty);
+        return step.Order.Verb == "rollback" && !hasExcuse ? step.Stopped.Select(start => $"the failed rollback has stopped {start}") : [];
+    }
+
+    private IEnumerable<string> JudgeSuccess(Order order, Sight sight, string output)
+    {
+        ListedUnit[] named = [.. order.Units.Select(sight.Find).OfType<ListedUnit>()];
+        return order.Verb switch
+        {
+            "deploy" => order.Files.SelectMany(file => JudgeFile(file, order, sight)).Concat(FindUnpruned(order, sight)),
+            "submit" => order.Units.Where(name => sight.Find(name) is null).Select(name => $"{name} is not stored"),
+            "destroy" => named.Select(unit => $"{unit.Name} is still stored"),
+            "start" => named.Where(unit => !unit.IsLaunched).Select(unit => $"{unit.Name} is {unit.Desired}"),
+            "restart" => named.Where(unit => IsMissing(unit, sight)).Select(unit => $"{unit.Name} does not run"),
+            "stop" or "unload" or "load" => named.Where(unit => unit.IsLaunched).Select(unit => $"{unit.Name} is launched"),
+            "scale" => named.SelectMany(template => JudgeCount(template, order.Count, sight)),
+            "drain" => FindUndrained(order.Machine!, sight),
+            "secret set" or "secret deploy" => FindOldSecrets(order, sight, notice: ""),
+            "status" => FindOldSecrets(order, sight, output),
+            "secret rm" => sight.Units.Where(unit => Uses(unit, order.Secret.Name)).Select(unit => $"{unit.Name} has lost its secret"),
+            _ => [],
+        };
+    }
+
+    private IEnumerable<string> JudgeFile(UserFile file, Order order, Sight sight)
+    {
+        var units = sight.Units.Where(unit => unit.Tag == file.Tag && !unit.Name.Has("-run-") && IsDeployed(unit, order)).ToList();
+        int count = units.Count(unit => !unit.IsTemplate);
+        int wanted = Math.Max(1, file.Instances);
+        if (count < wanted || (count > wanted && file.Tag.Data.Length == 0))
+        {
+            yield return $"{file.Name} has {count} units";
+        }
+
+        foreach (var unit in units.Where(unit => !unit.IsTemplate))
+        {
+            bool hasTrigger = unit.Tag.Role != Role.Trigger && sight.Units.Any(one => one.Stem == unit.Stem && one.Tag.Role == Role.Trigger);
+            bool isOpen = _setByHand.Contains(StateOf(unit)) || (hasTrigger && unit.Tag.IsService);
+            if (!isOpen && unit.Desired != (hasTrigger ? "loaded" : "launched"))
+            {
+                yield return $"{unit.Name} is {unit.Desired}";
+            }
+
+            // docs/reference/operations.md: an instance for which no machine fits passes if another one tests its file.
+            bool isExcused = unit.Machine is null && !sight.HasAllMachines && units.Exists(sight.Runs);
+            if ((IsMissing(unit, sight) && !isExcused) || (unit.Tag.IsFaulty && unit.Tag.IsService && sight.Runs(unit)))
+            {
+                yield return $"{unit.Name} is not healthy";
+            }
+
+            if (unit is { IsLaunched: true, Tag.Role: Role.Job } && !sight.Starts.Any(start => start.Tag == unit.Tag))
+            {
+                yield return $"{unit.Name} has not run";
+            }
+        }
+    }
+
+    private static (string, string) StateOf(ListedUnit unit) => (unit.Tag.Role == Role.Database ? unit.Tag.Data : unit.Name, unit.Desired);
+
+    private static bool IsDeployed(ListedUnit unit, Order order) =>
+        order.Arguments.Has("--app") ? unit.Owner == order.App : !unit.Name.Has($"{order.App}-");
+
+    private static IEnumerable<string> FindUnpruned(Order order, Sight sight) =>
+        from unit in sight.Units
+        where order.Arguments.Has("--prune") && unit.Owner == order.App && order.Files.All(file => file.Tag != unit.Tag)
+        where unit.Tag.Data.Length == 0 && !sight.Units.Any(other => other.Text.Has(unit.Name))
+        select $"{unit.Name} is not pruned";
+
+    private static IEnumerable<string> JudgeCount(ListedUnit template, int wanted, Sight sight)
+    {
+        int count = sight.Units.Count(unit => unit.IsInstanceOf(template) && unit.IsLaunched);
+        return count == wanted ? [] : [$"{template.Name} has {count} launched instances"];
+    }
+
+    private static IEnumerable<string> FindUndrained(string machine, Sight sight) =>
+        from start in sight.Running
+        where start.Machine == machine && start.Tag.Data.Length == 0
+        where sight.Find(start.Unit) is { Text: var text } && !text.Has("Global=") && !text.Has("MachineID=") && !text.Has("MachineOf=")
+        select $"{start} has not left";
+
+    private static IEnumerable<string> FindOldSecrets(Order order, Sight sight, string notice) =>
+        from start in sight.Running
+        where start.Tag.IsService && sight.Find(start.Unit) is { } unit && Uses(unit, order.Secret.Name)
+        where !start.Secret.Has(order.Secret.Value) && !notice.Split('\n').Any(line => line.Has(start.Unit) && line.Has("secret"))
+        select $"{start} has the old secret {start.Secret}";
+
+    private static bool Uses(ListedUnit unit, string secret) => unit.Text.Has($"={secret}\n");
+}

@@ -1,0 +1,34 @@
+namespace Coreutil.Tests.Shared.Users;
+
+/// <summary>A command that the user types, or an event of a machine, with what the checks must know about its meaning.</summary>
+internal sealed record Order(string Verb, string Arguments)
+{
+    /// <summary>The only application that may change. Null for a command that concerns the cluster.</summary>
+    public string? App { get; init; }
+
+    /// <summary>The whole names of the units that the command names.</summary>
+    public string[] Units { get; init; } = [];
+
+    public string? Machine { get; init; }
+
+    public int Count { get; init; }
+
+    public UserFile[] Files { get; init; } = [];
+
+    public (string Name, string Value) Secret { get; init; }
+
+    /// <summary>The user presses Ctrl-C after this time.</summary>
+    public TimeSpan? Interrupt { get; init; }
+
+    public override string ToString() => string.Join(' ', $"{Verb} {Arguments}".Split(' ', StringSplitOptions.RemoveEmptyEntries));
+}
+
+/// <summary>An order with its effects.</summary>
+internal sealed record Step(Order Order, int Exit, string Output, Sight Before, Sight After)
+{
+    public ProgramStart[] Started => After.Starts[Before.Starts.Length..];
+
+    /// <summary>The programs that were killed during this step, and not by a loss of power.</summary>
+    public IEnumerable<ProgramStart> Stopped => Before.Running.Concat(Started)
+        .Where(start => After[start.Serial].State == ProgramState.Killed && start.Machine != After.Off);
+}

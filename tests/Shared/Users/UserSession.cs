@@ -1,0 +1,144 @@
+using System.Collections.Concurrent;
+
+namespace Coreutil.Tests.Shared.Users;
+
+/// <summary>Carries out the user's orders, keeps the transcript, and runs the checks after each order.</summary>
+internal sealed class UserSession(IUserCluster cluster)
+{
+    private const int Usage = 2;
+    private const int Interrupted = 130;
+    private const int SettleSeconds = 90;
+    private static readonly TimeSpan _commandTimeout = TimeSpan.FromMinutes(10);
+    private readonly DataCheck _data = new();
+    private readonly CommandCheck _commands = new();
+    private readonly ResultCheck _results = new();
+    private readonly ConcurrentQueue<string> _transcript = [];
+
+    public Sight Sight { get; private set; } = new([], [], Off: null, Drained: []);
+
+    public List<Step> Steps { get; } = [];
+
+    public List<string> Faults { get; } = [];
+
+    public string Transcript => string.Join('\n', _transcript);
+
+    public void Note(string line) => _transcript.Enqueue(line.Replace($"{cluster.Folder}/", "", StringComparison.Ordinal));
+
+    public void Write(AppFiles app)
+    {
+        foreach (var file in app.Write())
+        {
+            var lines = file.Text.Split('\n').Where(line => line.Has("=") && !line.Has("Exec") && !line.Has("Image="));
+            string instances = file.Instances == 0 ? "" : $" Instances={file.Instances}";
+            Note($"# {file.Name} v{file.Tag.Version} ({file.Tag.Behaviour}): {string.Join(' ', lines)}{instances}");
+        }
+
+        Note($"# {app.Name} has {string.Join(' ', app.Files.Select(file => file.Name))}");
+    }
+
+    public void Fail(string fault)
+    {
+        Faults.Add(fault);
+        Note($"FAILED {fault}");
+    }
+
+    /// <summary>Types a command, and checks nothing but that it is understood and ends. The next step answers for its effects.</summary>
+    public async Task<(int Exit, string Output)> TypeAsync(Order order)
+    {
+        Note($"$ fleetctl {order}");
+        var (exit, output) = await cluster.FleetctlAsync($"{order}", order.Interrupt ?? _commandTimeout);
+        Note($"    {output.ReplaceLineEndings("\n    ")}[{exit}]");
+        _data.Read(output, Sight);
+        if (exit == Usage || (exit == Interrupted && order.Interrupt is null))
+        {
+            Fail($"ends: '{order}' exits with {exit}");
+        }
+
+        return (exit, output);
+    }
+
+    /// <param name="victim">A machine that loses its power while the command runs.</param>
+    public async Task<Step> RunAsync(Order order, (string Machine, TimeSpan Delay)? victim = null)
+    {
+        var before = Sight;
+        var command = TypeAsync(order);
+        if (victim is var (machine, delay))
+        {
+            await Task.WhenAny(command, cluster.PauseAsync(delay));
+            await SwitchOffAsync(machine);
+        }
+
+        var (exit, output) = await command;
+        if (order.Verb == "drain")
+        {
+            Sight = Sight with { Drained = Sight.Drained.Add(order.Machine!) };
+        }
+        else if (order.Verb == "undrain" && exit == 0)
+        {
+            Sight = Sight with { Drained = Sight.Drained.Remove(order.Machine!) };
+        }
+
+        return await CheckAsync(new(order, exit, output, before, await LookAsync()));
+    }
+
+    public async Task CutPowerAsync(string machine, TimeSpan pause)
+    {
+        var before = Sight;
+        await SwitchOffAsync(machine);
+        Note($"# {pause.TotalSeconds} s pass");
+        await cluster.PauseAsync(pause);
+        await CheckAsync(new(new("power off", machine), 0, "", before, await LookAsync()));
+    }
+
+    public async Task BootAsync()
+    {
+        if (Sight is { Off: { } machine } before)
+        {
+            Note($"# {machine} boots");
+            await cluster.BootAsync(machine);
+            Sight = Sight with { Off = null };
+            await CheckAsync(new(new("boot", machine), 0, "", before, await LookAsync()));
+        }
+    }
+
+    private async Task SwitchOffAsync(string machine)
+    {
+        Note($"# {machine} loses its power");
+        await cluster.CutPowerAsync(machine);
+        Sight = Sight with { Off = machine };
+    }
+
+    private async Task<Sight> LookAsync() => Sight = Sight with { Units = await cluster.ListUnitsAsync(), Starts = cluster.ListStarts() };
+
+    private async Task<Step> CheckAsync(Step step)
+    {
+        List<string> faults = [.. _results.Judge(step), .. await SettleAsync()];
+        step = step with { After = Sight };
+        Array.ForEach(step.Started, start => Note($"  > {start}"));
+
+        // No command can warn of a start that it has not caused, so the user then looks at the overview.
+        if (step.Started.Any(start => start.Data.Length > 0 && start.Tag.App != step.Order.App))
+        {
+            await TypeAsync(new("status", ""));
+        }
+
+        faults.AddRange([.. _data.Judge(step), .. _commands.Judge(step), .. NeighbourCheck.Judge(step)]);
+        faults.Distinct().ToList().ForEach(Fail);
+        Steps.Add(step);
+        return step;
+    }
+
+    /// <summary>Waits for the machines and the ingress, which follow the registry with a delay. Returns what is still wrong then.</summary>
+    private async Task<List<string>> SettleAsync()
+    {
+        for (int seconds = 1; ; seconds++)
+        {
+            await cluster.PauseAsync(TimeSpan.FromSeconds(1));
+            List<string> faults = [.. ResultCheck.FindUnsettled(await LookAsync()), .. await EndpointCheck.JudgeAsync(cluster, Sight)];
+            if (faults.Count == 0 || seconds == SettleSeconds)
+            {
+                return faults;
+            }
+        }
+    }
+}
