@@ -214,7 +214,7 @@ internal sealed class StepForecast(ClusterState state)
         var taken = new List<Job>();
         while (suspects.TryDequeue(out var job))
         {
-            if (left.Contains(job.Name) || Schedule.WhyLeave(job, machineId, _state, _board) is null)
+            if (left.Contains(job.Name) || (!FollowsService(job) && Schedule.WhyLeave(job, machineId, _state, _board) is null))
             {
                 continue;
             }
@@ -223,13 +223,19 @@ internal sealed class StepForecast(ClusterState state)
             effect.Stops.AddRange(_board.StopsWith(job, machineId));
             taken.Add(job with { TargetMachine = null });
             Change(job.Name, taken[^1], effect);
-            foreach (var follower in _board.JobsOn(machineId).FollowersOf(job.Name))
+            var staying = _board.JobsOn(machineId);
+            var partners = staying.InOrder(_board.PartnersOf(job).Select(partner => partner.Name));
+            foreach (var follower in staying.FollowersOf(job.Name).Concat(partners))
             {
                 suspects.Enqueue(follower);
             }
         }
 
         return taken;
+
+        // Ties.WhyLeave decides the same, but this board shows it the service's file from before the deployment.
+        bool FollowsService(Job trigger) => !trigger.Requirements.IsSticky
+            && taken.Exists(service => service.Name == trigger.Requirements.Triggered && service.NeedsMachine);
     }
 
     private void Change(string name, Job? job, StepEffect effect)

@@ -71,7 +71,11 @@ internal sealed class DataPull
 
         bool IsNew(DataPlace place) => state.Data.Find(place)?.Uses.Any(use => use.Unit == job.Name && IsThere(use)) != true;
 
-        bool HasOwnerThere(DataView view) => view.Unchosen.Any(IsThere);
+        bool HasOwnerThere(DataView view) => view.Unchosen.Any(use => IsThere(use) || IsHandedOver(use));
+
+        // A renamed unit goes on with the copy of its old name, which has given up its place by then.
+        bool IsHandedOver(DataUse use) =>
+            use.Machine == machineId && state.Handovers.ContainsKey(job.Name) && state.Handovers.ContainsKey(use.Unit);
 
         bool IsThere(DataUse use) => use.IsPlaced && use.Machine == machineId;
     }

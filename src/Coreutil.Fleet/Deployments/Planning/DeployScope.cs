@@ -55,7 +55,8 @@ public sealed record DeployScope(string? App, Dictionary<string, StoredUnit> Fil
             : Renames.Find(withoutFile.Except(instances.Surplus).Select(name => snapshot.Jobs[name]), covered, snapshot);
         string[] surplus = [.. instances.Surplus.Union(FindNamed(order, renames).Where(snapshot.Jobs.ContainsKey))];
         var (removed, kept) = ChooseRemoved(order, surplus, withoutFile, renames, covered, snapshot);
-        if ((doubt ?? WhyNotRenamed(renames, kept, snapshot)) is { } badRename)
+        var concerned = covered.Concat(renames.Select(rename => rename.Old)).Select(job => job.Name).ToHashSet();
+        if ((doubt ?? Renames.WhyUnfinished(concerned, snapshot) ?? WhyNotRenamed(order, renames, kept, snapshot)) is { } badRename)
         {
             return (null, badRename);
         }
@@ -103,13 +104,14 @@ public sealed record DeployScope(string? App, Dictionary<string, StoredUnit> Fil
         ? order.Remove.Union(renames.SelectMany(rename => (string[])[rename.Old.Name, rename.Old.Service]).Where(undone.Creates))
         : order.Remove;
 
-    private static string? WhyNotRenamed(List<Rename> renames, OperationStep[] kept, RegistrySnapshot snapshot)
+    private static string? WhyNotRenamed(DeployOrder order, List<Rename> renames, OperationStep[] kept, RegistrySnapshot snapshot)
     {
         foreach (var rename in renames)
         {
             if (Array.Find(kept, step => step.Unit == rename.Old.Name) is { Note: var reason })
             {
-                string advice = reason == NeedsPrune ? "add --prune to rename it" : "write the new name into that unit's file too";
+                string edit = order.Undone is null ? "write the new name into that unit's file too" : "deploy the old files";
+                string advice = reason == NeedsPrune ? "add --prune to rename it" : $"{edit}, or destroy that unit first";
                 return $"{rename}, which stays, because {reason}: {advice}";
             }
 

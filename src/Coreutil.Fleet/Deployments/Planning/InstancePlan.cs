@@ -49,11 +49,12 @@ internal sealed record InstancePlan(Dictionary<string, StoredUnit> Files, List<s
             return $"Instances= replaces the files and links of numbered instances: remove that of {link}";
         }
 
-        var scale = new OperationRequest(OperationKind.Scale) { Units = [template], Count = count, Files = [new(template)] };
-        var (steps, refusal) = ScaleOperation.Plan(scale, state with { Deployment = null });
-        var units = steps.ToLookup(step => step.Action, step => step.Unit);
         string text = file.Serialise();
         var stored = new StoredUnit(UnitText.HashOf(text), text);
+        var heirs = Renames.FindHeirs(template, stored, state.Jobs.Values.Where(job => !Files.ContainsKey(job.Service)));
+        var scale = new OperationRequest(OperationKind.Scale) { Units = [template], Count = count, Files = [new(template)] };
+        var (steps, refusal) = ScaleOperation.Plan(scale, state with { Deployment = null }, heirs);
+        var units = steps.ToLookup(step => step.Action, step => step.Unit);
         foreach (string name in units[StepAction.Create].Append(template))
         {
             Files[name] = stored;

@@ -1,6 +1,7 @@
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Deployments.Planning;
@@ -50,6 +51,44 @@ internal static class Renames
         }
 
         return ([.. renames.Values], null);
+    }
+
+    /// <summary>Returns the instances of a template that name the data of another template's instance with the same number.</summary>
+    public static IEnumerable<string> FindHeirs(string template, StoredUnit file, IEnumerable<Job> others) =>
+        from old in others
+        where old.Requirements.IsSticky && IsService(old)
+        let number = InstanceNumber.Of(old.Name)
+        where number is not null
+        let heir = Job.Planned(InstanceNumber.NameOf(template, number.Value), file, TargetState.Launched)
+        where DataOf(heir).Overlaps(DataOf(old))
+        orderby number
+        select heir.Name;
+
+    /// <summary>
+    /// Returns a refusal if a halted rename has left one of these units unloaded. A deployment would take that for the user's wish, and
+    /// would succeed without the service.
+    /// </summary>
+    public static string? WhyUnfinished(HashSet<string> units, RegistrySnapshot snapshot)
+    {
+        foreach (var (number, plan, _) in snapshot.Deployments.Values.Where(one => one.Progress.Phase == OperationPhase.Halted))
+        {
+            foreach (var step in plan.Steps.Where(step => step.Renames is { Target: not TargetState.Inactive }))
+            {
+                string name = step.Renames!.Unit;
+                bool isUnloaded = snapshot.Jobs.GetValueOrDefault(name) is { TargetState: TargetState.Inactive } old
+                    && old.CreatedIndex <= plan.KnownIndex;
+                if (isUnloaded && units.Contains(name) && !WasDeployedAfter(number, name))
+                {
+                    string first = snapshot.Jobs.ContainsKey(step.Unit) ? $"'fleetctl destroy {step.Unit}' and " : "";
+                    return $"the rename of {name} has not finished: run {first}'fleetctl start {name}', and try again";
+                }
+            }
+        }
+
+        return null;
+
+        bool WasDeployedAfter(int number, string name) => snapshot.Deployments.Values
+            .Any(later => later.Number > number && later.Plan.IsOfGivenFiles && later.Plan.Steps.Any(step => step.Unit == name));
     }
 
     /// <summary>Returns the renames by which a rollback gives the data back to the old units among its files.</summary>

@@ -22,7 +22,9 @@ internal sealed class ScaleOperation(Operation operation, RegistrySnapshot snaps
 
     private bool IsWatching => _request.Wait > TimeSpan.Zero;
 
-    public static (ImmutableArray<OperationStep> Steps, string? Refusal) Plan(OperationRequest request, ClusterState state)
+    /// <param name="heirs">The instances that a rename needs. They are created before any other.</param>
+    public static (ImmutableArray<OperationStep> Steps, string? Refusal) Plan(
+        OperationRequest request, ClusterState state, IEnumerable<string>? heirs = null)
     {
         if (request is not { Units: [var template], Count: >= 0 and <= OperationRequest.MaxUnits } || !UnitName.IsTemplate(template))
         {
@@ -32,7 +34,8 @@ internal sealed class ScaleOperation(Operation operation, RegistrySnapshot snaps
         var unavailable = new StopRule(state).AllUnavailable.Select(one => one.Instance.Unit).ToHashSet(StringComparer.Ordinal);
         var instances = state.Jobs.Values.Where(job => UnitName.Template(job.Name) == template).Select(Describe);
         bool hasTemplate = state.Jobs.ContainsKey(template) || request.Files.Any(file => file.Name == template);
-        var plan = ScalePlan.For(template, request.Count.Value, [.. instances], hasTemplate, FormerInstances.Of(template, state));
+        string[] withData = [.. heirs ?? [], .. FormerInstances.Of(template, state)];
+        var plan = ScalePlan.For(template, request.Count.Value, [.. instances], hasTemplate, withData);
         var surplus = plan.Steps.Where(step => step.Action == StepAction.Destroy).Select(step => state.Jobs[step.Unit]);
         if (request.Count > 0 && surplus.FirstOrDefault(job => HoldsDeploymentBack(job, state)) is { } sick)
         {

@@ -1,0 +1,72 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Tests.Fleet.Simulation.Applications;
+using Coreutil.Tests.Fleet.Simulation.Apps;
+using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
+
+namespace Coreutil.Tests.Fleet.Simulation.Users;
+
+/// <summary>Sequences of commands that only few seeds of the random user contain.</summary>
+public sealed class SequenceTests : IDisposable
+{
+    private readonly ScriptedFleet _fleet = new();
+
+    public void Dispose() => _fleet.Dispose();
+
+    [Fact]
+    public void A_rename_goes_on_with_a_second_copy_although_the_new_file_is_strict()
+    {
+        Type(Deploy(("db", Database())), "drain m1", "unload shop-db", "start shop-db", "undrain m1");
+
+        Type(Deploy(("pg", Database("Sticky=strict"))));
+
+        Assert.Equal(("shop-pg.service", 2), (_fleet.Data.Uses[^1].Unit, _fleet.Data.Uses[^1].Found));
+    }
+
+    [Fact]
+    public void A_renamed_template_keeps_its_numbers()
+    {
+        Type(Deploy(("db@", Database("Instances=3", "db-%i"))), "destroy shop-db@1");
+
+        Type(Deploy(("pg@", Database("Instances=2", "db-%i"))));
+
+        Assert.Equal("shop-pg@2=db shop-pg@3=db", _fleet.Programs());
+    }
+
+    [Theory]
+    [InlineData("db")]
+    [InlineData("pg")]
+    public void No_deployment_succeeds_without_the_service_that_a_halted_rename_has_unloaded(string name)
+    {
+        Type(Deploy(("db", Database())));
+        _fleet.Begin(Deploy(("pg", Database())));
+        _fleet.Until(() => _fleet.Registry.Jobs["shop-db.service"].TargetState == TargetState.Inactive, step: 0.001);
+        _fleet.Do(() => _fleet.Machines[0].LosePower());
+        Assert.Equal(OperationPhase.Halted, _fleet.Finish());
+        _fleet.Do(() => _fleet.Machines[0].Start());
+        _fleet.Pass(20);
+
+        _fleet.Expect(1, Deploy((name, Database()))).Says("run 'fleetctl start shop-db.service'");
+        Type("start shop-db", Deploy((name, Database())));
+
+        Assert.Equal($"shop-{name}/m1/db", _fleet.Running);
+    }
+
+    [Fact]
+    public void A_timer_follows_its_service_to_the_machine_of_a_new_file()
+    {
+        var timer = ("report.timer", "[Timer]\nOnCalendar=2099-01-01\n");
+        Type(Deploy(("report", Text("report", "MachineID=m1")), timer));
+
+        Type(Deploy(("report", Text("report", "MachineID=m2")), timer));
+
+        Assert.All(_fleet.Registry.Jobs.Values, job => Assert.Equal("m2", job.TargetMachine));
+    }
+
+    private static string Database(string more = "", string directory = "db") =>
+        Text("db", $"Sticky=true\n{more}", $"StateDirectory={directory}\n");
+
+    private string Deploy(params (string, string)[] files) => $"deploy --timeout 40s --app shop --prune {_fleet.Folder(files)}";
+
+    private void Type(params string[] lines) => Array.ForEach(lines, line => _fleet.Type(line));
+}
