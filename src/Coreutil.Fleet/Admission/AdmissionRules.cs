@@ -17,6 +17,7 @@ public static class AdmissionRules
         new FormerAppRule(),
         new AdoptionRule(),
         new ForgottenAdoptionRule(),
+        new UnadoptedVolumeRule(),
         new TwinRule(),
         new AddressRule(),
         new MissingSecretRule(),

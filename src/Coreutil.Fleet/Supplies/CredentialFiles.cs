@@ -65,7 +65,7 @@ public sealed class CredentialFiles(string directory, ISecretSource source)
 
         foreach (var (path, version, secret) in CopiesOf(needs).Where(copy => !File.Exists(copy.Path)))
         {
-            Write(path, await File.ReadAllBytesAsync(PathOf(version), cancel), version.Name, secret);
+            Write(path, File.ReadAllBytes(PathOf(version)), version.Name, secret);
         }
 
         ProvideEnvironment(needs);

@@ -127,7 +127,7 @@ internal sealed partial class NodeCluster : IUserCluster, IAsyncDisposable
     private async Task StartNodeAsync(int number, string[] join)
     {
         string[] machine = ["unshare", "--pid", "--mount-proc", "--kill-child", "bash", "-ec", Boot, _directory[$"n{number}"]];
-        string[] place = ["--data-dir", DataOf(number), "--name", $"n{number}", "--address", "127.0.0.1", "--port", $"{3000 + (number * 10)}"];
+        string[] place = ["--data-dir", DataOf(number), "--name", $"n{number}", "--address", "127.0.0.1", "--port", $"30{number}0"];
         string[] role = number == 0 ? ["--ingress", "--metadata", "disk=ssd"] : join;
         string[] command = [InNetwork, .. machine, Published.Binary, "node", .. place, .. role];
         var node = _nodes[number] = await Daemon.StartAsync("nsenter", command, () => Task.FromResult(true));

@@ -3,7 +3,7 @@ using Coreutil.Tests.Raft.Simulation;
 namespace Coreutil.Tests.Shared.Users;
 
 /// <summary>The choices from which <see cref="AppFiles"/> writes an application, and the user's edits of them.</summary>
-internal sealed class AppDesign(string name, string other, SeededRandom random, IUserCluster cluster)
+internal sealed class AppDesign(string name, SeededRandom random, IUserCluster cluster)
 {
     public const string SharedSecret = "shared";
 
@@ -65,7 +65,7 @@ internal sealed class AppDesign(string name, string other, SeededRandom random, 
         () => (DatabaseRelease, WebRelease) = (DatabaseRelease + 1, WebRelease + 1),
         () => Web = Web == "api" ? "web" : "api",
         () => WebInstances = random.Next(3),
-        () => WebRelease++,
+        () => (WebSettings, WebRelease) = (ChooseWebSettings(), WebRelease + 1),
         () => WebSettings = ChooseWebSettings(),
         () => SecretSetting = ChooseSecretSetting(),
         ChooseJob,
@@ -78,7 +78,9 @@ internal sealed class AppDesign(string name, string other, SeededRandom random, 
         () => WebBehaviour = Behaviour.Sick,
         () => WebBehaviour = Behaviour.Broken,
         () => JobBehaviour = Behaviour.Broken,
-        () => RouteOf = other,
+
+        // Only the shop takes the other's route, because after an exchange of both no order of deployments could work.
+        () => RouteOf = "blog",
         () => HasSimilarVolume = HasContainers)();
 
     public void Correct()

@@ -5,7 +5,8 @@ internal sealed record UserFile(string Name, Tag Tag, string Text, int Instances
 {
     public const string TagPlace = "TAG";
 
-    public string Content => Text.Replace(TagPlace, $"{Tag}", StringComparison.Ordinal) + (Instances == 0 ? "" : $"Instances={Instances}\n");
+    public string Content =>
+        Text.Replace(TagPlace, $"{Tag}", StringComparison.Ordinal) + (Instances == 0 ? "" : $"Instances={Instances}\n");
 }
 
 /// <summary>Writes the directory of an application. A file gets a new version whenever its text changes.</summary>
@@ -40,7 +41,7 @@ internal sealed class AppFiles(AppDesign design, IUserCluster cluster, int conne
     private static string Section(string name, params string[] lines) =>
         $"[{name}]\n{string.Concat(lines.Where(line => line.Length > 0).Select(line => $"{line}\n"))}";
 
-    /// <summary>The names of the applications' files differ, so that a forgotten <c>--app</c> is no order to replace the other's.</summary>
+    /// <summary>The applications' files differ in name, so a forgotten <c>--app</c> is no order to replace the other's.</summary>
     private string Own(string name) => $"{Name[0]}{name}";
 
     private UserFile WithVersion(UserFile file)
@@ -124,7 +125,8 @@ internal sealed class AppFiles(AppDesign design, IUserCluster cluster, int conne
         };
         bool isTemplate = name.EndsWith('@');
         string secret = isTemplate && design.SecretSetting.Length > 0 ? "CredentialEnvironment=KEY=batch-%i" : design.SecretSetting;
-        return Service(name.TrimEnd('@'), new(Name, Role.Job, design.JobBehaviour, ""), unit, ["Once=true", tie, secret], isTemplate ? 1 : 0);
+        var tag = new Tag(Name, Role.Job, design.JobBehaviour, "");
+        return Service(name.TrimEnd('@'), tag, unit, ["Once=true", tie, secret], instances: isTemplate ? 1 : 0);
     }
 
     private UserFile ComposeTrigger(string type)
@@ -132,7 +134,8 @@ internal sealed class AppFiles(AppDesign design, IUserCluster cluster, int conne
         string text = type == "timer"
             ? Section("Timer", "OnCalendar=2099-01-01 UTC") + Section("X-Fleet", "Once=true")
             : Section("Socket", "ListenStream=/run/%n");
-        return new($"{Own("report")}.{type}", new(Name, Role.Trigger, Behaviour.Good, ""), Section("Unit", $"Description={UserFile.TagPlace}") + text, 0);
+        string unit = Section("Unit", $"Description={UserFile.TagPlace}");
+        return new($"{Own("report")}.{type}", new(Name, Role.Trigger, Behaviour.Good, ""), unit + text, Instances: 0);
     }
 
     /// <param name="shard">Follows the name of the data.</param>

@@ -32,7 +32,8 @@ internal sealed class CommandCheck
         bool mustWait = step.Order.Verb is "scale" or "deploy" or "rollback" or "drain" or "rebalance" or "secret set";
 
         // docs/reference/operations.md: a run that begins while the order to stop is on its way can be cut short.
-        foreach (var job in step.Stopped.Except(step.Order.Verb == "deploy" ? [] : step.Started).Where(start => mustWait && start.Tag.Role == Role.Job))
+        var stopped = step.Stopped.Except(step.Order.Verb == "deploy" ? [] : step.Started);
+        foreach (var job in stopped.Where(start => mustWait && start.Tag.Role == Role.Job))
         {
             yield return $"cut: {job} is killed in mid-run";
         }
@@ -43,7 +44,8 @@ internal sealed class CommandCheck
     {
         bool IsNew(ProgramStart one) => step.Order.Files.Any(file => file.Tag == one.Tag) && step.Before.Find(one.Unit)?.Tag != one.Tag;
 
-        if (step is not { Order.Verb: "deploy", Exit: 0, After.Off: null } || start.Tag.Role is not (Role.Job or Role.Web) || !IsNew(start))
+        bool isRelease = step is { Order.Verb: "deploy", Exit: 0, After.Off: null };
+        if (!isRelease || start.Tag.Role is not (Role.Job or Role.Web) || !IsNew(start))
         {
             return null;
         }

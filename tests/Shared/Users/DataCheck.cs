@@ -12,12 +12,14 @@ internal sealed class DataCheck
     private readonly HashSet<string> _warned = [];
     private readonly Dictionary<string, string?> _chosen = [];
 
-    // The name that the cluster has given to the data of each application's database.
-    private readonly Dictionary<string, string> _names = [];
+    // The units that have belonged to an application, and the volumes that a command has named.
+    private readonly HashSet<string> _owned = [];
+    private readonly HashSet<string> _namedVolumes = [];
 
     /// <summary>Takes note of what the user has read.</summary>
     public void Read(string output, Sight sight)
     {
+        _namedVolumes.UnionWith(_newest.Keys.Where(data => output.Has($"volume:{data} of ")));
         foreach (string line in output.Split('\n').Where(line => _warnings.Any(line.Has)))
         {
             var named = sight.Units.Select(unit => unit.Name).Concat(sight.Starts.Select(start => start.Unit));
@@ -29,6 +31,7 @@ internal sealed class DataCheck
     {
         Read(step.Output, step.After);
         NoteOrder(step);
+        _owned.UnionWith(step.After.Units.Where(unit => unit.Owner is not null).Select(unit => unit.Name));
         foreach (var start in step.Started.Where(start => start.Data.Length > 0))
         {
             if ((FindSecondWriter(start, step.After) ?? FindOtherName(start, step) ?? FindLoss(start, step)) is { } fault)
@@ -43,8 +46,6 @@ internal sealed class DataCheck
         // A warning about a running unit says nothing of its next start.
         _warned.ExceptWith(step.Started.Concat(step.After.Running).Select(start => start.Unit));
     }
-
-    private static string WithoutShard(string data) => data.TrimEnd("-0123456789".ToCharArray());
 
     private static string? FindSecondWriter(ProgramStart start, Sight sight)
     {
@@ -82,12 +83,13 @@ internal sealed class DataCheck
             return null;
         }
 
-        string name = WithoutShard(start.Data);
-        string former = _names.GetValueOrDefault(app, name);
-        _names[app] = name;
-        if (former != name && !step.Output.Has(former) && !step.Order.Arguments.Has("--adopt"))
+        // A database without --app counts once the application has adopted one of its neighbours.
+        bool hasAdopted = step.After.Units.Any(other => other.Owner == app && !other.Name.Has($"{app}-"));
+        var former = _newest.Values.FirstOrDefault(use => use.Tag.App == app && use.Tag.Role == Role.Database
+            && (use.Data == $"{app}-{start.Data}" || start.Data == $"{app}-{use.Data}") && (hasAdopted || _owned.Contains(use.Unit)));
+        if (former is not null && !_newest.ContainsKey(start.Data) && !_namedVolumes.Contains(former.Data))
         {
-            return $"volume: {start} has left {former} without a word";
+            return $"volume: {start} has left the data of {former} without a word";
         }
 
         if (_newest.ContainsKey(start.Data) || step.Order.Verb is not ("deploy" or "scale") || step.Before.Find(unit.Name) is not null)

@@ -17,8 +17,8 @@ internal sealed class RandomUser
         _orders = new(cluster, _random);
         _apps =
         [
-            new(new("shop", "blog", _random, cluster), cluster, connectPort: 15432, hasGlobalUnit: _random.Chance(15)),
-            new(new("blog", "shop", _random, cluster), cluster, connectPort: 16432, hasGlobalUnit: false),
+            new(new("shop", _random, cluster), cluster, connectPort: 15432, hasGlobalUnit: _random.Chance(15)),
+            new(new("blog", _random, cluster), cluster, connectPort: 16432, hasGlobalUnit: false),
         ];
     }
 
@@ -34,7 +34,7 @@ internal sealed class RandomUser
         await Session.TypeAsync(_orders.SetAllSecrets());
         foreach (var app in _apps)
         {
-            Edit(app, edits: 5);
+            Edit(app, edits: 7);
             await DeployAsync(app, forgetsApp: _random.Chance(12));
         }
 
@@ -57,6 +57,7 @@ internal sealed class RandomUser
         < 28 => DeployAsync(app, forgetsApp: _random.Chance(50)),
         < 35 => Session.RunAsync(_orders.Rollback(app)),
         < 37 => AbortAsync(app),
+        < 38 => Session.RunAsync(UserOrders.RestartAll(app)),
         < 55 => WithAnyAsync(app, unit => !unit.IsTemplate, unit => Session.RunAsync(_orders.AnyFor(unit))),
         < 58 => Session.RunAsync(_orders.FromFile(app)),
         < 65 => WithAnyAsync(app, unit => unit.IsTemplate, ScaleAsync),
@@ -96,20 +97,22 @@ internal sealed class RandomUser
     private async Task ReleaseAsync(AppFiles app)
     {
         Edit(app, _random.Next(1, 4));
-        await DeployAsync(app, forgetsApp: _random.Chance(4));
-        if (_random.Chance(20))
+        var release = await DeployAsync(app, forgetsApp: _random.Chance(4));
+        if (_random.Chance(25))
         {
-            await Session.RunAsync(_orders.Rollback(app));
+            var rollback = await Session.RunAsync(_orders.Rollback(app));
+            ResultCheck.JudgeRollback(release, rollback).ToList().ForEach(Session.Fail);
         }
     }
 
-    private async Task DeployAsync(AppFiles app, bool forgetsApp = false)
+    private async Task<Step> DeployAsync(AppFiles app, bool forgetsApp = false)
     {
         bool adopts = Sight.UnitsOf(app.Name).Any(unit => unit.Owner is null) && _random.Chance(80);
         string options = forgetsApp ? "" : $"--app {app.Name} {_orders.Maybe(80, "--prune")} {(adopts ? "--adopt" : "")}";
         bool losesMachine = Sight.Off is null && _random.Chance(4);
         var victim = (_cluster.Machines[_random.Next(1, 3)], TimeSpan.FromSeconds(_random.Next(1, 10)));
-        var step = await Session.RunAsync(UserOrders.Deploy(app, $"{options} {_orders.Maybe(12, "--surge")}"), losesMachine ? victim : null);
+        var order = UserOrders.Deploy(app, $"{options} {_orders.Maybe(12, "--surge")}");
+        var step = await Session.RunAsync(order, losesMachine ? victim : null);
         var failed = Array.Find(step.Started, start => start.Tag is { Role: Role.Job, IsFaulty: true });
         if (Sight.Find(failed?.Unit) is { } job && _random.Chance(70))
         {
@@ -125,6 +128,8 @@ internal sealed class RandomUser
                 Session.Fail("again: the same deployment fails or stops a unit");
             }
         }
+
+        return step;
     }
 
     private async Task AbortAsync(AppFiles app)
@@ -148,7 +153,7 @@ internal sealed class RandomUser
     private async Task RecreateAsync(AppFiles app)
     {
         await (_random.Chance(50)
-            ? Session.RunAsync(UserOrders.ForApp("destroy", app, Sight))
+            ? Session.RunAsync(UserOrders.DestroyAll(app, Sight))
             : WithAnyAsync(app, IsPlacedDatabase, unit => Session.RunAsync(_orders.For("destroy", unit))));
         await DeployAsync(app);
     }

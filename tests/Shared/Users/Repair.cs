@@ -9,8 +9,7 @@ internal sealed partial class Repair(UserSession session, UserOrders orders, IRe
 
     public async Task RunAsync(AppFiles[] apps)
     {
-        // An application that has got the other's route while that was free must give it back first.
-        foreach (var app in apps.OrderByDescending(HasOtherRoute))
+        foreach (var app in apps)
         {
             app.Design.Correct();
             session.Write(app);
@@ -47,9 +46,6 @@ internal sealed partial class Repair(UserSession session, UserOrders orders, IRe
         string machine = machines.First(id => id.Has(advice["machine"].Value));
         return new("data use", $"{unit} {machine}") { App = app.Name, Units = [unit], Machine = machine };
     }
-
-    private bool HasOtherRoute(AppFiles app) =>
-        session.Sight.UnitsOf(app.Name).Any(unit => unit.Text.Has("Route=") && !unit.Text.Has($"{app.Name}.test"));
 
     private async Task<bool> TryDeployAsync(AppFiles app)
     {

@@ -16,6 +16,13 @@ internal sealed class ResultCheck
         return faults.Select(fault => $"result: {fault}");
     }
 
+    public static IEnumerable<string> JudgeRollback(Step release, Step rollback) =>
+        from old in release.Before.Units
+        where release.Exit == 0 && rollback.Exit == 0 && release.Output.Has(" is done.") && release.Order.Arguments.Has("--app")
+        where old.Owner == release.Order.App && old.Tag.IsService && release.Before.Runs(old)
+        where rollback.After.Find(old.Name) is not { IsLaunched: true } unit || unit.Tag != old.Tag
+        select $"back: {old.Name} is not as before the release";
+
     /// <summary>Returns what the machines have yet to do.</summary>
     public static IEnumerable<string> FindUnsettled(Sight sight)
     {
@@ -56,6 +63,8 @@ internal sealed class ResultCheck
             "start" => named.Where(unit => !unit.IsLaunched).Select(unit => $"{unit.Name} is {unit.Desired}"),
             "restart" => named.Where(unit => IsMissing(unit, sight)).Select(unit => $"{unit.Name} does not run"),
             "stop" or "unload" or "load" => named.Where(unit => unit.IsLaunched).Select(unit => $"{unit.Name} is launched"),
+            "data use" => named.Where(unit => order.Machine is not null && (unit.Machine ?? order.Machine) != order.Machine)
+                .Select(unit => $"{unit.Name} is on {unit.Machine}"),
             "scale" => named.SelectMany(template => JudgeCount(template, order.Count, sight)),
             "drain" => FindUndrained(order.Machine!, sight),
             "secret set" or "secret deploy" => FindOldSecrets(order, sight, notice: ""),
@@ -77,7 +86,8 @@ internal sealed class ResultCheck
 
         foreach (var unit in units.Where(unit => !unit.IsTemplate))
         {
-            bool hasTrigger = unit.Tag.Role != Role.Trigger && sight.Units.Any(one => one.Stem == unit.Stem && one.Tag.Role == Role.Trigger);
+            bool hasTrigger = unit.Tag.Role != Role.Trigger
+                && sight.Units.Any(one => one.Stem == unit.Stem && one.Tag.Role == Role.Trigger);
             bool isOpen = _setByHand.Contains(StateOf(unit)) || (hasTrigger && unit.Tag.IsService);
             if (!isOpen && unit.Desired != (hasTrigger ? "loaded" : "launched"))
             {

@@ -20,7 +20,9 @@ internal sealed class UserOrders(IUserCluster cluster, SeededRandom random)
         return new("deploy", $"{Pace} {options} {paths}") { App = app.Name, Files = app.Files };
     }
 
-    public static Order ForApp(string verb, AppFiles app, Sight sight) => new(verb, $"--app {app.Name}")
+    public static Order RestartAll(AppFiles app) => new("restart", $"{Pace} --app {app.Name}") { App = app.Name };
+
+    public static Order DestroyAll(AppFiles app, Sight sight) => new("destroy", $"--app {app.Name}")
     {
         App = app.Name,
         Units = [.. sight.Units.Where(unit => unit.Owner == app.Name).Select(unit => unit.Name)],
@@ -106,7 +108,8 @@ internal sealed class UserOrders(IUserCluster cluster, SeededRandom random)
         return new("secret set", $"{Pace} {name} {path}") { Secret = (name, value) };
     }
 
-    public static Order DeploySecret((string Name, string Value) secret) => new("secret deploy", $"{Pace} {secret.Name}") { Secret = secret };
+    public static Order DeploySecret((string Name, string Value) secret) =>
+        new("secret deploy", $"{Pace} {secret.Name}") { Secret = secret };
 
     /// <summary>The content suits a file, a variable, and a file of variables.</summary>
     private (string Path, string Value) WriteValue()

@@ -128,7 +128,7 @@ internal sealed class UserSession(IUserCluster cluster)
         return step;
     }
 
-    /// <summary>Waits for the machines and the ingress, which follow the registry with a delay. Returns what is still wrong then.</summary>
+    /// <summary>Waits for the machines and the ingress, which follow with a delay. Returns what is still wrong then.</summary>
     private async Task<List<string>> SettleAsync()
     {
         for (int seconds = 1; ; seconds++)

@@ -15,6 +15,7 @@ internal static class TriggeredStates
     {
         var before = snapshot.Jobs.Values.Where(job => job.Requirements.Triggered is not null).ToLookup(job => job.Requirements.Triggered);
         var after = DeploySteps.FindTriggered(snapshot.Jobs, scope.Files, overrides.Removed);
+        var adopted = scope.Adopted.ToHashSet();
         var unsettled = FindUnsettled(snapshot);
 
         // A rollback launches a service again even if the new trigger stays.
@@ -43,7 +44,8 @@ internal static class TriggeredStates
         }
 
         bool IsCandidate(Job job) => job is { TargetState: not TargetState.Inactive, IsExtra: false }
-            && job.App == scope.App && UnitName.Suffix(job.Name) == "service" && !overrides.Removed.Contains(job.Name);
+            && (job.App == scope.App || adopted.Contains(job.Name))
+            && UnitName.Suffix(job.Name) == "service" && !overrides.Removed.Contains(job.Name);
     }
 
     /// <summary>Returns the services whose state may not fit their triggers, because of a rollback or a failed deployment.</summary>

@@ -62,6 +62,8 @@ public sealed class RandomUserTests(ITestOutputHelper output)
             {
                 missing.RemoveWhere(name => name == order.Verb || order.Files.Any(file => file.Content.Has($"\n{name}")));
             }
+
+            output.WriteLine($"missing after seed {seed}: {string.Join(", ", missing)}");
         }
 
         Assert.True(missing.Count == 0, $"add to the random user, or to the list of this test: {string.Join(", ", missing)}");
@@ -73,8 +75,14 @@ public sealed class RandomUserTests(ITestOutputHelper output)
     [InlineData(nameof(Mistake.KeepOldCredentials), "result:")]
     [InlineData(nameof(Mistake.IgnoreConditions), "twice:")]
     [InlineData(nameof(Mistake.LoseTheDisk), "silent:")]
-    public void The_user_detects_a_planted_mistake(string mistake, string fault) => Assert.Contains(
-        Enumerable.Range(1, SeedsAtMost), seed => UserWorld.Run(seed, Enum.Parse<Mistake>(mistake)).Faults.Exists(one => one.Has(fault)));
+    public void The_user_detects_a_planted_mistake(string mistake, string fault, int first = 1)
+    {
+        int caught = Enumerable.Range(first, SeedsAtMost)
+            .FirstOrDefault(seed => UserWorld.Run(seed, Enum.Parse<Mistake>(mistake)).Faults.Exists(one => one.Has(fault)));
+
+        Assert.True(caught > 0, $"no seed reveals {mistake}");
+        output.WriteLine($"{mistake} is caught by seed {caught}");
+    }
 
     private static IEnumerable<string> NamesOf(Command command) =>
         command.Subcommands.Select(inner => $"{command.Name} {inner.Name}").DefaultIfEmpty(command.Name);

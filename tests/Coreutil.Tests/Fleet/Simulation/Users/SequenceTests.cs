@@ -63,6 +63,36 @@ public sealed class SequenceTests : IDisposable
         Assert.All(_fleet.Registry.Jobs.Values, job => Assert.Equal("m2", job.TargetMachine));
     }
 
+    [Fact]
+    public void A_service_that_gets_a_timer_in_its_adoption_does_not_run()
+    {
+        Type($"deploy {_fleet.Folder(("report", Text("daemon")))}");
+
+        Type($"{Deploy(("report", Text("report")), ("report.timer", "[Timer]\nOnCalendar=2099-01-01\n"))} --adopt");
+
+        Assert.Single(_fleet.Runs);
+    }
+
+    [Fact]
+    public void An_adoption_names_the_volume_that_a_renamed_file_misses_and_its_advice_works()
+    {
+        Type($"deploy {_fleet.Write("web.service", Text("web"))} {_fleet.Write("db.container", ContainerText("db", "data"))}");
+
+        Adopt("pg").Says("shop-pg.service gets the empty volume:shop-data, and not volume:data of db.service");
+        Type("destroy shop-pg");
+        Adopt("db");
+        Adopt("pg");
+
+        Assert.Equal(("shop-pg.service", "data"), (_fleet.Data.Uses[^1].Unit, _fleet.Data.Uses[^1].Data));
+
+        string Adopt(string name)
+        {
+            string line = Deploy(("web", Text("web")));
+            _fleet.Write($"{name}.container", ContainerText("db", "data"));
+            return _fleet.Type($"{line} --adopt");
+        }
+    }
+
     private static string Database(string more = "", string directory = "db") =>
         Text("db", $"Sticky=true\n{more}", $"StateDirectory={directory}\n");
 

@@ -1,0 +1,37 @@
+using Coreutil.Fleet.Jobs;
+
+namespace Coreutil.Fleet.Admission;
+
+/// <summary>
+/// Warns if a file of an application gets a new volume, although its line has meant another one before the adoption. An adoption finds
+/// units by their names, so it misses one whose file was renamed.
+/// </summary>
+internal sealed class UnadoptedVolumeRule : IAdmissionRule
+{
+    public IEnumerable<Violation> Find(Outcome outcome)
+    {
+        if (outcome.Proposal is not { App: { } app, Before.Data: var records })
+        {
+            yield break;
+        }
+
+        string prefix = $"{app}-";
+        bool hasAdopted = outcome.Changed.Any(job => !HasPrefix(job.Name));
+        foreach (var job in outcome.Changed)
+        {
+            var volumes = job.Requirements.Data.Select(data => data.Place).Where(place => place.Kind == DataKind.Volume);
+            foreach (var volume in volumes.Where(place => HasPrefix(place.Name) && records.Find(place) is null))
+            {
+                var plain = new DataPlace(DataKind.Volume, volume.Name[prefix.Length..]);
+                if (records.Find(plain)?.Uses.FirstOrDefault(use => use.App == app || (hasAdopted && use.App is null)) is { } former)
+                {
+                    string text = $"{job.Name} gets the empty {volume}, and not {plain} of {former.Unit}: for that data, "
+                        + $"destroy {job.Name}, deploy its file as {former.Unit} with --adopt, and rename it afterwards";
+                    yield return new(job.Name, text) { Weight = Weight.Warning };
+                }
+            }
+        }
+
+        bool HasPrefix(string name) => name.StartsWith(prefix, StringComparison.Ordinal);
+    }
+}
