@@ -62,8 +62,8 @@ internal sealed class MergedName
     /// <param name="Target">Tells two volumes of one container apart.</param>
     private sealed record Use(string Setting, string Name, string Target)
     {
-        /// <summary>In an application, <c>back.network</c> and <c>back</c> are two ways to write one network.</summary>
-        public string Spelling => Setting == "Network" && Name.StartsWith(LocalName.DerivedPrefix, StringComparison.Ordinal)
+        /// <summary>In an application, <c>data.volume</c> and <c>data</c> are two ways to write one name.</summary>
+        public string Spelling => Name.StartsWith(LocalName.DerivedPrefix, StringComparison.Ordinal)
             ? Name[LocalName.DerivedPrefix.Length..]
             : Name;
     }

@@ -217,7 +217,6 @@ public sealed class AdmissionTests : IDisposable
 
     [Theory]
     [InlineData("Volume=data:/d", "Volume=wiki-data:/d")]
-    [InlineData("Volume=data:/d", "Volume=data.volume:/d")]
     [InlineData("Network=back", "Network=wiki-back")]
     public void Two_names_do_not_newly_become_one(string first, string second)
     {
