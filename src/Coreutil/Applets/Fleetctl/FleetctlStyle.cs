@@ -40,7 +40,8 @@ internal sealed class FleetctlStyle(string program, string version) : CommandLin
         var command = FindCommand(root, arguments);
         bool wantsHelp = false;
         var divided = BeforeForeignCommand(root, command, arguments);
-        var parsed = GoFlags.Parse(divided, name => FindOption(root, command, name), isInterspersed: true);
+        var innermost = FindPath(root, WithoutFlags(root, command, arguments)).LastOrDefault();
+        var parsed = GoFlags.Parse(divided, FindFlag, isInterspersed: true);
         if (parsed is GoFlagResult.Refused refused)
         {
             return Refuse(context, refused.Message.Replace("flag provided but not defined: -", "unknown flag: --", StringComparison.Ordinal));
@@ -90,6 +91,9 @@ internal sealed class FleetctlStyle(string program, string version) : CommandLin
         var ofRoot = flags.Where(flag => root.Options.Contains(flag.Option)).SelectMany(Words);
         var ofCommand = flags.Where(flag => command.Options.Contains(flag.Option)).SelectMany(Words);
         return new CommandLineReading.Canonical([.. ofRoot, .. NamesOf(path), .. ofCommand, "--", .. words.Skip(path.Length)]);
+
+        // Two subcommands can have a flag with the same name too.
+        Option? FindFlag(string name) => (innermost is null ? null : GoFlags.Find(innermost, name)) ?? FindOption(root, command, name);
     }
 
     protected override string Placeholder(Argument argument) => argument.Name;
