@@ -24,6 +24,7 @@ public static class AdmissionRules
         new ConnectRule(),
         new ContainerNameRule(),
         new SharedDataRule(),
+        new SiblingDataRule(),
         new ContainerTieRule(),
         new SplitDataRule(),
         new AbsentDataRule(),

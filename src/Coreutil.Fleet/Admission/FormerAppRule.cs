@@ -21,8 +21,27 @@ internal sealed class FormerAppRule : IAdmissionRule
                         yield return Describe(job, claim, use.Unit, use.App!);
                     }
                 }
+
+                if (FindOutsider(job, claim, outcome) is { } outsider)
+                {
+                    string text = $"{job.Name}: {claim} has the data of the destroyed {outsider}, and the unit will use it";
+                    yield return new(job.Name, text) { Weight = Weight.Warning };
+                }
             }
         }
+    }
+
+    /// <summary>The prefix of an application can give a volume the name that a destroyed unit without an application has used.</summary>
+    private static string? FindOutsider(Job job, DataClaim claim, Outcome outcome)
+    {
+        if (job.App is null || claim.Data?.Kind != DataKind.Volume)
+        {
+            return null;
+        }
+
+        var uses = outcome.UsesOf(claim).Where(use => use.Unit.Length > 0).ToList();
+        bool isLeft = uses.TrueForAll(use => use.App is null && !outcome.Proposal.Before.Jobs.ContainsKey(use.Unit));
+        return isLeft ? uses.FirstOrDefault()?.Unit : null;
     }
 
     private static Violation Describe(Job job, DataClaim claim, string user, string app)

@@ -28,7 +28,7 @@ internal sealed class SharedDataRule : IAdmissionRule
 
                 // A unit that was destroyed or unloaded may return to what it has shared before.
                 var newRivals = outcome.HasUsed(job, claim)
-                    ? rivals.Where(other => renames.Value.Contains((job.Name, other.Name)))
+                    ? rivals.Where(other => renames.Value.Contains((job.Name, other.Name)) || HasReplaced(other, job, outcome.Proposal))
                     : rivals;
                 if (CanInstancesStayApart(job, claim, outcome))
                 {
@@ -87,6 +87,18 @@ internal sealed class SharedDataRule : IAdmissionRule
                 yield return (step.Unit, old.Unit);
             }
         }
+    }
+
+    /// <summary>True after a rename by hand: the old unit is destroyed, and a deployment without its file has made the other.</summary>
+    private static bool HasReplaced(Job other, Job old, Proposal proposal)
+    {
+        if (old.App is null || old.App != other.App || proposal.Before.Jobs.ContainsKey(old.Name))
+        {
+            return false;
+        }
+
+        var creation = proposal.Before.Deployments.Values.Select(one => one.Plan).LastOrDefault(plan => plan.Creates(other.Name));
+        return creation?.Files is { } files && !files.ContainsKey(old.Name) && !files.ContainsKey(old.Service);
     }
 
     private static bool MayBeMeant(Job job, Job other, bool isInSameCommand, Proposal proposal)

@@ -4,7 +4,7 @@ namespace Coreutil.Fleet.Admission;
 
 /// <summary>
 /// Warns if a file of an application gets a new volume, although its line has meant another one before the adoption. An adoption finds
-/// units by their names, so it misses one whose file was renamed.
+/// units by their names, so it misses one whose file was renamed. It also warns if an adoption leaves the application's own volume behind.
 /// </summary>
 internal sealed class UnadoptedVolumeRule : IAdmissionRule
 {
@@ -19,7 +19,7 @@ internal sealed class UnadoptedVolumeRule : IAdmissionRule
         bool hasAdopted = outcome.Changed.Any(job => !HasPrefix(job.Name));
         foreach (var job in outcome.Changed)
         {
-            var volumes = job.Requirements.Data.Select(data => data.Place).Where(place => place.Kind == DataKind.Volume);
+            var volumes = job.Requirements.Data.Select(data => data.Place).Where(place => place.Kind == DataKind.Volume).ToList();
             foreach (var volume in volumes.Where(place => HasPrefix(place.Name) && records.Find(place) is null))
             {
                 var plain = new DataPlace(DataKind.Volume, volume.Name[prefix.Length..]);
@@ -30,7 +30,20 @@ internal sealed class UnadoptedVolumeRule : IAdmissionRule
                     yield return new(job.Name, text) { Weight = Weight.Warning };
                 }
             }
+
+            foreach (var volume in volumes.Where(place => !HasPrefix(place.Name) && FindUser(place) is null))
+            {
+                var own = new DataPlace(DataKind.Volume, prefix + volume.Name);
+                if (FindUser(own) is { } former)
+                {
+                    string text = $"{job.Name} uses {volume}, and not {own} of {former}: for that data, "
+                        + $"destroy the units that name {volume}, run 'fleetctl data forget {volume}', and deploy again";
+                    yield return new(job.Name, text) { Weight = Weight.Warning };
+                }
+            }
         }
+
+        string? FindUser(DataPlace volume) => records.Find(volume)?.Uses.FirstOrDefault(use => use.App == app)?.Unit;
 
         bool HasPrefix(string name) => name.StartsWith(prefix, StringComparison.Ordinal);
     }

@@ -96,7 +96,7 @@ internal sealed class DataPull
     {
         foreach (var (user, view) in _binding)
         {
-            if (FindObstacle(view, machineId) is { } obstacle)
+            if (FindObstacle(user, view, machineId) is { } obstacle)
             {
                 return user.Name == _job.Name ? obstacle : $"it stays with {user.Name}, which cannot run here: {obstacle}";
             }
@@ -111,7 +111,7 @@ internal sealed class DataPull
     {
         foreach (var (user, view) in _binding.Where(bond => bond.View is { IsStrict: true, IsKept: true }))
         {
-            string? obstacle = view.Unchosen.Length > 0 ? FindObstacle(view, view.Homes[0]) : findObstacle(view.Homes[0]);
+            string? obstacle = view.Unchosen.Length > 0 ? FindObstacle(user, view, view.Homes[0]) : findObstacle(view.Homes[0]);
             if (obstacle is not null)
             {
                 string whose = user.Name == _job.Name ? "" : $"stays with {user.Name}, which ";
@@ -129,15 +129,14 @@ internal sealed class DataPull
         where use.UnitAndPeers.Contains(name)
         select use;
 
-    private string? FindObstacle(DataView view, string machineId)
+    private string? FindObstacle(Job user, DataView view, string machineId)
     {
         if (view.IsSpoiledOn(machineId))
         {
             return $"it is to start empty, but the machine has an older copy of {view.Place}";
         }
 
-        // A unit may join the service whose data it shares, wherever that runs.
-        if (!view.IsStrict || view.Unchosen.Any(use => use.IsPlaced && use.Machine == machineId))
+        if (!view.IsStrict || MayJoin(user, view, machineId))
         {
             return null;
         }
@@ -148,6 +147,21 @@ internal sealed class DataPull
         }
 
         return view.IsAwayOn(machineId) ? DataTexts.Where(view, _state) : null;
+    }
+
+    /// <summary>A unit may join the service whose data it shares, on either copy. Another service needs a tie for that.</summary>
+    private bool MayJoin(Job user, DataView view, string machineId)
+    {
+        bool isFollower = DataView.RoleOf(user, view.Place) != DataRole.Owner || user.Requirements.Peers.Count > 0;
+        if (isFollower && view.Uses.Any(use => IsThere(use) && use is { Role: DataRole.Owner, Standing: DataStanding.Current }))
+        {
+            return true;
+        }
+
+        bool mayShare = isFollower || _state.Handovers.ContainsKey(user.Name);
+        return view.Unchosen.Any(use => IsThere(use) && (mayShare || use.Unit == user.Name));
+
+        bool IsThere(DataUse use) => use.IsPlaced && use.Machine == machineId;
     }
 
     private void Add(Job member, Board board)

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
@@ -158,7 +159,10 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
         return 0;
     }
 
-    /// <summary>Returns 0, because the batch has claimed these units already.</summary>
+    /// <summary>
+    /// Returns the last index if it creates several units, because the scheduler must see them together: a timer or socket would start
+    /// without its service. Otherwise it returns 0, because the batch has claimed these units already.
+    /// </summary>
     private async Task<ulong> ChangeVersionsAsync(RolloutAction.Change change, Deployment deployment, CancellationToken cancel)
     {
         if (deployment.Plan.App is { } app)
@@ -166,12 +170,13 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
             await registry.SetAppAsync(change.Units.Where(unit => unit.Present is null).Select(unit => unit.Unit), app, cancel);
         }
 
-        await Waiting.EachAsync(change.Units, Writers, unit => ChangeUnitAsync(unit, deployment, cancel));
-        return 0;
+        var indexes = new ConcurrentQueue<ulong>();
+        await Waiting.EachAsync(change.Units, Writers, async unit => indexes.Enqueue(await ChangeUnitAsync(unit, deployment, cancel)));
+        return change.Units.Count(unit => unit.Present is null) > 1 ? indexes.Max() : 0;
     }
 
     /// <summary>The order of the writes keeps a command from running by accident, also if this engine ends between two of them.</summary>
-    private async Task ChangeUnitAsync(VersionChange change, Deployment deployment, CancellationToken cancel)
+    private async Task<ulong> ChangeUnitAsync(VersionChange change, Deployment deployment, CancellationToken cancel)
     {
         var (unit, present, next, firstTarget) = change;
         if (next is null && deployment.Progress.IsCommitted)
@@ -195,11 +200,14 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
             await registry.SwapTargetStateAsync(unit, TargetState.Launched, TargetState.Loaded, cancel);
         }
 
-        bool hasFile = present == next || await registry.ChangeVersionAsync(unit, present, next, firstTarget, cancel) > 0;
+        ulong index = present == next ? 0 : await registry.ChangeVersionAsync(unit, present, next, firstTarget, cancel);
+        bool hasFile = present == next || index > 0;
         if (hasFile && change.Switch == TargetState.Launched)
         {
             await registry.SwapTargetStateAsync(unit, TargetState.Loaded, TargetState.Launched, cancel);
         }
+
+        return index;
     }
 
     private async Task<ulong> SetTargetAsync(RolloutAction.SetTarget change, CancellationToken cancel)

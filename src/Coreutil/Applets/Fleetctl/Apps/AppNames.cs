@@ -67,8 +67,10 @@ internal sealed class AppNames
         var absent = renamed.Except(present.Select(unit => Instance.ServiceOf(unit.Name)));
         string[] returning = [.. absent.Where(service => former.KeepsUnitName(service, names.Of(service), isAdopting))];
         string[] adopted = isAdopting ? [.. services, .. returning] : [];
-        string[] unsettled = [.. units.SelectMany(VolumesOf).Distinct().Where(volume => !keptNames.Contains(names.InEngine(volume)))];
-        keptNames.UnionWith(unsettled.Where(volume => former.KeepsVolumeName(volume, names.InEngine(volume), adopted)));
+        var users = units.SelectMany(VolumesOf, (unit, volume) => (unit.Name, volume))
+            .ToLookup(use => use.volume, use => Instance.ServiceOf(use.Name));
+        string[] unsettled = [.. users.Select(group => group.Key).Where(volume => !keptNames.Contains(names.InEngine(volume)))];
+        keptNames.UnionWith(unsettled.Where(volume => former.KeepsVolumeName(volume, names.InEngine(volume), adopted, users[volume])));
         return new AppNames(app, files, [.. owned, .. twins, .. returning]) { NamesInUse = keptNames }.Apply(units);
     }
 

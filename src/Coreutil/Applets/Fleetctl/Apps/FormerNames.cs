@@ -25,14 +25,18 @@ internal sealed class FormerNames(string app, DataCopy[] copies)
 
     /// <param name="volume">The name in the file, which may have specifiers.</param>
     /// <param name="adopted">The services that the deployment adopts.</param>
-    public bool KeepsVolumeName(string volume, string prefixed, IEnumerable<string> adopted)
+    /// <param name="users">The services whose files name the volume.</param>
+    public bool KeepsVolumeName(string volume, string prefixed, IEnumerable<string> adopted, IEnumerable<string> users)
     {
         Use[] uses =
         [
             .. _uses.Where(group => group.Key.App == app).SelectMany(group => group),
             .. adopted.SelectMany(service => _uses[(null, service)]),
         ];
-        return LastOf(uses.Where(use => use.IsOf(volume))) > LastOf(uses.Where(use => use.IsOf(prefixed)));
+
+        // Outside an application no volume gets a prefix, so another service has meant other data by the longer name.
+        var related = uses.Where(use => use.User.App == app || users.Contains(Instance.ServiceOf(use.User.Unit)));
+        return LastOf(uses.Where(use => use.IsOf(volume))) > LastOf(related.Where(use => use.IsOf(prefixed)));
     }
 
     private static DateTimeOffset LastOf(IEnumerable<Use> uses) => uses.Select(use => use.Copy.LastUsed).DefaultIfEmpty().Max();

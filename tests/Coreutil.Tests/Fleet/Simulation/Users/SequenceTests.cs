@@ -93,6 +93,90 @@ public sealed class SequenceTests : IDisposable
         }
     }
 
+    [Fact]
+    public void An_application_is_told_that_its_prefix_leads_to_the_volume_of_a_destroyed_unit()
+    {
+        Type($"deploy {_fleet.Write("files.container", ContainerText("files", "shop-data"))}", "destroy files");
+
+        string output = _fleet.Type($"deploy --app shop {_fleet.Write("db.container", ContainerText("db", "data"))}");
+
+        output.Says("shop-db.service: Volume=shop-data has the data of the destroyed files.service");
+    }
+
+    [Fact]
+    public void An_adopted_unit_returns_to_its_volume_although_a_neighbour_had_that_name_with_the_prefix()
+    {
+        string database = _fleet.Write("db.container", ContainerText("db", "data"));
+        Type($"deploy {database} {_fleet.Write("web.container", ContainerText("web", "shop-data"))}", "destroy db", "destroy web");
+
+        Type($"deploy --app shop --adopt {database} {_fleet.Write("web.service", Text("web"))}");
+
+        Assert.Equal(("db.service", "data"), (_fleet.Data.Uses[^1].Unit, _fleet.Data.Uses[^1].Data));
+    }
+
+    [Fact]
+    public void The_adoption_of_an_empty_twin_names_the_volume_of_the_application_and_its_advice_works()
+    {
+        string file = _fleet.Write("db.container", ContainerText("db", "data"));
+        Type($"deploy --app shop {file}", $"start {file}", "destroy --app shop");
+
+        _fleet.Type($"deploy --app shop --adopt {file}").Says("db.service uses volume:data, and not volume:shop-data of shop-db.service");
+        Type("destroy db", "data forget volume:data", $"deploy --app shop {file}");
+
+        Assert.Equal(("shop-data", 1), (_fleet.Data.Uses[^1].Data, _fleet.Data.Uses[^1].Found));
+    }
+
+    [Theory]
+    [InlineData("stop")]
+    [InlineData("destroy")]
+    public void An_instance_is_told_that_it_does_not_get_the_data_of_another_number(string verb)
+    {
+        Type(Deploy(("db@", Database("Instances=1"))), $"{verb} shop-db@1");
+
+        _fleet.Type("start shop-db@2").Says("shop-db@2.service starts empty on any machine where shop-db@1.service has not run");
+    }
+
+    [Fact]
+    public void A_dump_joins_a_strict_database_that_has_a_second_copy_elsewhere()
+    {
+        Type(Deploy(("db", Database())), "drain m1", "unload shop-db", "start shop-db", "undrain m1", "unload shop-db", "start shop-db");
+
+        Type(Deploy(("db", Database("Sticky=strict"))));
+        Type(Deploy(("db", Database("Sticky=strict")), ("dump", Text("dump", "Once=true", "Type=oneshot\nStateDirectory=db\n"))));
+
+        Assert.Equal(("shop-dump.service", "m1"), (_fleet.Data.Uses[^1].Unit, _fleet.Data.Uses[^1].Machine));
+    }
+
+    [Fact]
+    public void A_destroyed_database_does_not_come_back_beside_its_successor()
+    {
+        Type(Deploy(("db@", Database("Instances=1"))), "destroy shop-db@1");
+        Type(Deploy(("pg", Database())));
+
+        _fleet.Expect(1, "start shop-db@1").Says("shares StateDirectory=db with shop-pg.service");
+    }
+
+    [Fact]
+    public void A_strict_database_does_not_join_another_one_that_has_begun_empty()
+    {
+        string strict = _fleet.Write("db.service", Database("Sticky=strict"));
+        Type($"start {strict}", "drain m1", "destroy db", $"start {_fleet.Write("pg.service", Database())}", "stop pg", "undrain m1");
+
+        _fleet.Expect(1, $"start {strict}").Says("waits for its data");
+    }
+
+    [Fact]
+    public void A_new_timer_does_not_start_before_the_engine_has_seen_its_new_service()
+    {
+        int[] numbers = [.. Enumerable.Range(1, 20)];
+        var timers = numbers.Select(number => ($"a{number}.timer", $"[Timer]\nOnCalendar=2099-01-01\nUnit=z{number}.service\n"));
+        var services = numbers.Select(number => ($"z{number}", Text("report")));
+
+        Type(Deploy([.. timers, .. services]));
+
+        Assert.Equal(OperationPhase.Done, _fleet.Progress.Phase);
+    }
+
     private static string Database(string more = "", string directory = "db") =>
         Text("db", $"Sticky=true\n{more}", $"StateDirectory={directory}\n");
 

@@ -1,0 +1,30 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Scheduling;
+
+namespace Coreutil.Fleet.Admission;
+
+/// <summary>
+/// Warns if a new instance seems to take the place of one that is stopped or gone. Both name the same data, but the scheduler keeps the
+/// copies of instances apart.
+/// </summary>
+internal sealed class SiblingDataRule : IAdmissionRule
+{
+    public IEnumerable<Violation> Find(Outcome outcome)
+    {
+        foreach (var job in outcome.Changed.Where(job => Outcome.CanRun(job) && SharedDataRule.IsWriter(job)))
+        {
+            foreach (var claim in DataClaim.DataOf(job).Where(claim => !outcome.HasUsed(job, claim)))
+            {
+                var siblings = outcome.UsesOf(claim).Select(use => use.Unit).Where(unit => DataView.AreSiblings(job.Name, unit)).ToList();
+                if (siblings is [var sibling, ..] && !siblings.Exists(IsLaunched))
+                {
+                    string text = $"{job.Name} starts empty on any machine where {sibling} has not run, because each instance has "
+                        + $"its own copy of {claim}: for that data, start {sibling} instead";
+                    yield return new(job.Name, text) { Weight = Weight.Warning };
+                }
+            }
+        }
+
+        bool IsLaunched(string unit) => outcome.Units.GetValueOrDefault(unit) is { TargetState: TargetState.Launched };
+    }
+}
