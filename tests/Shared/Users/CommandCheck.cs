@@ -3,7 +3,7 @@ namespace Coreutil.Tests.Shared.Users;
 /// <summary>No job runs twice, too early or only in part, and the command of a timer runs only by order.</summary>
 internal sealed class CommandCheck
 {
-    private readonly HashSet<(string Unit, int Version, bool NamesPrefix)> _done = [];
+    private readonly HashSet<(string Unit, Tag Tag, bool NamesPrefix)> _done = [];
     private readonly HashSet<string> _startedByHand = [];
 
     public IEnumerable<string> Judge(Step step)
@@ -13,7 +13,7 @@ internal sealed class CommandCheck
         {
             // After an adoption, the same file can name another database, which makes it another job.
             bool namesPrefix = step.After.Find(start.Unit)?.Text.Has($"={start.Tag.App}-{start.Tag.App[0]}") ?? true;
-            if (start.Tag.Role == Role.Job && !_done.Add((start.Unit, start.Tag.Version, namesPrefix)))
+            if (start.Tag.Role == Role.Job && !_done.Add((start.Unit, start.Tag, namesPrefix)))
             {
                 yield return $"twice: {start} has run before";
             }
@@ -63,11 +63,18 @@ internal sealed class CommandCheck
             _done.RemoveWhere(run => order.Units.Contains(run.Unit));
         }
 
-        if (order.Verb == "scale")
+        // An application that is destroyed as a whole also forgets the runs of its pruned jobs.
+        if (order.Verb == "destroy" && step.After.Units.All(unit => unit.Owner != order.App))
         {
-            _done.RemoveWhere(run => step.Before.Find(run.Unit) is not null && step.After.Find(run.Unit) is null);
+            _done.RemoveWhere(run => run.Tag.App == order.App && step.After.Find(run.Unit) is null);
         }
 
+        if (order.Verb is "scale" or "submit" or "load" or "start")
+        {
+            _done.RemoveWhere(run => (step.Before.Find(run.Unit) is null) != (step.After.Find(run.Unit) is null));
+        }
+
+        _startedByHand.RemoveWhere(unit => step.Before.Find(unit) is not { IsLaunched: true });
         if (order.Verb is "start" or "restart")
         {
             _startedByHand.UnionWith(order.Units);

@@ -16,10 +16,18 @@ internal sealed class DataCheck
     private readonly HashSet<string> _owned = [];
     private readonly HashSet<string> _namedVolumes = [];
 
+    // The starts whose data a warning has given to another unit.
+    private readonly HashSet<int> _inherited = [];
+
+    // The data of which the user has started a second instance, and has been told that each has its own copy.
+    private readonly HashSet<string> _split = [];
+
     /// <summary>Takes note of what the user has read.</summary>
     public void Read(string output, Sight sight)
     {
         _namedVolumes.UnionWith(_newest.Keys.Where(data => output.Has($"volume:{data} of ")));
+        var handedOver = sight.Starts.Where(start => output.Has($"={start.Data} has the data of the destroyed "));
+        _inherited.UnionWith(handedOver.Select(start => start.Serial));
         foreach (string line in output.Split('\n').Where(line => _warnings.Any(line.Has)))
         {
             var named = sight.Units.Select(unit => unit.Name).Concat(sight.Starts.Select(start => start.Unit));
@@ -32,26 +40,35 @@ internal sealed class DataCheck
         Read(step.Output, step.After);
         NoteOrder(step);
         _owned.UnionWith(step.After.Units.Where(unit => unit.Owner is not null).Select(unit => unit.Name));
-        foreach (var start in step.Started.Where(start => start.Data.Length > 0))
+        foreach (var start in step.Started.Where(start => start.Data.Length > 0 && !_split.Contains(start.Data)))
         {
             if ((FindSecondWriter(start, step.After) ?? FindOtherName(start, step) ?? FindLoss(start, step)) is { } fault)
             {
                 yield return fault;
             }
 
-            _newest[start.Data] = start;
-            _chosen.Remove(start.Data);
+            if (_chosen.Remove(start.Data) || !IsStrayJob(start, step.After))
+            {
+                _newest[start.Data] = start;
+            }
         }
 
         // A warning about a running unit says nothing of its next start.
         _warned.ExceptWith(step.Started.Concat(step.After.Running).Select(start => start.Unit));
     }
 
-    private static string? FindSecondWriter(ProgramStart start, Sight sight)
+    /// <summary>A job needs a warning to run where its database never was. What it writes there is no copy of that database.</summary>
+    private static bool IsStrayJob(ProgramStart start, Sight sight)
+    {
+        var services = Array.FindAll(sight.Starts[..start.Serial], use => use.Data == start.Data && use.Tag.IsService);
+        return services.Length > 0 && services.All(use => use.Machine != start.Machine);
+    }
+
+    private string? FindSecondWriter(ProgramStart start, Sight sight)
     {
         var earlier = sight.Starts.Where(other => other.Data == start.Data && other.Serial < start.Serial).ToList();
         var neighbours = earlier.FindAll(other => start.Beside.Contains(other.Serial));
-        if (earlier.Find(other => other.Tag.Data != start.Tag.Data) is { } stranger)
+        if (earlier.Find(other => other.Tag.Data != start.Tag.Data && !_inherited.Contains(other.Serial)) is { } stranger)
         {
             return $"mixed: {start} has got the data of {stranger}";
         }
@@ -64,6 +81,11 @@ internal sealed class DataCheck
 
     private void NoteOrder(Step step)
     {
+        if (step.Order.Verb is "start" or "load" && step.Output.Has("each instance has its own copy"))
+        {
+            _split.UnionWith(_newest.Keys.Where(data => step.Output.Has($"={Path.GetFileName(data)}: for that data")));
+        }
+
         if (step.Order.Verb is not ("data use" or "data forget") || (step.Exit != 0 && step.Started.Length == 0))
         {
             return;

@@ -101,6 +101,7 @@ internal sealed partial class Repair(UserSession session, UserOrders orders, IRe
             return orders.For("start", unit);
         }
 
-        return unit.Tag.Role == Role.Job && error.Has($"restart {unit.Name}") ? orders.SettleJob(unit) : null;
+        bool isAdvised = error.Has($"restart {unit.Name}") || error.Has($"mark-done {unit.Name}");
+        return unit.Tag.Role == Role.Job && isAdvised ? orders.SettleJob(unit) : null;
     }
 }

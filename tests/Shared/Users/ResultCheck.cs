@@ -26,7 +26,8 @@ internal sealed class ResultCheck
     /// <summary>Returns what the machines have yet to do.</summary>
     public static IEnumerable<string> FindUnsettled(Sight sight)
     {
-        foreach (var unit in sight.Units.Where(unit => unit.Machine is not null && IsMissing(unit, sight)))
+        // A unit with Requires= stays down with its job, which the user stops, breaks and destroys.
+        foreach (var unit in sight.Units.Where(unit => unit.Machine is not null && IsMissing(unit, sight) && !unit.Text.Has("Requires=")))
         {
             yield return $"settle: {unit.Name} does not run";
         }
@@ -41,13 +42,16 @@ internal sealed class ResultCheck
         }
     }
 
-    /// <summary>A unit with <c>Requires=</c> stays down with its job, which the user stops, breaks and destroys.</summary>
     private static bool IsMissing(ListedUnit unit, Sight sight) => unit is { IsLaunched: true, Tag: { IsService: true, IsFaulty: false } }
-        && !unit.Name.Has("-run-") && !unit.Text.Has("Requires=") && !sight.IsOff(unit) && !sight.Runs(unit);
+        && !unit.Name.Has("-run-") && !sight.IsOff(unit) && !sight.Runs(unit) && !LacksItsJob(unit, sight);
+
+    // docs/reference/operations.md: what is stopped stays stopped.
+    private static bool LacksItsJob(ListedUnit unit, Sight sight) =>
+        unit.Text.Has("Requires=") && !sight.Units.Any(job => job.IsLaunched && unit.Text.Has($"Requires={job.Name}"));
 
     private static IEnumerable<string> JudgeFailure(Step step)
     {
-        bool hasExcuse = !step.Before.HasAllMachines || step.Order.Interrupt is not null || step.Started.Any(start => start.Tag.IsFaulty)
+        bool hasExcuse = step.Before.Off is not null || step.Order.Interrupt is not null || step.Started.Any(start => start.Tag.IsFaulty)
             || step.Before.UnitsOf(step.Order.App ?? "").Any(unit => unit.Tag.IsFaulty);
         return step.Order.Verb == "rollback" && !hasExcuse ? step.Stopped.Select(start => $"the failed rollback has stopped {start}") : [];
     }

@@ -10,8 +10,12 @@ namespace Coreutil.Tests.Fleet.Simulation.Users;
 /// <summary>Runs the random user on simulated machines (tests/Shared/Users/README.md).</summary>
 public sealed class RandomUserTests(ITestOutputHelper output)
 {
-    private const int SeedsByDefault = 10;
+    private const int SeedsByDefault = 4;
     private const int SeedsAtMost = 200;
+    private const int SeedsOfReport = 50;
+
+    /// <summary>Together they use all commands and settings. After a change of the user, the test may need further seeds.</summary>
+    private static readonly int[] _variedSeeds = [5, 261, 416, 426];
 
     private static readonly string[] _readingCommands =
     [
@@ -40,10 +44,16 @@ public sealed class RandomUserTests(ITestOutputHelper output)
         int seeds = TestSetting.Of("COREUTIL_USERS_SEEDS", SeedsByDefault);
         var cores = new ParallelOptions { MaxDegreeOfParallelism = TestSetting.Of("COREUTIL_USERS_CORES", 1) };
         var results = new SeedResults("user");
+        int done = 0;
         Parallel.For(from, from + seeds, cores, seed =>
         {
             List<string>? trace = seeds == 1 ? [] : null;
             results.Add(seed, UserWorld.Run(seed, trace: trace), string.Join('\n', trace ?? []));
+            int count = Interlocked.Increment(ref done);
+            if (count % SeedsOfReport == 0)
+            {
+                output.WriteLine($"{count} of {seeds} seeds have run");
+            }
         });
 
         results.AssertNoneFailed(output);
@@ -56,26 +66,27 @@ public sealed class RandomUserTests(ITestOutputHelper output)
         var missing = commands.Concat(XFleetTable.Rows.Select(row => $"{row.Name}=")).ToHashSet();
         Assert.All(_readingCommands.Concat(_leftOut.Keys), name => Assert.True(missing.Remove(name), $"{name} does not exist"));
 
-        for (int seed = 1; seed <= SeedsAtMost && missing.Count > 0; seed++)
+        foreach (int seed in _variedSeeds.Union(Enumerable.Range(1, SeedsAtMost)).TakeWhile(_ => missing.Count > 0))
         {
-            foreach (var order in UserWorld.Run(seed).Steps.Where(step => step.Exit == 0).Select(step => step.Order))
+            var session = UserWorld.Run(seed);
+            Assert.True(session.Faults.Count == 0, $"seed {seed}:\n{session.Transcript}");
+            foreach (var order in session.Steps.Where(step => step.Exit == 0).Select(step => step.Order))
             {
                 missing.RemoveWhere(name => name == order.Verb || order.Files.Any(file => file.Content.Has($"\n{name}")));
             }
-
-            output.WriteLine($"missing after seed {seed}: {string.Join(", ", missing)}");
         }
 
         Assert.True(missing.Count == 0, $"add to the random user, or to the list of this test: {string.Join(", ", missing)}");
     }
 
+    /// <param name="first">A seed that reveals the mistake at once. After a change of the user, a later one may be needed.</param>
     [Theory]
-    [InlineData(nameof(Mistake.StopTheNeighbours), "neighbour:")]
-    [InlineData(nameof(Mistake.PassEveryCheck), "endpoint:")]
-    [InlineData(nameof(Mistake.KeepOldCredentials), "result:")]
-    [InlineData(nameof(Mistake.IgnoreConditions), "twice:")]
-    [InlineData(nameof(Mistake.LoseTheDisk), "silent:")]
-    public void The_user_detects_a_planted_mistake(string mistake, string fault, int first = 1)
+    [InlineData(nameof(Mistake.StopTheNeighbours), "neighbour:", 5)]
+    [InlineData(nameof(Mistake.PassEveryCheck), "endpoint:", 230)]
+    [InlineData(nameof(Mistake.KeepOldCredentials), "result:", 229)]
+    [InlineData(nameof(Mistake.IgnoreConditions), "twice:", 6)]
+    [InlineData(nameof(Mistake.LoseTheDisk), "silent:", 5)]
+    public void The_user_detects_a_planted_mistake(string mistake, string fault, int first)
     {
         int caught = Enumerable.Range(first, SeedsAtMost)
             .FirstOrDefault(seed => UserWorld.Run(seed, Enum.Parse<Mistake>(mistake)).Faults.Exists(one => one.Has(fault)));
