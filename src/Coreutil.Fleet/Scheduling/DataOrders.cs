@@ -43,7 +43,9 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
         {
             var related = named is null ? record.Uses.Intersect(ViewOf(name, record.Place).Uses) : record.Uses;
             var isDropped = related.ToLookup(use => machineId is null || use.Machine == machineId);
-            if (isDropped[true].FirstOrDefault(use => use.IsPlaced) is { } used)
+
+            // Right after a destroy, the engine has yet to record the end of the use.
+            if (isDropped[true].FirstOrDefault(use => use.IsPlaced && state.Jobs.ContainsKey(use.Unit)) is { } used)
             {
                 return $"{used.Unit} has {record.Place} on {Label(used.Machine)}: unload or destroy it first";
             }

@@ -29,7 +29,10 @@ internal sealed partial class Repair(UserSession session, UserOrders orders, IRe
     {
         if (unit.Tag.Role == Role.Database)
         {
-            return error.Has($"destroy {unit.Name}") || (error.Has(unit.Name) && error.Has("Choose the instances yourself"));
+            // Only one instance can hand its copy to a plain unit.
+            bool isSurplus = unit.Name.Has("@") && !unit.Name.Has("@1.") && error.Has($"with {unit.Name}, but each machine has its own");
+            return isSurplus || error.Has($"destroy {unit.Name}")
+                || (error.Has(unit.Name) && error.Has("Choose the instances yourself"));
         }
 
         return error.Has(unit.Name) && !app.Files.Any(file => file.Tag.Role == unit.Tag.Role && file.Tag.Data == unit.Tag.Data);

@@ -53,7 +53,8 @@ internal sealed class ResultCheck
     {
         bool hasExcuse = step.Before.Off is not null || step.Order.Interrupt is not null || step.Started.Any(start => start.Tag.IsFaulty)
             || step.Before.UnitsOf(step.Order.App ?? "").Any(unit => unit.Tag.IsFaulty);
-        return step.Order.Verb == "rollback" && !hasExcuse ? step.Stopped.Select(start => $"the failed rollback has stopped {start}") : [];
+        var stopped = step.Stopped.Except(step.Started);
+        return step.Order.Verb == "rollback" && !hasExcuse ? stopped.Select(start => $"the failed rollback has stopped {start}") : [];
     }
 
     private IEnumerable<string> JudgeSuccess(Order order, Sight sight, string output)

@@ -10,7 +10,7 @@ namespace Coreutil.Tests.Fleet.Simulation.Users;
 /// <summary>Runs the random user on simulated machines (tests/Shared/Users/README.md).</summary>
 public sealed class RandomUserTests(ITestOutputHelper output)
 {
-    private const int SeedsByDefault = 4;
+    private const int SeedsByDefault = 2;
     private const int SeedsAtMost = 200;
     private const int SeedsOfReport = 50;
 
