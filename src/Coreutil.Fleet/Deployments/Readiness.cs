@@ -150,6 +150,9 @@ public static class Readiness
         { State: { Loading: LoadStatus.BadSetting or LoadStatus.Error } unit } => $"cannot be loaded ({unit.LoadState})",
         _ when job.TargetState != TargetState.Launched => null,
         _ when job.Application.IsJob => job.OnlyRun is { Result: RunResult.Failed or RunResult.Unknown } run ? run.Outcome : null,
+
+        // A stop can fail too, as that of a destroyed unit with the same file. The start is then still to come.
+        { State.Activity: Activity.Failed, Start: null } published when PublishesResults(state, published) => null,
         { State.Activity: Activity.Failed } => "failed",
         { Start: StartResult.Failed } => "did not start, because a unit that it needs has failed",
         { Start: StartResult.Done } when !job.Requirements.IsOneTime && !IsLeftBehind(state, Instance.Of(job, machineId)) => "has ended",
@@ -165,8 +168,11 @@ public static class Readiness
             return false;
         }
 
-        // A fleetd of revision 1 publishes only that it has launched the command.
-        bool publishesResults = state.Machines[published.MachineId].Revision > 1;
-        return publishesResults ? published.Start == StartResult.Done : job.IsGlobal || job.LaunchedOn == published.MachineId;
+        bool isLaunched = job.IsGlobal || job.LaunchedOn == published.MachineId;
+        return PublishesResults(state, published) ? published.Start == StartResult.Done : isLaunched;
     }
+
+    /// <summary>A fleetd of revision 1 publishes only that it has launched a unit, and not how the start has ended.</summary>
+    private static bool PublishesResults(ClusterState state, PublishedState published) =>
+        state.Machines.GetValueOrDefault(published.MachineId)?.Revision > 1;
 }

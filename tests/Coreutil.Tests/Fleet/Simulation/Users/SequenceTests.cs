@@ -1,7 +1,10 @@
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Scheduling;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using Coreutil.Tests.Fleet.Simulation.Apps;
+using Coreutil.Units;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation.Users;
@@ -21,6 +24,21 @@ public sealed class SequenceTests : IDisposable
         Type(Deploy(("pg", Database("Sticky=strict"))));
 
         Assert.Equal(("shop-pg.service", 2), (_fleet.Data.Uses[^1].Unit, _fleet.Data.Uses[^1].Found));
+    }
+
+    [Theory]
+    [InlineData(null, null)]
+    [InlineData(StartResult.Done, "failed")]
+    public void A_failed_stop_is_no_failure_of_the_next_start(StartResult? start, string? failure)
+    {
+        Type(Deploy(("db", Database())));
+        var state = ClusterState.Of(_fleet.Registry);
+        var job = state.Jobs["shop-db.service"];
+        var failed = state.States[job.Name]["m1"] with { State = new("loaded", "failed", "failed"), Start = start };
+
+        state = state with { States = state.States.SetItem(job.Name, state.States[job.Name].SetItem("m1", failed)) };
+
+        Assert.Equal(failure, Readiness.FindFailure(state, job, "m1"));
     }
 
     [Fact]
