@@ -221,6 +221,8 @@ internal static class FleetTour
             return;
         }
 
+        // A plan has the names of units as keys. The list of declarations has its fields.
+        tour.MaxDepth = 0;
         const string pace = """{"batch":1,"maxUnavailable":1,"wait":"00:00:00","timeout":"00:01:00"}""";
         const string files = """[{"name":"once.service","text":"[Service]\nExecStart=/bin/true\n[X-Fleet]\nOnce=true\n"}]""";
         await tour.AskAsync("fleet", $$"""POST /fleet/v1/x-deployments {"files":{{files}},"pace":{{pace}}}""");
@@ -229,6 +231,7 @@ internal static class FleetTour
             POST /fleet/v1/x-runs/once.service/done
             POST /fleet/v1/x-deployments/rollback {"files":[],"pace":{{pace}},"undoes":2,"isPruning":true,"isDryRun":true}
             """);
+        tour.MaxDepth = int.MaxValue;
     }
 
     private static async Task VisitRunsAsync(Tour tour)
