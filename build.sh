@@ -80,7 +80,7 @@ Long tests:
   soak --target restarts [--rounds N]
       restart or kill fleetd 200 times beside a busy Docker, and check that a healthy container is never withdrawn (needs root)
   soak --target alerts
-      cause the alerts on three members and a worker, and compare a receiver with Prometheus (needs root, and takes 35 minutes)
+      cause the alerts on three members and a worker, and compare a receiver with Prometheus (needs root, and takes 25 minutes)
   kubernetes
       run kube-apiserver and kubectl on three members, and kill them in turn (needs root and micromamba)
   upgrade VERSION|COMMIT
@@ -267,7 +267,7 @@ soak() {
       [ "$(id -u)" = 0 ] || fail "soak --target alerts needs root, because it boots hosts with systemd"
       provide_system_peers
       launcher=(with_peers)
-      COREUTIL_SOAK=1 run_long '*.AlertSoakTests' ;;
+      COREUTIL_SOAK=1 run_long '*.AlertSoakTests' '*.ForeignStoreAlertTests' ;;
     backups)
       [ "$(id -u)" = 0 ] || fail "soak --target backups needs root, because it boots hosts with systemd"
       provide_system_peers

@@ -101,9 +101,9 @@ groups:
         annotations:
           summary: "{{ $labels.unit }} keeps restarting. See 'fleetctl journal {{ $labels.unit }}'."
 
-      # A failed deployment that has restored the old version needs nobody.
+      # A failed deployment that has restored the old version needs nobody. Only fleetd knows when a halted one is mended.
       - alert: FleetDeploymentHalted
-        expr: max by (job) (fleet_deployment_state{state="halted"}) == 1
+        expr: max by (job) (fleet_alert{name="FleetDeploymentHalted"})
         labels:
           severity: critical
         annotations:

@@ -130,7 +130,7 @@ public sealed class FleetServer : IAsyncDisposable
         _memberLoops.Add(cancel => vitals.RunAsync(_member.Presence.OnChanged, cancel));
         if (!config.DisableEngine)
         {
-            _memberLoops.Add(new AlertLoop(alerts, etcd, () => Metrics.Current.LeaderSince > 0, log).RunAsync);
+            _memberLoops.Add(new AlertLoop(alerts, etcd, () => Metrics.Current.LeaderSince > 0, config.AgentTtl, log).RunAsync);
         }
 
         var workloads = new Workloads(manager, _member.Units, _containers);

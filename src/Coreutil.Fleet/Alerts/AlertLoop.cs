@@ -10,10 +10,11 @@ namespace Coreutil.Fleet.Alerts;
 /// Records the alerts while this machine leads, and sends the messages and the heartbeat. It shares only the mirror with the engine. A
 /// later pass collects the result of each call, so a slow receiver does not even delay this loop.
 /// </summary>
-internal sealed partial class AlertLoop(AlertGround ground, EtcdSurvey members, Func<bool> isLeader, ILogger log)
+internal sealed partial class AlertLoop(AlertGround ground, EtcdSurvey members, Func<bool> isLeader, TimeSpan agentTtl, ILogger log)
 {
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan _heartbeatInterval = TimeSpan.FromMinutes(1);
+    private IEnumerable<string> _dueMachines = [];
     private Term? _term;
     private Call? _message;
     private Call? _heartbeat;
@@ -71,7 +72,8 @@ internal sealed partial class AlertLoop(AlertGround ground, EtcdSurvey members, 
     {
         var tracker = term.Tracker;
         tracker.Observe(term.Survey.Find(snapshot, tracker.Known), snapshot.AlertSetting, Now);
-        var due = _message is null ? tracker.FindMessage(Now) : [];
+        bool isMachineSilent = LookForSilentMachine(snapshot);
+        var due = _message is null ? tracker.FindMessage(Now, isMachineSilent) : [];
 
         // The attempt is stored first, so that the next leader keeps the interval, and a former leader sends nothing.
         var ledger = due is [] ? tracker.ToLedger(Now) : tracker.ToLedger(Now) with { Attempted = Now };
@@ -101,6 +103,14 @@ internal sealed partial class AlertLoop(AlertGround ground, EtcdSurvey members, 
             _beatAt = ground.Time.GetTimestamp();
             _heartbeat = new(setting, [], CallAsync(setting, to => ground.Webhook.BeatAsync(to, cancel), cancel));
         }
+    }
+
+    /// <summary>Returns true if a heartbeat that was due at the last pass has still not come.</summary>
+    private bool LookForSilentMachine(RegistrySnapshot snapshot)
+    {
+        bool isSilent = ground.Registry.MachinesDue(_dueMachines, agentTtl).Count > 0;
+        _dueMachines = ground.Registry.MachinesDue(snapshot.Machines.Keys, agentTtl);
+        return isSilent;
     }
 
     private async Task<bool> TryStoreAsync(LedgerStore store, AlertLedger ledger, CancellationToken cancel)

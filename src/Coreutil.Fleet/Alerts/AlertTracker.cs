@@ -16,8 +16,11 @@ internal sealed class AlertTracker(AlertLedger stored)
     /// <summary>Shorter faults are not stored, so that ordinary starts cost no write.</summary>
     private static readonly TimeSpan _worthStoring = TimeSpan.FromMinutes(1);
 
-    /// <summary>After this time, the fault of a route could no longer wait for a whole interval between two messages.</summary>
-    private static readonly TimeSpan _nearlyUrgent = TimeSpan.FromSeconds(15);
+    /// <summary>The fault of a route is stored earlier, because a new leader has no time to begin its delay anew.</summary>
+    private static readonly TimeSpan _urgentWorthStoring = TimeSpan.FromSeconds(10);
+
+    /// <summary>It outlasts the usual delays of a route.</summary>
+    private static readonly TimeSpan _longestHold = TimeSpan.FromSeconds(90);
 
     private static readonly TimeSpan _reminder = TimeSpan.FromDays(1);
 
@@ -38,7 +41,7 @@ internal sealed class AlertTracker(AlertLedger stored)
     private FiredAlert[] Firing => [.. _fired.Values.Where(fired => !fired.HasEnded)];
 
     public AlertLedger ToLedger(DateTimeOffset now) =>
-        _delivery with { Fired = [.. _fired.Values], Pending = Array.FindAll(_pending, alert => now - alert.Since >= _worthStoring) };
+        _delivery with { Fired = [.. _fired.Values], Pending = Array.FindAll(_pending, alert => IsWorthStoring(alert, now)) };
 
     public void Observe(Fault[] faults, AlertSetting? setting, DateTimeOffset now)
     {
@@ -55,19 +58,17 @@ internal sealed class AlertTracker(AlertLedger stored)
     }
 
     /// <summary>Returns the entries for a message, the most important first. Empty if none is due.</summary>
-    public FiredAlert[] FindMessage(DateTimeOffset now)
+    /// <param name="isMachineSilent">A machine has missed its heartbeat, so its routes may be down already.</param>
+    public FiredAlert[] FindMessage(DateTimeOffset now, bool isMachineSilent = false)
     {
         // The clock of the last leader may have been ahead.
         bool isTooSoon = (now - _delivery.Attempted)?.Duration() < MessageInterval;
         var due = Setting is null || isTooSoon ? [] : FindDue(now);
-        return due is [] || IsHeldBack(due, now) ? [] : due;
+        _heldSince = due is [] ? null : _heldSince ?? now;
+        return due is [] || IsHeldBack(due, now, isMachineSilent) ? [] : due;
     }
 
-    public void OnAttempt(DateTimeOffset? time)
-    {
-        _heldSince = null;
-        _delivery = _delivery with { Attempted = time };
-    }
+    public void OnAttempt(DateTimeOffset? time) => _delivery = _delivery with { Attempted = time };
 
     /// <param name="error">Null if the receiver has accepted the message.</param>
     public void OnSent(FiredAlert[] sent, string? error, DateTimeOffset now)
@@ -96,6 +97,9 @@ internal sealed class AlertTracker(AlertLedger stored)
     public void OnHeartbeat(string? error) => _delivery = _delivery with { HeartbeatError = error };
 
     private static bool IsUrgentNews(FiredAlert fired) => fired is { Told: null, HasEnded: false } && AlertKind.IsUrgent(fired.Alert);
+
+    private static bool IsWorthStoring(Alert pending, DateTimeOffset now) =>
+        now - pending.Since >= (AlertKind.IsUrgent(pending) ? _urgentWorthStoring : _worthStoring);
 
     private void Begin(Fault[] faults, DateTimeOffset now)
     {
@@ -164,10 +168,9 @@ internal sealed class AlertTracker(AlertLedger stored)
     }
 
     /// <summary>A message waits for a route that is about to fire, because the next one could follow only a minute later.</summary>
-    private bool IsHeldBack(FiredAlert[] due, DateTimeOffset now)
+    private bool IsHeldBack(FiredAlert[] due, DateTimeOffset now, bool isMachineSilent)
     {
-        _heldSince ??= now;
-        bool isRouteNear = _pending.Any(alert => AlertKind.IsUrgent(alert) && now - alert.Since > _nearlyUrgent);
-        return isRouteNear && !IsUrgentNews(due[0]) && now - _heldSince <= MessageInterval;
+        bool isRouteNear = isMachineSilent || _pending.Any(AlertKind.IsUrgent);
+        return isRouteNear && !IsUrgentNews(due[0]) && now - _heldSince <= _longestHold;
     }
 }

@@ -33,7 +33,7 @@ internal sealed class FaultSurvey(EtcdSurvey members, TimeProvider time)
         long begun = time.GetTimestamp();
         var overview = _health is null ? Survey.Of(snapshot) : Survey.Of(snapshot, _health);
         _restarts.Add(overview.Units, time.GetUtcNow());
-        var faults = AlertRules.Find(new(snapshot, overview, time.GetUtcNow(), _restarts, known));
+        var faults = AlertRules.Find(new(snapshot, overview, time.GetUtcNow(), _restarts, known) { Earlier = _last?.Snapshot });
 
         // A large or busy leader looks less often, so that its engine keeps the processor.
         var pause = TimeSpan.FromSeconds(Math.Min(time.GetElapsedTime(begun).TotalSeconds * 20, 10));

@@ -1,7 +1,5 @@
-using Coreutil.Core.Files;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Supplies;
-using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Alerts;
 
@@ -38,26 +36,33 @@ internal sealed class Receiver(Uri alerts, Uri? heartbeat)
         }
         catch (InvalidDataException unusable)
         {
-            return $"{unusable.Message}, because the alerts use it";
+            return $"the alerts could not use this value: {unusable.Message}";
         }
     }
 
     private static Receiver Parse(string secret, byte[] value)
     {
-        var lines = EnvironmentText.ParseFile(TextFile.Decode(value, $"the secret {secret}").Text);
-        var variables = lines.ToLookup(line => line.Key, line => line.Value);
+        var variables = SecretEnvironment.ReadFile(secret, value).ToLookup(line => line.Key, line => line.Value);
         return new(Find(AlertVariable) ?? throw Needs(AlertVariable), Find(HeartbeatVariable));
 
         Uri? Find(string name)
         {
-            if (variables[name].LastOrDefault() is not { Length: > 0 } text)
+            string[] texts = [.. variables[name].Where(one => one.Length > 0).Distinct()];
+            if (texts is not [var text])
             {
-                return null;
+                return texts is [] ? null : throw new InvalidDataException($"the secret {secret} has several lines with {name}: keep one");
+            }
+
+            // No request carries what follows #, so a password with that sign would be taken for the host.
+            if (text.AsSpan().ContainsAny("# \t\n"))
+            {
+                throw new InvalidDataException($"{name} in the secret {secret} has a blank or #: remove it, or write %20 or %23");
             }
 
             return Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https" ? url : throw Needs(name);
         }
 
-        InvalidDataException Needs(string name) => new($"the secret {secret} needs a line of the form {name}=https://HOST/PATH");
+        InvalidDataException Needs(string name) =>
+            new($"the secret {secret} needs a line of the form {name}=https://HOST/PATH, with any password percent-encoded");
     }
 }

@@ -39,8 +39,17 @@ internal static class RouteFaults
             }
 
             bool isPlanned = routed.Units.Any(job => changing.Contains(job.Name) || job.Requirements.Needs.Any(changing.Contains));
-            yield return isPlanned ? fault with { Delay = _plannedGap } : fault;
+            bool hasLostMachine = ingresses is [] || routed.Units.Any(job => snapshot.Absent.ContainsKey(job.TargetMachine ?? ""));
+            yield return isPlanned && !hasLostMachine ? fault with { Delay = FindPlannedGap(routed, snapshot) } : fault;
         }
+    }
+
+    /// <summary>Only the user can tell a slow start from a bad release. So the file's timeout counts, until something fails.</summary>
+    private static TimeSpan FindPlannedGap(RoutedService routed, RegistrySnapshot snapshot)
+    {
+        var declared = routed.Units.Max(job => job.Requirements.DeployTimeout) ?? TimeSpan.Zero;
+        bool hasFailed = snapshot.Deployments.Values.LastOrDefault() is { IsRestoring: true } || snapshot.Move?.Failure is not null;
+        return declared > _plannedGap && !hasFailed ? declared : _plannedGap;
     }
 
     private static Fault? FindOutage(RoutedService routed, Job unit, PublishedState[] healthy, MachineState[] ingresses, AlertFacts facts)

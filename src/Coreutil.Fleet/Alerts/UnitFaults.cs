@@ -14,6 +14,8 @@ internal static class UnitFaults
 
     public static IEnumerable<Fault> Find(AlertFacts facts) => [.. FindOfStates(facts), .. FindRestarts(facts), .. FindOfData(facts)];
 
+    public static bool IsDown(UnitRow row) => row.State == UnitRow.Failed || (row.IsWanted && _downStates.Contains(row.State));
+
     private static IEnumerable<Fault> FindOfStates(AlertFacts facts)
     {
         var failedBefore = facts.Keep(AlertKind.UnitFailed).ToDictionary(fault => fault.Alert.Subject);

@@ -55,7 +55,9 @@ internal sealed class Webhook(TimeProvider time)
         request.Headers.UserAgent.Add(new("fleetd", FleetVersion.Current));
         if (request.RequestUri!.UserInfo is { Length: > 0 } login)
         {
-            request.Headers.Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(Uri.UnescapeDataString(login))));
+            // RFC 7617 needs the colon also for a token without a password.
+            string pair = login.Contains(':', StringComparison.Ordinal) ? login : $"{login}:";
+            request.Headers.Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(Uri.UnescapeDataString(pair))));
         }
 
         using var late = new CancellationTokenSource(_timeout, time);

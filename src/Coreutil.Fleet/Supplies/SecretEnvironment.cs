@@ -40,7 +40,8 @@ internal static class SecretEnvironment
         return text.Split('\n') is [var line, ""] ? line.TrimEnd('\r') : text;
     }
 
-    private static KeyValuePair<string, string>[] ReadFile(string secret, byte[] value)
+    /// <exception cref="InvalidDataException">A line would be ignored or misread.</exception>
+    public static KeyValuePair<string, string>[] ReadFile(string secret, byte[] value)
     {
         var file = TextFile.Decode(value, $"the secret {secret}");
         return file.IsDamaged ? throw NoText(secret) : [.. EnvironmentText.ParseFile(file.Text, Refuse, remarksOnBackslash: true)];

@@ -9,8 +9,8 @@ namespace Coreutil.FunctionalTests.Alerts;
 internal sealed record ToldAlert(long Time, string State, string Name, string Subject);
 
 /// <summary>
-/// Three members in a network of their own. Its gateway has the receiver, and a Prometheus with the unchanged packaged rules. n1 leads,
-/// and n2 has the ingress.
+/// Three members in a network of their own. Its gateway has the receiver, and a Prometheus with the packaged rules, in which
+/// the delays above ten minutes are five. n1 leads, and n2 has the ingress.
 /// </summary>
 internal sealed class AlertSite(HostNetwork network) : IAsyncDisposable
 {
@@ -29,6 +29,8 @@ internal sealed class AlertSite(HostNetwork network) : IAsyncDisposable
     private readonly List<Daemon> _daemons = [];
 
     public static long Now => TimeProvider.System.GetUtcNow().ToUnixTimeSeconds();
+
+    public static string Receiver => $"{Published.Root}/tests/Coreutil.FunctionalTests/Alerts/receiver.sh";
 
     public HostNetwork Network => network;
 
@@ -53,8 +55,7 @@ internal sealed class AlertSite(HostNetwork network) : IAsyncDisposable
             if fleetctl alerts enable pager 2>refusal; then exit 1; fi
             grep 'ALERT_URL accepts no connection' refusal
             """);
-        string receiver = $"{Published.Root}/tests/Coreutil.FunctionalTests/Alerts/receiver.sh {network.Directory.Path}";
-        await StartOnGatewayAsync(PeerFiles.Command("socat"), "TCP-LISTEN:9000,fork,reuseaddr", $"EXEC:{receiver}");
+        await StartOnGatewayAsync(PeerFiles.Command("socat"), "TCP-LISTEN:9000,fork,reuseaddr", $"EXEC:{Receiver} {network.Directory.Path}");
         await UntilAsync(2, "fleetctl alerts enable pager");
         Assert.Contains("TEST", LinesOf("POST")[0], StringComparison.Ordinal);
     }
@@ -62,7 +63,8 @@ internal sealed class AlertSite(HostNetwork network) : IAsyncDisposable
     public async Task BootAsync(int number, string preparation = "")
     {
         Assert.SkipUnless(File.Exists("/bin/busybox"), "busybox is missing: install busybox-static");
-        await network.BootAsync(number, binds: [.. HostNetwork.Installed, "/bin/busybox:/srv/busybox"]);
+        string restic = PeerFiles.Cached("restic-0.18/usr/bin/restic");
+        await network.BootAsync(number, binds: [.. HostNetwork.Installed, "/bin/busybox:/srv/busybox", $"{restic}:/usr/bin/restic"]);
         await RunAsync(number, $"coreutil --install /usr/bin; mkdir /srv/shop /srv/api; touch /srv/shop/up /srv/api/up\n{preparation}");
     }
 
@@ -154,9 +156,10 @@ internal sealed class AlertSite(HostNetwork network) : IAsyncDisposable
     private async Task StartPrometheusAsync()
     {
         string config = network.Directory["prometheus.yml"];
+        await network.ShellAsync($"sed -E 's/for: (30m|1d)$/for: 5m/' {Prometheus.RulesFile} >{config}.rules");
         await File.WriteAllTextAsync(config, $$"""
             global: { scrape_interval: 10s, evaluation_interval: 5s }
-            rule_files: ["{{Prometheus.RulesFile}}"]
+            rule_files: ["{{config}}.rules"]
             scrape_configs:
               - job_name: coreutil
                 static_configs:

@@ -1,10 +1,11 @@
+using Coreutil.FunctionalTests.Metrics;
 using Coreutil.FunctionalTests.Units;
 
 namespace Coreutil.FunctionalTests.Alerts;
 
 /// <summary>
-/// Causes the alerts with their real delays, for <c>./build.sh soak --target alerts</c>. It leaves BackupIsOld, which takes a day, and
-/// EtcdMembersUnknown, which needs a foreign etcd, to the tests of the rules.
+/// Causes each alert, for <c>./build.sh soak --target alerts</c>. Delays of up to ten minutes are real, and longer ones are backdated in
+/// the registry. <see cref="ForeignStoreAlertTests"/> has EtcdMembersUnknown.
 /// </summary>
 public sealed class AlertSoakTests
 {
@@ -35,6 +36,16 @@ public sealed class AlertSoakTests
         fleetctl load --no-block old.service
         """;
 
+    // The unit "idle" writes no file, so its backup does not count as failed.
+    private const string BadBackups = """
+        printf '%s\n' RESTIC_REPOSITORY=/srv/vault RESTIC_PASSWORD=password | fleetctl secret set vault
+        mkdir /srv/vault /var/lib/saved; touch /srv/vault/saved.service; date >/var/lib/saved/file
+        for name in saved idle; do
+          unit $name 'ExecStart=/bin/sleep infinity' StateDirectory=$name [X-Fleet] Backup=vault MachineMetadata=n2=yes
+          fleetctl start $name.service
+        done
+        """;
+
     // The databases get n1, because the others are drained meanwhile.
     private const string GoodWork = """
         for version in $(seq 0 10); do web shop any Route=http://shop.test; fleetctl deploy --wait 1s shop.service; done
@@ -61,19 +72,19 @@ public sealed class AlertSoakTests
         Assert.SkipUnless(TestSetting.Of("COREUTIL_SOAK", 0) == 1, "./build.sh soak runs this test");
         await using var site = _site = new(await HostNetwork.StartAsync());
         await site.StartAsync(SmallStore);
-        await CauseAsync(2, MissingCertificate, "CertificateFails");
+        await site.RunAsync(2, $"{MissingCertificate}\ndate -d '3 days ago' +%s >/var/lib/fleet/last-backup");
+        await CauseAsync(2, Start("nowhere", "ExecStart=/bin/true", host: "none"), "FleetUnitNotRunning");
         await Task.WhenAll(site.RunAsync(2, Confd), site.RunAsync(3, Confd));
         await site.Network["n2"].StartInsideAsync("while sleep 0.5; do curl -m 2 -H Host:shop.test 10.0.0.2/up; done");
         await site.RunAsync(2, GoodWork);
         Assert.Empty(site.Told);
-        Assert.Empty(await site.ReadPrometheusAsync());
+        Assert.Empty((await site.ReadPrometheusAsync()).Except(["BackupIsOld", "CertificateFails"]));
         AlertSite.Note("ten good deployments, two drains and a stop: 0 messages");
 
         await CauseFaultsAsync();
-        await ExpectAsync([.. _causedAt.Keys.Except(["CertificateFails"])]);
+        await ExpectAsync([.. _causedAt.Keys]);
         await RefuseMessagesAsync();
         await FillStoreAsync();
-        await ExpectAsync("CertificateFails");
 
         string[] neverSent = ["AlertsNotDelivered", "FleetdDown"];
         Assert.Equal(site.Told.Select(told => told.Name).Union(neverSent).Order(), (await site.ReadPrometheusAsync()).Order());
@@ -83,12 +94,19 @@ public sealed class AlertSoakTests
         long[] times = [.. site.Told.Select(told => told.Time).Distinct()];
         Assert.All(times.Zip(times.Skip(1)), pair => Assert.InRange(pair.Second - pair.First, 55, long.MaxValue));
         await LoseQuorumAsync();
+        Assert.Equal(["EtcdMembersUnknown"], Prometheus.AlertNames.Except(await site.ReadPrometheusAsync()));
     }
+
+    private static string Start(string name, string lines, string host = "n2") =>
+        $"unit {name} {lines} [X-Fleet] MachineMetadata={host}=yes; fleetctl start --no-block {name}.service";
 
     private async Task CauseFaultsAsync()
     {
         await _site.LetFirstLeadAsync();
-        await CauseAsync(2, Start("nowhere", "ExecStart=/bin/true", host: "none"), "FleetUnitNotRunning");
+        await BackdateAsync("BackupIsOld", "x-alerts/ledger", "BackupIsOld[^}]*since", "58 minutes");
+        await BackdateAsync("CertificateFails", "x-alerts/ledger", "CertificateFails[^}]*since", "28 minutes");
+        await CauseAsync(2, BadBackups, "FleetBackupFailed");
+        await BackdateAsync("FleetBackupOverdue", "x-backups/idle.service", "owedSince", "1 day");
         await _site.BootAsync(4, "mkdir -p /var/lib/containers; mount -t tmpfs -o nr_inodes=100 tmpfs /var/lib/containers");
         await _site.RunAsync(4, (await SetupTests.InviteAsync(_site.Network["n2"], 1, "--worker"))[0]);
         await CauseAsync(2, Start("broken", "ExecStart=/bin/false"), "FleetUnitFailed");
@@ -109,9 +127,16 @@ public sealed class AlertSoakTests
         await CauseAsync(2, "touch /run/one; ! fleetctl restart one", "FleetOperationHalted");
         const string BadRelease = "touch /run/two; sed -i s/infinity/9d/ two.service; ! fleetctl deploy --timeout 20s two.service";
         await CauseAsync(2, BadRelease, "FleetDeploymentHalted");
+    }
 
-        static string Start(string name, string lines, string host = "n2") =>
-            $"unit {name} {lines} [X-Fleet] MachineMetadata={host}=yes; fleetctl start --no-block {name}.service";
+    private async Task BackdateAsync(string alert, string key, string fieldPattern, string age)
+    {
+        await _site.UntilAsync(2, $"""
+            key=/_coreos.com/fleet/{key}; old=$(etcdctl get $key)
+            new=$(sed -E 's/({fieldPattern}":")[^"]*/\1'$(date -u -d '{age} ago' +%FT%TZ)/ <<<"$old")
+            [ "$new" != "$old" ] && etcdctl set --swap-with-value "$old" $key "$new"
+            """);
+        _causedAt[alert] = AlertSite.Now;
     }
 
     private async Task RefuseMessagesAsync()
@@ -148,6 +173,9 @@ public sealed class AlertSoakTests
         await _site.UntilAsync(2, "! fleetctl status");
         await AssertNoHeartbeatAsync();
         await _site.UntilPrometheusHasAsync("FleetRegistryUnreachable");
+
+        await Task.WhenAll(Enumerable.Range(1, 3).Select(host => _site.RunAsync(host, "systemctl stop fleet.socket fleet")));
+        await _site.UntilPrometheusHasAsync("FleetClusterDown");
     }
 
     private async Task AssertNoHeartbeatAsync()
@@ -167,7 +195,7 @@ public sealed class AlertSoakTests
     {
         foreach (string name in alerts.OrderBy(name => name == "FleetUnitNotRunning"))
         {
-            var told = await _site.UntilToldAsync("firing", name, minutes: name == "CertificateFails" ? 30 : 8);
+            var told = await _site.UntilToldAsync("firing", name, minutes: 8);
             AlertSite.Note($"{name} {told.Subject}: {told.Time - _causedAt[name]} s");
             await _site.UntilPrometheusHasAsync(name);
         }

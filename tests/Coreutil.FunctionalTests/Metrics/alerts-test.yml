@@ -165,12 +165,12 @@ tests:
         exp_samples:
           - { labels: '{alertname="FleetUnitRestartsOften",job="c",unit="u"}', value: 1 }
 
-  - name: only a halted deployment fires
+  - name: only a halted deployment that nobody has mended fires
     interval: 1m
     input_series:
-      - { series: 'fleet_deployment_state{job="c",instance="a",state="restored"}', values: 1 0 }
-      - { series: 'fleet_deployment_state{job="c",instance="a",state="halted"}', values: 0 1 }
-      - { series: 'fleet_deployment_state{job="c",instance="b",state="halted"}', values: 0 1 }
+      - { series: 'fleet_deployment_state{job="c",instance="a",state="halted"}', values: 1 1 }
+      - { series: 'fleet_alert{job="c",instance="a",name="FleetDeploymentHalted",subject="2"}', values: _ 1 }
+      - { series: 'fleet_alert{job="c",instance="b",name="FleetDeploymentHalted",subject="2"}', values: _ 1 }
     promql_expr_test:
       - { expr: *firing, eval_time: 0m }
       - expr: *firing

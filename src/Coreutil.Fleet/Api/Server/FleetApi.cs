@@ -95,7 +95,7 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
     private async Task AnswerWithoutStoreAsync(HttpContext http)
     {
         // A machine that is cut off cannot know whether the key of another one has been revoked since.
-        string[]? resource = http.Connection.ClientCertificate is null ? ResourceOf(http.Request.Path.Value ?? "") : null;
+        string[]? resource = FleetApiServer.HasMachineKey(http) ? null : ResourceOf(http.Request.Path.Value ?? "");
         switch (http.Request.Method, resource)
         {
             case ("GET", ["x-local"]):

@@ -92,6 +92,10 @@ internal sealed class FleetApiServer : IAsyncDisposable
     public static string? WhyReadOnly(HttpContext http) =>
         http.Features.Get<IConnectionItemsFeature>()?.Items.TryGetValue(_readOnly, out object? reason) == true ? (string?)reason : null;
 
+    /// <summary>True if the roster decides on the caller's certificate. For any other one, only this machine's CA file does.</summary>
+    public static bool HasMachineKey(HttpContext http) =>
+        http.Features.Get<Host>() is not null || http.Features.Get<ShownKey>() is { Authority: null or Roster.AuthorityName };
+
     /// <summary>Stops at once, even if clients still follow journals.</summary>
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 

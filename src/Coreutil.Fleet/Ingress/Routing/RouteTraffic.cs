@@ -16,6 +16,9 @@ internal sealed class RouteTraffic
     /// <summary>Fewer errors could be one visitor at one broken page.</summary>
     private const int FewestErrors = 5;
 
+    /// <summary>The window counts requests and not seconds, so that it suits both a quiet and a busy site.</summary>
+    private const int WindowRequests = 20;
+
     private static readonly TimeSpan _errorLifetime = TimeSpan.FromMinutes(5);
     private readonly Lock _lock = new();
     private Dictionary<string, Tally> _routes = [];
@@ -44,7 +47,7 @@ internal sealed class RouteTraffic
             }
 
             _process = process;
-            Failing = [.. _routes.Where(route => route.Value.ErrorsInARow >= FewestErrors).Select(route => route.Key)];
+            Failing = [.. _routes.Where(route => route.Value.IsFailing).Select(route => route.Key)];
         }
     }
 
@@ -63,12 +66,16 @@ internal sealed class RouteTraffic
     private sealed class Tally
     {
         private readonly Bucket[] _ring = new Bucket[Minutes];
+        private readonly Queue<RouteTotals> _window = [];
         private DateTimeOffset _lastRequest;
 
         public RouteTotals? Last { get; set; }
 
-        /// <summary>The errors since the last interval in which half of the requests succeeded.</summary>
-        public long ErrorsInARow { get; private set; }
+        public bool IsFailing => RecentErrors >= FewestErrors && RecentErrors * 2 > RecentRequests;
+
+        private long RecentRequests => _window.Sum(interval => interval.Requests);
+
+        private long RecentErrors => _window.Sum(interval => interval.Errors);
 
         public void Add(RouteTotals added, DateTimeOffset now)
         {
@@ -78,9 +85,18 @@ internal sealed class RouteTraffic
 
             // The errors of a route without an instance are another alert, or follow from a user's stop.
             bool wasServed = added.HasInstance && Last?.HasInstance != false;
-            bool hasRecovered = added.Requests > 0 && added.Errors * 2 <= added.Requests;
-            bool isForgotten = now - _lastRequest > _errorLifetime;
-            ErrorsInARow = !wasServed || hasRecovered || isForgotten ? 0 : ErrorsInARow + added.Errors;
+            if (!wasServed || now - _lastRequest > _errorLifetime)
+            {
+                _window.Clear();
+            }
+            else if (added.Requests > 0)
+            {
+                _window.Enqueue(added);
+                while (RecentRequests - _window.Peek().Requests >= WindowRequests)
+                {
+                    _window.Dequeue();
+                }
+            }
         }
 
         public RouteHistory Read(string route, DateTimeOffset now)

@@ -21,7 +21,7 @@ public sealed record FiredAlert(Alert Alert, DateTimeOffset? Told = null, bool H
 public sealed record AlertSetting(string Secret, DateTimeOffset Time);
 
 /// <summary>All that the next leader must know about alerts. Only the leader writes it.</summary>
-/// <param name="Pending">The faults that have lasted for a minute, but not yet for their delay.</param>
+/// <param name="Pending">The faults that have lasted for a while, but not yet for their delay.</param>
 public sealed record AlertLedger(FiredAlert[] Fired, Alert[] Pending)
 {
     public static AlertLedger Empty { get; } = new([], []);

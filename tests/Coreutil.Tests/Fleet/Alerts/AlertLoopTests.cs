@@ -12,6 +12,7 @@ public sealed class AlertLoopTests : IDisposable
 {
     private const string Routed = "Port=8080\nCheck=/up\nRoute=http://shop.test";
     private const string Failed = "FleetUnitFailed bad.service";
+    private const string Outage = "firing RouteIsDown shop.test";
     private readonly ScriptedFleet _fleet = new();
     private readonly RecordedLog _log = new();
     private readonly List<Task> _loops = [];
@@ -24,7 +25,7 @@ public sealed class AlertLoopTests : IDisposable
         var members = new EtcdSurvey(_ => Task.FromResult(EtcdHealth.Of([new("1", "", "h1", "", MemberRow.Healthy, _alarm)])), _fleet.Time);
         foreach (var machine in _fleet.Machines)
         {
-            var loop = new AlertLoop(GroundOf(machine), members, () => IsLeader(machine), _log);
+            var loop = new AlertLoop(GroundOf(machine), members, () => IsLeader(machine), TimeSpan.FromSeconds(30), _log);
             _fleet.Do(() => _loops.Add(loop.RunAsync(machine.Ended)));
         }
 
@@ -101,11 +102,102 @@ public sealed class AlertLoopTests : IDisposable
         _ = _fleet.Begin($"deploy --timeout 5m {release}", TestContext.Current.CancellationToken);
         _fleet.Until(() => _fleet.Behind("shop.test") is []);
         _fleet.Pass(60);
-        Assert.DoesNotContain("firing RouteIsDown shop.test", _receiver.Entries);
+        Assert.DoesNotContain(Outage, _receiver.Entries);
         _fleet.Pass(30);
 
-        Assert.Equal([$"firing {Failed}", "firing RouteIsDown shop.test"], _receiver.Entries.Order());
+        Assert.Equal([$"firing {Failed}", Outage], _receiver.Entries.Order());
         AssertOneMessageAMinute();
+    }
+
+    [Theory]
+    [InlineData(false, 0)]
+    [InlineData(false, 10)]
+    [InlineData(false, 16)]
+    [InlineData(false, 30)]
+    [InlineData(true, 0)]
+    [InlineData(true, 50)]
+    public void The_route_of_a_dead_machine_is_reported_within_90_seconds_also_beside_another_alert(bool isLeader, int headStart)
+    {
+        AddIngress();
+        var home = _fleet.Machines.First(machine => IsLeader(machine) == isLeader);
+        _fleet.Start(ScriptedFleet.Text("v1", $"{Routed}\nMachineID={home.Id}"), "web");
+        _fleet.Start(ScriptedFleet.Text("false", $"MachineID={_fleet.Machines.First(machine => machine != home).Id}"), "bad");
+        _fleet.Pass(headStart);
+
+        _fleet.Do(home.LosePower);
+        _fleet.Pass(85);
+
+        Assert.Contains(Outage, _receiver.Entries);
+        AssertOneMessageAMinute();
+    }
+
+    [Fact]
+    public void A_bad_release_is_reported_within_90_seconds_although_the_leader_dies()
+    {
+        AddIngress();
+        string demands = $"{Routed}\nMachineID={_fleet.Machines.First(machine => !IsLeader(machine)).Id}";
+        _fleet.Start(ScriptedFleet.Text("v1", demands), "web");
+        string release = _fleet.Write("web.service", ScriptedFleet.Text("sick", demands));
+        _ = _fleet.Begin($"deploy --timeout 5m {release}", TestContext.Current.CancellationToken);
+        _fleet.Until(() => _fleet.Behind("shop.test") is []);
+        _fleet.Pass(40);
+        _fleet.Do(Leader.Kill);
+        _fleet.Pass(50);
+
+        Assert.Equal([Outage], _receiver.Entries);
+    }
+
+    [Theory]
+    [InlineData("long", 0)]
+    [InlineData("sick", 1)]
+    public void A_release_may_start_as_slowly_as_its_file_says(string program, int outages)
+    {
+        AddIngress();
+        _fleet.Start(ScriptedFleet.Text("v1", Routed), "web");
+
+        string release = _fleet.Write("web.service", ScriptedFleet.Text(program, $"{Routed}\nDeployTimeoutSec=180"));
+
+        Assert.Equal(outages, _fleet.Fleetctl($"deploy {release}").Exit);
+        Assert.Equal(Enumerable.Repeat(Outage, outages), _receiver.Entries);
+    }
+
+    [Theory]
+    [InlineData("destroy web")]
+    [InlineData("restart web")]
+    public void A_halted_deployment_outlasts_one_of_other_units_and_ends_for_good_when_it_is_mended(string remedy)
+    {
+        const string Checked = "Port=8080\nCheck=/up\nMachineID=m1";
+        var host = _fleet.Machines[0].Host;
+        _fleet.Start(ScriptedFleet.Text("v1", Checked), "web");
+        _fleet.Deploy("web", ScriptedFleet.Text("sick", Checked));
+        _fleet.Pass(20);
+        host.Sick = "v1";
+        _fleet.Finish();
+        Run($"deploy {_fleet.Write("other.service", ScriptedFleet.Text("v2"))}");
+        _fleet.Pass(100);
+        Assert.Equal(["firing FleetDeploymentHalted 1"], _receiver.Entries);
+
+        host.Sick = null;
+        Run(remedy);
+        _fleet.Pass(30);
+        host.Sick = "v1";
+        _fleet.Pass(100);
+
+        Assert.Equal(["firing FleetDeploymentHalted 1", "ended FleetDeploymentHalted 1"], _receiver.Entries);
+    }
+
+    [Theory]
+    [InlineData("export HEARTBEAT_URL=https://a.invalid/hush", "line 2 of the secret pager: HEARTBEAT_URL is not set")]
+    [InlineData("HEARTBEAT_URL=https://a.invalid/hush # ours", "move a comment to its own line")]
+    [InlineData("HEARTBEAT_URL=https://ann:1#hush@a.invalid/", "%23")]
+    [InlineData("ALERT_URL=https://b.invalid/hush", "several lines with ALERT_URL")]
+    public void A_line_that_would_be_misread_is_refused_without_its_value(string line, string reason)
+    {
+        var (exit, text) = _fleet.Fleetctl($"secret set pager {_fleet.Write("other", $"ALERT_URL=https://a.invalid/hush\n{line}\n")}");
+
+        Assert.Equal(1, exit);
+        Assert.Contains(reason, text, StringComparison.Ordinal);
+        Assert.DoesNotContain("hush", text, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -197,10 +289,10 @@ public sealed class AlertLoopTests : IDisposable
         Assert.Contains("needs a line of the form ALERT_URL=", emptied.Text, StringComparison.Ordinal);
         Assert.Contains("alerts disable", _fleet.Fleetctl("secret rm pager").Text, StringComparison.Ordinal);
 
-        Run($"secret set pager {_fleet.Write("other", "ALERT_URL=https://chat.invalid/new\n")}");
+        Run($"secret set pager {_fleet.Write("other", "ALERT_URL=https://token@chat.invalid/new\n")}");
         StartBadUnit();
         _fleet.Until(() => _receiver.Entries.Count > 0);
-        Assert.Null(_receiver.Login);
+        Assert.Equal(Convert.ToBase64String("token:"u8), _receiver.Login);
 
         _fleet.Do(cancel => new AlertSetup(GroundOf(Leader)).DisableAsync(cancel));
         Run("secret rm pager");

@@ -142,7 +142,7 @@ public sealed partial class AlertRulesTests
     }
 
     [Fact]
-    public void A_halted_operation_counts_unless_a_user_has_aborted_or_repeated_it()
+    public void A_halted_operation_counts_unless_a_user_has_aborted_repeated_or_mended_it()
     {
         var restart = new Operation("1", new(OperationKind.Restart) { Units = ["a.service"] }, OperationPhase.Done, [], [], _now);
         Put(restart.Halt(OperationReason.Aborted));
@@ -152,12 +152,35 @@ public sealed partial class AlertRulesTests
         Put(restart with { Id = "2", Time = _now.AddSeconds(1) });
         Assert.Equal("", Find());
 
-        _snapshot = _snapshot with
-        {
-            Drains = _snapshot.Drains.Add("m1", new(StopLimits.Default, "it failed")),
-            Deployments = _snapshot.Deployments.Add(1, OperationJson.ReadDeployment(1, "damaged", null)),
-        };
-        Assert.Equal("FleetDeploymentHalted, FleetOperationHalted drain m1", Find());
+        Put(restart.Halt(new(ReasonCode.UnitFailed, "it failed", "a.service")) with { Id = "3", Time = _now.AddSeconds(2) });
+        Assert.Equal("", Find());
+        Put(Fleets.Job("a.service", "m1"), new("loaded", "failed", "failed"));
+        Assert.Equal("FleetOperationHalted restart a.service, FleetUnitFailed a.service", Find());
+        Put(Fleets.Job("a.service", "m1"), _running);
+        Assert.Equal("", Find());
+    }
+
+    [Fact]
+    public void A_halted_drain_counts_while_its_machine_has_units()
+    {
+        _snapshot = _snapshot with { Drains = _snapshot.Drains.Add("m1", new(StopLimits.Default, "it failed")) };
+        Assert.Equal("", Find());
+        Put(Fleets.Job("a.service", "m1"), _running);
+        Assert.Equal("FleetOperationHalted drain m1", Find());
+    }
+
+    [Theory]
+    [InlineData("00", "01", "FleetDeploymentHalted 1")]
+    [InlineData("01", "00", "")]
+    public void A_halted_deployment_of_healthy_units_counts_if_it_has_left_both_versions(string from, string to, string expected)
+    {
+        Put(Fleets.Job("a.service", "m1"), _running);
+        Put(Fleets.Job("b.service", "m1"), _running);
+        var applied = new DeployStep("a.service", To: "00", [], TargetState.Launched, RunsOnce: false, From: "01");
+        var plan = new DeployPlan(_now, new(1, 1, default, default), [applied, applied with { Unit = "b.service", From = from, To = to }]);
+        _snapshot = _snapshot with { Deployments = _snapshot.Deployments.Add(1, new(1, plan, new(OperationPhase.Halted, 1, 1))) };
+
+        Assert.Equal(expected, Find());
     }
 
     [Fact]

@@ -19,7 +19,7 @@ public sealed class VitalsTests : IDisposable
         const string Mounts = """
             1 0 8:1 / / rw shared:1 - ext4 /dev/sda1 rw
             2 1 8:1 /home /bound rw - ext4 /dev/sda1 rw
-            3 1 8:2 / /srv/my\040engine rw,noatime - xfs /dev/sdb rw
+            3 1 8:2 / /srv/my\040engine\134a rw,noatime - xfs /dev/sdb rw
             4 1 7:0 / /usr ro - ext4 /dev/loop0 ro
             5 1 0:9 / /mnt rw - nfs4 server:/ rw
             6 1 0:7 / /state rw - tmpfs tmpfs rw
@@ -27,7 +27,7 @@ public sealed class VitalsTests : IDisposable
             8 1 8:3 / /run/media/stick rw - ext4 /dev/sdc rw
             """;
 
-        Assert.Equal(["/", "/state", "/srv/my engine"], new MountedDisks("/state/fleet").Select(Mounts));
+        Assert.Equal(["/", "/state", @"/srv/my engine\a"], new MountedDisks("/state/fleet").Select(Mounts));
     }
 
     [Fact]
@@ -79,6 +79,22 @@ public sealed class VitalsTests : IDisposable
         Assert.True(Count(1045, 1026));
         _time.Advance(TimeSpan.FromMinutes(6));
         Assert.False(Count(1045, 1026));
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(3, true)]
+    public void On_a_quiet_site_the_share_of_the_last_requests_counts(int errorsOfFour, bool fails)
+    {
+        Count(0, 0);
+        List<bool> results = [];
+        for (int request = 0, errors = 0; request < 60; request++)
+        {
+            errors += request % 4 < errorsOfFour ? 1 : 0;
+            results.Add(Count(1000 + request, errors));
+        }
+
+        Assert.Equal([fails], results.Skip(20).Distinct());
     }
 
     [Fact]

@@ -2,8 +2,10 @@ using System.CommandLine.Invocation;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Coreutil.Applets.Fleetctl;
+using Coreutil.Core.Tls;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
+using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Overview;
 using Coreutil.Tests.Applets.Fleetctl;
 using Microsoft.AspNetCore.Http;
@@ -52,16 +54,18 @@ public sealed partial class FleetApiTests
     }
 
     [Theory]
-    [InlineData(false, 200)]
-    [InlineData(true, 503)]
-    public async Task Without_a_quorum_no_certificate_counts_because_it_may_be_revoked(bool hasCertificate, int status)
+    [InlineData("CN=the company", 200)]
+    [InlineData(Roster.AuthorityName, 503)]
+    [InlineData(null, 503)]
+    public async Task Without_a_quorum_no_machine_key_counts_because_it_may_be_revoked(string? authority, int status)
     {
         await LoseQuorumAsync();
         using var key = ECDsa.Create();
         var request = new CertificateRequest("CN=m2", key, HashAlgorithmName.SHA256);
         using var certificate = request.CreateSelfSigned(DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch.AddYears(99));
         var http = new DefaultHttpContext { Request = { Method = "GET", Path = "/fleet/v1/x-local" } };
-        http.Connection.ClientCertificate = hasCertificate ? certificate : null;
+        http.Connection.ClientCertificate = certificate;
+        http.Features.Set(new ShownKey("00", Refusal: null) { Authority = authority });
 
         await NewApi("m1", _machine.Manager).AnswerAsync(http);
 
