@@ -4,12 +4,14 @@ using Coreutil.Tests.Shared;
 namespace Coreutil.Benchmarks.Groups;
 
 /// <summary>The ingress of one node, with and without <c>--private-ports</c>. The table exists only in the sandbox.</summary>
-internal sealed class PortFilter(Bench bench, Sandbox sandbox, string directory)
+/// <param name="visitor">Another network, because the packets of loopback skip the rules.</param>
+internal sealed class PortFilter(Bench bench, Sandbox sandbox, Sandbox visitor, string directory)
 {
     private const int Connections = 64;
     private const int Burst = 2_048;
     private const int Backend = 8080;
-    private const string Url = "http://127.0.0.1/";
+    private const string Address = "10.0.0.1";
+    private const string Url = $"http://{Address}/";
 
     public static void Measure(Bench bench)
     {
@@ -28,13 +30,15 @@ internal sealed class PortFilter(Bench bench, Sandbox sandbox, string directory)
             ExecStart=/usr/bin/env {string.Join(' ', nginx.Select(word => $"'{word}'"))}
             [X-Fleet]
             Port={Backend}
-            Route=http://127.0.0.1
+            Route=http://{Address}
             """);
         using var sandbox = new Sandbox(bench, [.. node.Daemon, "--ingress", "--private-ports"]);
         sandbox.Until("a machine", () => bench.Succeeds(sandbox.Inside("sh", "-c", node.HasMachine)), 200);
         bench.Run(sandbox.Inside(node.Start(1)));
-        sandbox.Until("an answer", () => bench.Succeeds(sandbox.Inside("curl", "-sf", Url)), 200);
-        new PortFilter(bench, sandbox, directory).MeasurePairs();
+        using var visitor = new Sandbox(bench, "sleep", "infinity");
+        sandbox.Connect(Address, visitor, "10.0.0.2");
+        sandbox.Until("an answer", () => bench.Succeeds(visitor.Inside("curl", "-sf", Url)), 200);
+        new PortFilter(bench, sandbox, visitor, directory).MeasurePairs();
         sandbox.Stop();
     }
 
@@ -65,8 +69,8 @@ internal sealed class PortFilter(Bench bench, Sandbox sandbox, string directory)
         bench.Run(sandbox.Inside("curl", "-sSf", "--unix-socket", $"{directory}/data/etcd.sock", "-XPUT", "-d", setting, Key));
         sandbox.Until("the new rules", () => bench.Succeeds(sandbox.Inside("sh", "-c", $"nft list ruleset | grep {Backend}")) == isOn, 20);
 
-        // fleetd still lists and saves a new table, which is the cost of the switch and not of the filter.
-        Thread.Sleep(100);
-        return H2Load.MeasureBurst(bench, sandbox, Connections, Burst, Url);
+        // The first run does not count, because fleetd still lists, saves and publishes the new table during it.
+        H2Load.MeasureBurst(bench, visitor, Connections, Burst, Url);
+        return H2Load.MeasureBurst(bench, visitor, Connections, Burst, Url);
     }
 }

@@ -38,6 +38,16 @@ internal sealed class Sandbox : IDisposable
 
     public string[] Inside(params string[] command) => ["nsenter", "-t", First, "--net", "--", .. command];
 
+    /// <summary>Joins the networks of two sandboxes with a virtual cable.</summary>
+    public void Connect(string address, Sandbox other, string otherAddress)
+    {
+        _bench.Run(Inside("ip", "link", "add", "eth0", "type", "veth", "peer", "name", "eth0", "netns", other.First));
+        _bench.Run(Inside("sh", "-ec", Raise(address)));
+        _bench.Run(other.Inside("sh", "-ec", Raise(otherAddress)));
+
+        static string Raise(string own) => $"ip address add {own}/24 dev eth0; ip link set eth0 up";
+    }
+
     public void Until(string expected, Func<bool> isReached, int pauseMilliseconds) =>
         _bench.Until(expected, _unshare, isReached, Child.LongestRun, pauseMilliseconds);
 
