@@ -1,6 +1,5 @@
 using Coreutil.FunctionalTests.Containers;
 using Coreutil.FunctionalTests.Units;
-using Coreutil.Tests.Shared;
 
 namespace Coreutil.FunctionalTests.Backups;
 

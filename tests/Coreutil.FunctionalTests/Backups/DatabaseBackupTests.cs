@@ -1,6 +1,5 @@
 using System.Globalization;
 using Coreutil.FunctionalTests.Units;
-using Coreutil.Tests.Shared;
 
 namespace Coreutil.FunctionalTests.Backups;
 

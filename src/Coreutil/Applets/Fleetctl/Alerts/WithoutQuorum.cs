@@ -3,7 +3,6 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Overview;
-using Coreutil.Output;
 
 namespace Coreutil.Applets.Fleetctl.Alerts;
 
