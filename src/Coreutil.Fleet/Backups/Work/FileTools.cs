@@ -57,7 +57,18 @@ internal sealed class FileTools(TimeProvider time, CancellationToken cancel)
     }
 
     /// <summary>The result outlasts a rename and a reboot, but not a deletion. It is null if the path does not exist.</summary>
-    public async Task<string?> IdentifyAsync(string path) => Path.Exists(path) ? await RunAsync("stat", "-c", "%i %.9W", path) : null;
+    public async Task<string?> IdentifyAsync(string path)
+    {
+        if (!Path.Exists(path))
+        {
+            return null;
+        }
+
+        // An overlay numbers its directories anew at each mount, so the inode counts only on a file system without times of birth.
+        string[] words = (await RunAsync("stat", "-c", "%i %.9W", path)).Split(' ');
+        var (inode, birth) = (words[0], words[1]);
+        return birth.StartsWith('0') ? inode : birth;
+    }
 
     public async Task<Tally> CountAsync(string path)
     {
