@@ -39,6 +39,13 @@ internal sealed class DataNames(IFleetApi api, string? app, DataCopy[] copies, M
             : (await api.Operations.ListAppsAsync(cancel)).Where(one => one.Name == app).SelectMany(one => one.Units);
         string[] meant = [.. users.Union(stored).Where(unit => CanHaveData(unit) && UnitPatterns.Means(word, unit, app))];
         string[] exact = [.. meant.Intersect([UnitName.Mangle(word), UnitName.Mangle($"{app}-{word}")])];
+
+        // An application can have the data of both db and shop-db. As in other commands, the word then means the unit that exists.
+        if (exact.Intersect(stored).ToArray() is [var existing])
+        {
+            return existing;
+        }
+
         return (exact.Length > 0 ? exact : meant) switch
         {
             [var only] => only,

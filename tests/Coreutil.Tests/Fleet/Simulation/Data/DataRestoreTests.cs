@@ -25,6 +25,16 @@ public sealed class DataRestoreTests
     }
 
     [Fact]
+    public void The_name_of_an_adopted_unit_does_not_also_mean_its_destroyed_namesake()
+    {
+        using var fleet = BackupFleet.Start();
+        fleet.Type($"deploy --app shop {fleet.Write("shop-db.service", Service("Sticky=true", "former"))}", "destroy --app shop");
+        fleet.Type($"deploy --app shop --adopt {fleet.Write("db.service", Service("Backup=vault"))}");
+
+        Says("Restored db.service", fleet.Type("data restore --app shop db.service"));
+    }
+
+    [Fact]
     public void Staging_is_filled_from_production_even_before_its_first_start()
     {
         using var fleet = BackupFleet.Start();
