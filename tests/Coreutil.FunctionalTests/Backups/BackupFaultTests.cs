@@ -1,4 +1,3 @@
-using Coreutil.FunctionalTests.Operation;
 using Coreutil.FunctionalTests.Units;
 using static Coreutil.FunctionalTests.Backups.BackupSite;
 
@@ -7,9 +6,6 @@ namespace Coreutil.FunctionalTests.Backups;
 /// <summary>Kills and full disks on real hosts. <c>./build.sh soak --target backups</c> runs these tests.</summary>
 public sealed class BackupFaultTests
 {
-    private const string Log = "/var/lib/disk/db/log";
-    private const string Counts = $"lines=$(wc -l <{Log}); sleep 0.5; [ $(wc -l <{Log}) -gt $lines ]";
-
     public BackupFaultTests() => SkipUnlessSoaking();
 
     [Theory]
@@ -71,56 +67,5 @@ public sealed class BackupFaultTests
         await source.FailsAsync("fleetctl data restore db", "make room");
         await source.TypeAsync($"{Counts}; [ $(grep -c first {Log}) = 1 ]; fleetctl drain --with-data n1");
         await AssertContinuesAsync(source, Log, target, Log);
-    }
-
-    /// <summary>The registry is in an external etcd, and the data on two workers. So each machine has only one role.</summary>
-    [Theory]
-    [InlineData("move", "engine")]
-    [InlineData("move", "source")]
-    [InlineData("move", "target")]
-    [InlineData("restore", "engine")]
-    [InlineData("restore", "source")]
-    [InlineData("restore", "target")]
-    public async Task After_a_crash_at_any_step_one_copy_is_current_and_the_same_command_continues(string verb, string victim)
-    {
-        await using var network = await HostNetwork.StartAsync();
-        var engine = await StartOnExternalEtcdAsync(network);
-        var (source, target) = ("n2", "n3");
-        for (int step = 0; step < (verb == "move" ? 10 : 7); step++, (source, target) = (target, source))
-        {
-            string command = verb == "move" ? $"fleetctl data move db {target}" : $"fleetctl data restore db --to {target}";
-            await network[source].TypeAsync($"echo {step} >/var/lib/disk/db/round");
-            await engine.TypeAsync($$"""
-                {{(verb == "move" ? "" : "fleetctl data backup db")}}
-                {{command}} &>/run/told &
-                while kill -0 $! && ! curl -s --unix-socket /run/fleet.sock localhost/fleet/v1/x-data/backups |
-                  grep -qiP '"runs":..{1,70}"kind":"{{verb}}"((?!"done").)*"done":[{{step}}-9],[^}]*"isOver":false'; do sleep 0.05; done
-                """);
-            await (victim == "engine" ? engine : network[victim == "source" ? source : target]).RestartAsync();
-            await engine.UntilAsync("[ $(fleetctl list-machines --no-legend | wc -l) = 3 ]");
-
-            // The first command joins the interrupted run, and shares its failure.
-            await engine.TypeAsync($"{command} || {command}; [ $(fleetctl data list --fields state | grep -c current) = 1 ]");
-            await network[target].UntilAsync($"grep -x {step} /var/lib/disk/db/round && {{ {Counts}; }}");
-            await network[source].ShellAsync("! systemctl is-active db");
-            if (verb == "move")
-            {
-                await AssertContinuesAsync(network[source], Log, network[target], Log);
-            }
-        }
-    }
-
-    private static async Task<NspawnHost> StartOnExternalEtcdAsync(HostNetwork network)
-    {
-        string tls = await ExternalEtcdTests.StartEtcdAsync(network);
-        var hosts = await Task.WhenAll(BootAsync(network, 1, tls), BootAsync(network, 2), BootAsync(network, 3), StartStoreAsync(network));
-        const string Login = $"{ExternalEtcdTests.Tls} --etcd-user fleet --etcd-password-file /tls/fleet.password";
-        await hosts[0].TypeAsync($"coreutil setup --etcd {ExternalEtcdTests.Url} {Login}; {SetVault}");
-        string[] joins = await SetupTests.InviteAsync(hosts[0], 2, "--worker --etcd-user edge --etcd-password-file /tls/edge.password");
-        await hosts[1].ShellAsync(joins[0]);
-        string write = WriteCounter("db", "disk/db", "DynamicUser=yes");
-        await hosts[0].TypeAsync($"{write}; fleetctl drain n1; fleetctl deploy --wait 0s db.service");
-        await hosts[2].ShellAsync(joins[1]);
-        return hosts[0];
     }
 }

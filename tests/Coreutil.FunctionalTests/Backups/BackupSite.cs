@@ -8,6 +8,12 @@ internal static class BackupSite
 {
     public const string SetVault = "fleetctl secret set vault /root/vault.env";
 
+    /// <summary>The file of a counter with the state directory disk/db.</summary>
+    public const string Log = "/var/lib/disk/db/log";
+
+    /// <summary>Succeeds if that counter runs.</summary>
+    public const string Counts = $"lines=$(wc -l <{Log}); sleep 0.5; [ $(wc -l <{Log}) -gt $lines ]";
+
     /// <summary>Appends the next number to the file that it gets, until its stop is over. So a lost write leaves a shorter file.</summary>
     private const string Counter = """
         trap 'echo last >>$1; exit' TERM

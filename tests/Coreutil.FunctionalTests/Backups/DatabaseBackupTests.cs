@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using Coreutil.FunctionalTests.Units;
 
@@ -21,17 +22,67 @@ public sealed class DatabaseBackupTests(ITestOutputHelper output)
     public async Task Without_the_freeze_the_audit_finds_broken_copies()
     {
         BackupSite.SkipUnlessSoaking();
-        const int Rounds = 3;
+        const int Rounds = 6;
         await CountCorrectCopiesAsync(pause: "no", Rounds);
         Assert.NotEqual(0, _broken);
     }
 
+    /// <summary>Also prints both outages.</summary>
+    [Fact]
+    public async Task A_busy_PostgreSQL_keeps_each_acknowledged_row_through_a_move_and_the_loss_of_all_machines()
+    {
+        BackupSite.SkipUnlessSoaking();
+        await using var network = await StartNetworkAsync();
+        await BackupSite.StartStoreAsync(network);
+        var hosts = await Task.WhenAll(Enumerable.Range(1, 3).Select(number => BootAsync(network, number)));
+        var (first, second, spare) = (hosts[0], hosts[1], hosts[2]);
+        await first.TypeAsync($"coreutil setup; {BackupSite.SetVault} cluster-vault cluster.env");
+        await StartAsync(first, "postgres", "postgres", pause: "30s");
+        await second.ShellAsync((await SetupTests.InviteAsync(first, 1, "--worker"))[0]);
+
+        // The stop of the unit removes its directory in /run.
+        await first.ShellAsync("ln /run/postgres/acknowledged /run/acknowledged");
+        var answer = second.RunAsync("until bank sql postgres <<<'select 1;'; do sleep 0.2; done; touch /run/up", TimeSpan.FromMinutes(6));
+        await first.TypeAsync("time fleetctl data move postgres n2");
+        await answer;
+        var outage = File.GetLastWriteTimeUtc(second.Inside("/run/up")) - File.GetLastWriteTimeUtc(first.Inside("/run/acknowledged"));
+        output.WriteLine($"The outage of the move took {outage.TotalSeconds:0.0} s");
+        int acknowledged = int.Parse(await first.ShellAsync("tail -n 1 /run/acknowledged"), CultureInfo.InvariantCulture);
+        Assert.True(IsCorrect(await second.TypeAsync("bank audit postgres"), acknowledged));
+
+        await first.TypeAsync("coreutil setup --backup cluster-vault");
+        await Task.WhenAll(first.CrashAsync(), second.CrashAsync());
+        var recovery = Stopwatch.StartNew();
+        await spare.TypeAsync("""
+            time (set -a; . ./cluster.env; restic -r $RESTIC_REPOSITORY/cluster restore latest --target /root/cluster)
+            time coreutil setup restore /root/cluster
+            time fleetctl data restore postgres --force
+            """);
+        await spare.UntilAsync("echo 'select 1;' | bank sql postgres");
+        output.WriteLine($"The recovery took {recovery.Elapsed.TotalSeconds:0.0} s");
+        Assert.True(IsCorrect(await spare.TypeAsync("bank audit postgres"), acknowledged));
+    }
+
+    private static Task<HostNetwork> StartNetworkAsync() =>
+        HostNetwork.StartAsync(root: $"{CacheDirectory.Of("bookworm-databases")}:{NspawnHost.Root}");
+
+    private static async Task<NspawnHost> BootAsync(HostNetwork network, int number)
+    {
+        string bank = $"{Published.Root}/tests/Coreutil.FunctionalTests/Backups/bank";
+        var host = await BackupSite.BootAsync(network, number, $"{bank}:/usr/bin/bank");
+        await host.ShellAsync("systemctl stop mariadb");
+        return host;
+    }
+
+    private static bool IsCorrect(string audit, int acknowledged) =>
+        audit.Split(' ') is ["0", "100000", "0", var last] && int.Parse(last, CultureInfo.InvariantCulture) >= acknowledged;
+
     private async Task<int[]> CountCorrectCopiesAsync(string pause, int rounds)
     {
-        await using var network = await HostNetwork.StartAsync(root: $"{CacheDirectory.Of("bookworm-databases")}:{NspawnHost.Root}");
+        await using var network = await StartNetworkAsync();
         await BackupSite.StartStoreAsync(network);
-        var host = await BackupSite.BootAsync(network, 1, $"{Published.Root}/tests/Coreutil.FunctionalTests/Backups/bank:/usr/bin/bank");
-        await host.TypeAsync($"systemctl stop mariadb; coreutil setup; {BackupSite.SetVault}");
+        var host = await BootAsync(network, 1);
+        await host.TypeAsync($"coreutil setup; {BackupSite.SetVault}");
         return await Task.WhenAll(_databases.Select(async database =>
         {
             await StartAsync(host, database.Kind, database.User, pause);
@@ -52,7 +103,8 @@ public sealed class DatabaseBackupTests(ITestOutputHelper output)
     {
         await host.TypeAsync($"""
             printf '%s\n' [Service] User={user} StateDirectory=%p RuntimeDirectory=%p 'ExecStart=/usr/bin/bank serve {kind} %p' \
-              TimeoutStopSec=10 [X-Fleet] Sticky=true | tee {kind}-copy.service >{kind}.service
+              KillMode=mixed KillSignal={(kind == "postgres" ? "SIGINT" : "SIGTERM")} TimeoutStopSec=10 \
+              [X-Fleet] Sticky=true | tee {kind}-copy.service >{kind}.service
             printf '%s\n' Backup=vault BackupPause={pause} >>{kind}.service
             fleetctl start {kind}; fleetctl load {kind}-copy
             """);
@@ -81,8 +133,7 @@ public sealed class DatabaseBackupTests(ITestOutputHelper output)
             """,
             TimeSpan.FromMinutes(6));
         output.WriteLine($"{kind} after {acknowledged}: {outcome.Output}{outcome.Error}");
-        bool isCorrect = outcome.Output.Split(' ') is ["0", "100000", "0", var last]
-            && int.Parse(last, CultureInfo.InvariantCulture) >= acknowledged;
+        bool isCorrect = IsCorrect(outcome.Output, acknowledged);
         if (!isCorrect && outcome.Error.Contains($"Restored {kind}-copy", StringComparison.Ordinal))
         {
             Interlocked.Increment(ref _broken);

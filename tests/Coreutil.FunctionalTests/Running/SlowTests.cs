@@ -44,7 +44,6 @@ internal static class SlowTests
         new(Pace.Long, typeof(HostShippingTests)),
         new(Pace.Long, typeof(OrdinaryProgramTests)),
         new(Pace.Long, typeof(ClusterUpgradeTests)),
-        new(Pace.Usual, typeof(BackupFaultTests), Turn: nameof(BackupFaultTests)),
         new(Pace.Usual, typeof(MemorySoakTests), Turn: nameof(MemorySoakTests)),
         new(Pace.Usual, typeof(ReleasedClusterTests), Turn: nameof(NodePorts)),
         new(Pace.Usual, typeof(NodeTests), Turn: nameof(NodePorts)),

@@ -45,11 +45,13 @@ public sealed class RandomUserTests(ITestOutputHelper output)
     {
         int from = TestSetting.Of("COREUTIL_USERS_FROM", 1);
         int seeds = TestSetting.Of("COREUTIL_USERS_SEEDS", SeedsByDefault);
+        int stride = TestSetting.Of("COREUTIL_USERS_STRIDE", 1);
         var cores = new ParallelOptions { MaxDegreeOfParallelism = TestSetting.Of("COREUTIL_USERS_CORES", 1) };
         var results = new SeedResults("user");
         int done = 0;
-        Parallel.For(from, from + seeds, cores, seed =>
+        Parallel.For(0, seeds, cores, index =>
         {
+            int seed = from + (index * stride);
             List<string>? trace = seeds == 1 ? [] : null;
             results.Add(seed, UserWorld.Run(seed, trace: trace), string.Join('\n', trace ?? []));
             int count = Interlocked.Increment(ref done);
