@@ -192,18 +192,21 @@ internal static class XFleetTable
     {
         Expected = "a time of OnCalendar=, such as hourly or 03:00",
         Needs = Backup,
+        Revision = Backup.Revision,
     });
 
     public static XFleetSetting<TimeSpan?> BackupKeep { get; } = Add<TimeSpan?>(new("BackupKeep", Seconds(3600, int.MaxValue))
     {
         Expected = "a time from 1h to 68y, such as 30d",
         Needs = Backup,
+        Revision = Backup.Revision,
     });
 
     public static XFleetSetting<TimeSpan?> BackupPause { get; } = Add<TimeSpan?>(new("BackupPause", PauseOrNo)
     {
         Expected = "a time from 1s to 1h, or no",
         Needs = Backup,
+        Revision = Backup.Revision,
     });
 
     public static XFleetSetting<bool?> Once { get; } = Add<bool?>(new("Once", Flag)
