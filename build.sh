@@ -80,7 +80,7 @@ Long tests:
   soak --target restarts [--rounds N]
       restart or kill fleetd 200 times beside a busy Docker, and check that a healthy container is never withdrawn (needs root)
   soak --target alerts
-      cause the alerts on three members and a worker, and compare a receiver with Prometheus (needs root, and takes 25 minutes)
+      cause the alerts on three members and a worker, and compare a receiver with Prometheus (needs root, and takes 15 minutes)
   kubernetes
       run kube-apiserver and kubectl on three members, and kill them in turn (needs root and micromamba)
   upgrade VERSION|COMMIT

@@ -16,21 +16,37 @@ internal static class IdleAlerts
     {
         Sandbox.SkipWithoutRoot();
         Contender[] programs = [new("coreutil", Role.Ours, Bench.Binary), new("latest release", Role.Peer, Contender.Release)];
-        foreach (var program in bench.Turns(programs, mostRounds: 1))
+        List<(Contender Program, Sandbox Sandbox)> nodes = [];
+        try
         {
-            MeasureTurn(bench, program, Directory.CreateDirectory(bench.NewPath("node")).FullName);
+            // The nodes idle side by side, because neither figure depends on the processor.
+            foreach (var program in bench.Turns(programs, mostRounds: 3))
+            {
+                string directory = Directory.CreateDirectory(bench.NewPath("node")).FullName;
+                var commands = Node.OfCoreutil(program.Command[0], directory);
+                nodes.Add((program, new(bench, commands.Daemon)));
+                StartServices(bench, nodes[^1].Sandbox, commands);
+                SetReceiver(bench, program, directory);
+            }
+
+            MeasureIdle(bench, nodes);
+        }
+        finally
+        {
+            nodes.ForEach(node => node.Sandbox.Dispose());
         }
     }
 
-    private static void MeasureTurn(Bench bench, Contender program, string directory)
+    private static void StartServices(Bench bench, Sandbox sandbox, Node.Commands commands)
     {
-        var commands = Node.OfCoreutil(program.Command[0], directory);
         int units = bench.Scale.AnnouncedUnits[0];
-        using var sandbox = new Sandbox(bench, commands.Daemon);
         sandbox.Until("a machine", () => bench.Succeeds(sandbox.Inside("sh", "-c", commands.HasMachine)), 200);
         bench.Run(sandbox.Inside(commands.Start(units)));
         sandbox.Until($"{units} services", () => sandbox.Processes.Count(process => process.Name == "sleep") == units, 200);
+    }
 
+    private static void SetReceiver(Bench bench, Contender program, string directory)
+    {
         string[] fleetctl = [program.Command[0], "fleetctl", $"--endpoint=unix://{directory}/data/fleet.sock"];
         File.WriteAllText($"{directory}/pager.env", Secret);
         bench.Run([.. fleetctl, "secret", "set", "pager", $"{directory}/pager.env"]);
@@ -38,16 +54,22 @@ internal static class IdleAlerts
         {
             bench.Run([.. fleetctl, "alerts", "enable", "pager"]);
         }
+    }
 
+    private static void MeasureIdle(Bench bench, List<(Contender Program, Sandbox Sandbox)> nodes)
+    {
         bench.Pause(bench.Scale.IdleSeconds * 1000);
-        double before = ReadLogIndex(bench, sandbox);
-        var watch = Stopwatch.StartNew();
+        var starts = nodes.ConvertAll(node => (Index: ReadLogIndex(bench, node.Sandbox), Watch: Stopwatch.StartNew()));
         bench.Pause(4 * bench.Scale.IdleSeconds * 1000);
-        double writes = (ReadLogIndex(bench, sandbox) - before) / watch.Elapsed.TotalMinutes;
-        double memory = sandbox.Processes.Where(process => process.Name is not ("sleep" or "")).Sum(process => process.ProportionalBytes);
-        bench.Record(program, "an idle node with alerts: entries in etcd's log a minute", writes, "entries");
-        bench.Record(program, "an idle node with alerts: memory", memory / 1e6, "MB");
-        sandbox.Stop();
+        foreach (var ((program, sandbox), start) in nodes.Zip(starts))
+        {
+            double writes = (ReadLogIndex(bench, sandbox) - start.Index) / start.Watch.Elapsed.TotalMinutes;
+            double memory = sandbox.Processes.Max(process => process.PrivateBytes);
+            bench.Record(program, "an idle node with alerts: entries in etcd's log a minute", writes, "entries");
+            bench.Record(program, "an idle node with alerts: private memory of its daemon", memory / 1e6, "MB");
+        }
+
+        nodes.ForEach(node => node.Sandbox.Stop());
     }
 
     private static double ReadLogIndex(Bench bench, Sandbox sandbox)

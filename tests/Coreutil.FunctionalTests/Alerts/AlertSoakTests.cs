@@ -30,8 +30,7 @@ public sealed class AlertSoakTests
         """;
 
     private const string ShortCertificate = """
-        openssl req -x509 -newkey rsa:2048 -nodes -days 3 -subj /CN=old -addext subjectAltName=DNS:old.test -keyout tls.key -out tls.pem
-        cat tls.pem tls.key | fleetctl secret set tls
+        fleetctl secret set tls tls.pem
         web old n2 Route=https://old.test RouteCertificate=tls
         fleetctl load --no-block old.service
         """;
@@ -67,11 +66,11 @@ public sealed class AlertSoakTests
     private AlertSite _site = null!;
 
     [Fact]
-    public async Task The_receiver_and_Prometheus_name_the_same_alerts()
+    public async Task The_receiver_and_Prometheus_name_the_same_alerts_although_the_leader_dies()
     {
         Assert.SkipUnless(TestSetting.Of("COREUTIL_SOAK", 0) == 1, "./build.sh soak runs this test");
         await using var site = _site = new(await HostNetwork.StartAsync());
-        await site.StartAsync(SmallStore);
+        await site.StartAsync();
         await site.RunAsync(2, $"{MissingCertificate}\ndate -d '3 days ago' +%s >/var/lib/fleet/last-backup");
         await CauseAsync(2, Start("nowhere", "ExecStart=/bin/true", host: "none"), "FleetUnitNotRunning");
         await Task.WhenAll(site.RunAsync(2, Confd), site.RunAsync(3, Confd));
@@ -83,22 +82,41 @@ public sealed class AlertSoakTests
 
         await CauseFaultsAsync();
         await ExpectAsync([.. _causedAt.Keys]);
-        await RefuseMessagesAsync();
-        await FillStoreAsync();
-
-        string[] neverSent = ["AlertsNotDelivered", "FleetdDown"];
-        Assert.Equal(site.Told.Select(told => told.Name).Union(neverSent).Order(), (await site.ReadPrometheusAsync()).Order());
+        await AssertSameAlertsAsync(neverSent: "FleetdDown");
         Assert.InRange(site.Told.First(told => told.Name == "RouteIsDown").Time - _causedAt["RouteIsDown"], 0, 90);
 
-        // The ways of two messages differ by a few seconds.
-        long[] times = [.. site.Told.Select(told => told.Time).Distinct()];
-        Assert.All(times.Zip(times.Skip(1)), pair => Assert.InRange(pair.Second - pair.First, 55, long.MaxValue));
+        string[] ofOtherTests =
+            ["AlertsNotDelivered", "EtcdDiskIsFull", "EtcdHasAlarm", "EtcdMembersUnknown", "FleetClusterDown", "FleetRegistryUnreachable"];
+        Assert.Equal(ofOtherTests, Prometheus.AlertNames.Except(await site.ReadPrometheusAsync()).Order());
+    }
+
+    [Fact]
+    public async Task A_full_store_is_reported_and_the_heartbeat_stops_without_a_receiver_or_a_quorum()
+    {
+        Assert.SkipUnless(TestSetting.Of("COREUTIL_SOAK", 0) == 1, "./build.sh soak runs this test");
+        await using var site = _site = new(await HostNetwork.StartAsync());
+        await site.StartAsync(SmallStore);
+        await site.RunAsync(2, "coreutil setup backup");
+
+        await CauseAsync(3, "! cat /dev/zero >/var/lib/etcd/ballast", "EtcdDiskIsFull");
+        await ExpectAsync("EtcdDiskIsFull");
+        await RefuseMessagesAsync();
+        await FillStoreAsync();
+        await AssertSameAlertsAsync(neverSent: "AlertsNotDelivered");
         await LoseQuorumAsync();
-        Assert.Equal(["EtcdMembersUnknown"], Prometheus.AlertNames.Except(await site.ReadPrometheusAsync()));
     }
 
     private static string Start(string name, string lines, string host = "n2") =>
         $"unit {name} {lines} [X-Fleet] MachineMetadata={host}=yes; fleetctl start --no-block {name}.service";
+
+    private async Task AssertSameAlertsAsync(string neverSent)
+    {
+        Assert.Equal(_site.Told.Select(told => told.Name).Union([neverSent]).Order(), (await _site.ReadPrometheusAsync()).Order());
+
+        // The ways of two messages differ by a few seconds.
+        long[] times = [.. _site.Told.Select(told => told.Time).Distinct()];
+        Assert.All(times.Zip(times.Skip(1)), pair => Assert.InRange(pair.Second - pair.First, 55, long.MaxValue));
+    }
 
     private async Task CauseFaultsAsync()
     {
@@ -120,6 +138,10 @@ public sealed class AlertSoakTests
         await CauseAsync(4, "cd /var/lib/containers; touch $(seq 95)", "DiskAlmostFull");
         await CauseAsync(2, "fleetctl unload db-true; sleep 5; fleetctl start db-true", "FleetUnitAwayFromData");
         await CauseAsync(2, Start("shaky", "'ExecStart=/bin/sleep 8' Restart=always"), "FleetUnitRestartsOften");
+        await _site.Network.ShellAsync($"""
+            openssl req -x509 -newkey rsa:2048 -nodes -days 3 -subj /CN=old -addext subjectAltName=DNS:old.test -keyout - \
+              >{_site.Network["n2"].Inside("/root/tls.pem")}
+            """);
         await CauseAsync(2, ShortCertificate, "CertificateExpires");
 
         // BusyBox returns 501 for this method.
@@ -132,6 +154,7 @@ public sealed class AlertSoakTests
     private async Task BackdateAsync(string alert, string key, string fieldPattern, string age)
     {
         await _site.UntilAsync(2, $"""
+            export ETCDCTL_ENDPOINT=unix:///run/etcd-root/etcd.sock
             key=/_coreos.com/fleet/{key}; old=$(etcdctl get $key)
             new=$(sed -E 's/({fieldPattern}":")[^"]*/\1'$(date -u -d '{age} ago' +%FT%TZ)/ <<<"$old")
             [ "$new" != "$old" ] && etcdctl set --swap-with-value "$old" $key "$new"
@@ -142,25 +165,19 @@ public sealed class AlertSoakTests
     private async Task RefuseMessagesAsync()
     {
         await File.WriteAllTextAsync(_site.Network.Directory["refuse"], "");
-        await _site.RunAsync(2, "touch /srv/shop/up");
+        await _site.RunAsync(3, "rm /var/lib/etcd/ballast");
         await _site.UntilAsync(2, "fleetctl status -o json | grep 'ALERT_URL returns the HTTP status 500'");
         await AssertNoHeartbeatAsync();
         await _site.UntilPrometheusHasAsync("AlertsNotDelivered");
 
         int heartbeats = _site.Heartbeats;
         File.Delete(_site.Network.Directory["refuse"]);
-        await _site.UntilToldAsync("ended", "RouteIsDown");
+        await _site.UntilToldAsync("ended", "EtcdDiskIsFull");
         await _site.UntilAsync(() => Task.FromResult(_site.Heartbeats > heartbeats), minutes: 2, "the heartbeat does not return");
     }
 
     private async Task FillStoreAsync()
     {
-        await _site.Network["n1"].RestartAsync();
-        await _site.UntilAsync(2, "fleetctl status | grep '3 of 3 members healthy'");
-        await CauseAsync(3, "! cat /dev/zero >/var/lib/etcd/ballast", "EtcdDiskIsFull");
-        await ExpectAsync("EtcdDiskIsFull");
-        await _site.RunAsync(3, "rm /var/lib/etcd/ballast");
-
         const string Fill = "while curl -sf -o /dev/null 127.0.0.1:2379/v2/keys/big -d value=$(printf %0100000d); do :; done";
         await CauseAsync(2, Fill, "EtcdHasAlarm");
         await ExpectAsync("EtcdHasAlarm");

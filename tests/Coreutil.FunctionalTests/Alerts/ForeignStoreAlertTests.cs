@@ -19,7 +19,7 @@ public sealed class ForeignStoreAlertTests
             [$"TCP-LISTEN:{port},bind=127.0.0.1,fork", $"EXEC:{AlertSite.Receiver} {directory.Path}"],
             () => Daemon.SucceedsAsync($"http://127.0.0.1:{port}/"));
         await using var prometheus = await Prometheus.StartAsync(directory["prometheus"], metrics);
-        string[] options = [$"--metrics-listen={metrics}", "--secret-key-file=/etc/os-release", "--agent-ttl=30s"];
+        string[] options = [$"--metrics-listen={metrics}", "--secret-key-file=/etc/os-release", "--agent-ttl=30s", "--etcd-api=v3"];
         await using var machine = new FleetMachine(directory["m1"], new('a', 32), $"http://{proxyAddress}", options);
         await machine.StartAsync();
         await machine.UntilRegisteredAsync();
@@ -50,7 +50,7 @@ public sealed class ForeignStoreAlertTests
             proxy_http_version 1.1; proxy_buffering off; proxy_request_buffering off; proxy_read_timeout 1h;
             server {
               listen {{address}};
-              location ~ /member { return 403; }
+              location ~ /cluster/member/ { return 403 '{"code":7,"message":"etcdserver: permission denied"}'; }
               location / { proxy_pass {{etcd}}; }
             }
             """);

@@ -8,7 +8,7 @@ public sealed class AlertRulesTests
     [Fact]
     public async Task Each_rule_fires_once_for_its_fault()
     {
-        var tested = await Published.RunAsync(Prometheus.Find("promtool"), ["test", "rules", _cases]);
+        var tested = await Published.RunAsync(Prometheus.Find("promtool"), ["test", "rules", _cases], TimeSpan.FromMinutes(5));
 
         Assert.Contains("SUCCESS", tested.Of("promtool test rules"), StringComparison.Ordinal);
     }
