@@ -112,23 +112,27 @@ public sealed class AlertLoopTests : IDisposable
     [Theory]
     [InlineData(false, 0)]
     [InlineData(false, 10)]
-    [InlineData(false, 16)]
-    [InlineData(false, 30)]
-    [InlineData(true, 0)]
-    [InlineData(true, 50)]
-    public void The_route_of_a_dead_machine_is_reported_within_90_seconds_also_beside_another_alert(bool isLeader, int headStart)
+    [InlineData(false, 25)]
+    [InlineData(true, 10)]
+    public void The_route_of_a_dead_machine_is_reported_within_90_seconds_also_beside_another_alert(bool isLeader, int offset)
     {
         AddIngress();
         var home = _fleet.Machines.First(machine => IsLeader(machine) == isLeader);
         _fleet.Start(ScriptedFleet.Text("v1", $"{Routed}\nMachineID={home.Id}"), "web");
-        _fleet.Start(ScriptedFleet.Text("false", $"MachineID={_fleet.Machines.First(machine => machine != home).Id}"), "bad");
-        _fleet.Pass(headStart);
 
+        // The machine dies just after its third heartbeat from now, so that the registry shows it for the whole TTL.
+        _fleet.Until(IsDue);
+        _fleet.Until(() => !IsDue());
+        _fleet.Pass(offset);
+        _fleet.Start(ScriptedFleet.Text("false", $"MachineID={_fleet.Machines.First(machine => machine != home).Id}"), "bad");
+        _fleet.Pass(30.5 - offset);
         _fleet.Do(home.LosePower);
         _fleet.Pass(85);
 
         Assert.Contains(Outage, _receiver.Entries);
         AssertOneMessageAMinute();
+
+        bool IsDue() => Leader.Fleetd!.Registry.MachinesDue([home.Id], TimeSpan.FromSeconds(30)).Count > 0;
     }
 
     [Fact]
