@@ -110,6 +110,16 @@ public sealed record XFleetRequirements
     /// <summary>Describes the first invalid value among coreutil's settings. Such a setting has no effect.</summary>
     private string? Mistake { get; init; }
 
+    /// <inheritdoc cref="XFleetSetting.SuitsAnyCommand"/>
+    public static bool SuitsAnyCommand(string setting) => XFleetTable.Find(setting) is { SuitsAnyCommand: true };
+
+    /// <summary>Replaces the settings of backups by the <c>Sticky=strict</c> that they imply.</summary>
+    public static IEnumerable<UnitOption> WithoutBackups(string name, UnitFile file)
+    {
+        var kept = file.Options.Where(one => one.Section != Section || XFleetTable.Find(one.Name)?.DependsOn(XFleetTable.Backup) != true);
+        return Read(name, file).Application.Backup is null ? kept : kept.Append(new(Section, XFleetTable.Sticky.Name, "strict"));
+    }
+
     /// <param name="unitName">The unit's full name, for the specifiers in the values.</param>
     /// <param name="file">The unit file.</param>
     public static XFleetRequirements Read(string unitName, UnitFile file)

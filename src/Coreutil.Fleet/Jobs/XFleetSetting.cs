@@ -45,6 +45,9 @@ internal abstract class XFleetSetting(string name)
 
     public bool EmptyFitsNoMachine { get; init; }
 
+    /// <summary>It gives the unit its place or an input, so <c>fleetctl run --command</c> keeps it.</summary>
+    public bool SuitsAnyCommand { get; init; }
+
     /// <summary>The setting without which this one has no effect. If that is <c>Route=</c>, each ingress needs the revision too.</summary>
     public XFleetSetting? Needs { get; init; }
 

@@ -27,6 +27,7 @@ internal static class XFleetTable
         Split = QuotedWords,
         EmptyFitsNoMachine = true,
         Warn = line => line.FindInMachineId(),
+        SuitsAnyCommand = true,
     });
 
     public static XFleetSetting<string> MachineOf { get; } = Add<string>(new("MachineOf", AnyText)
@@ -37,6 +38,7 @@ internal static class XFleetTable
         Split = QuotedWords,
         EmptyFitsNoMachine = true,
         Warn = line => line.FindInPeers(),
+        SuitsAnyCommand = true,
     });
 
     public static XFleetSetting<string> MachineMetadata { get; } = Add<string>(new("MachineMetadata", AnyText)
@@ -46,6 +48,7 @@ internal static class XFleetTable
         Count = XFleetCount.All,
         Split = QuotedWords,
         Warn = line => line.FindInMetadata(),
+        SuitsAnyCommand = true,
     });
 
     public static XFleetSetting<string> Conflicts { get; } = Add<string>(new("Conflicts", AnyText)
@@ -76,6 +79,7 @@ internal static class XFleetTable
     {
         Expected = "a size such as 512M",
         Warn = line => line.FindInMemory(),
+        SuitsAnyCommand = true,
     });
 
     public static XFleetSetting<Stickiness?> Sticky { get; } = Add<Stickiness?>(new("Sticky", FlagOrStrict)
@@ -84,12 +88,14 @@ internal static class XFleetTable
         Revision = line =>
             FlagOrStrict(line.Trim('"')) == Stickiness.Strict ? XFleetRequirements.RevisionOfData : XFleetSetting.AnyRevision,
         UselessOn = unit => unit is { IsSticky: true, IsGlobal: true } ? "a global unit" : null,
+        SuitsAnyCommand = true,
     });
 
     public static XFleetSetting<bool?> MembersOnly { get; } = Add<bool?>(new("MembersOnly", Flag)
     {
         Expected = "true or false",
         Revision = line => Flag(line.Trim('"')) == false ? XFleetSetting.AnyRevision : XFleetRequirements.RevisionOfMembersOnly,
+        SuitsAnyCommand = true,
     });
 
     public static XFleetSetting<Uri> Check { get; } = Add<Uri>(new("Check", CheckUrl)
@@ -134,6 +140,7 @@ internal static class XFleetTable
         Count = XFleetCount.All,
         Split = UnquotedWords,
         Revision = _ => ApplicationSettings.Revision,
+        SuitsAnyCommand = true,
     });
 
     public static XFleetSetting<SecretVariable> CredentialEnvironment { get; } =
@@ -143,6 +150,7 @@ internal static class XFleetTable
             Count = XFleetCount.All,
             Split = UnquotedWords,
             Revision = _ => SecretVariable.Revision,
+            SuitsAnyCommand = true,
         });
 
     public static XFleetSetting<SecretVariable> CredentialEnvironmentFile { get; } =
@@ -152,6 +160,7 @@ internal static class XFleetTable
             Count = XFleetCount.All,
             Split = UnquotedWords,
             Revision = _ => SecretVariable.Revision,
+            SuitsAnyCommand = true,
         });
 
     public static XFleetSetting<FetchItem> Fetch { get; } = Add<FetchItem>(new("Fetch", FetchItem.Parse)
@@ -162,12 +171,14 @@ internal static class XFleetTable
         Revision = line => FetchItem.RevisionOf(Joined(line)),
         HasUrl = true,
         Warn = line => line.FindInDownload(),
+        SuitsAnyCommand = true,
     });
 
     public static XFleetSetting<string> ImageLogin { get; } = Add<string>(new("ImageLogin", SecretName)
     {
         Explain = _ => $"is not {SecretVersion.FormOfName}",
         UselessOn = unit => unit.Application.Container is null ? "a unit that is no .container file" : null,
+        SuitsAnyCommand = true,
     });
 
     public static XFleetSetting<VolumeLife?> ImageVolumes { get; } = Add<VolumeLife?>(new("ImageVolumes", Quadlets.ImageVolumes.Parse)
@@ -180,12 +191,14 @@ internal static class XFleetTable
             { Life: VolumeLife.OneRun } => "a job, whose runs each get new volumes",
             _ => null,
         },
+        SuitsAnyCommand = true,
     });
 
     public static XFleetSetting<string> Backup { get; } = Add<string>(new("Backup", SecretName)
     {
         Explain = _ => $"is not {SecretVersion.FormOfName}",
         Revision = _ => XFleetRequirements.RevisionOfData,
+        SuitsAnyCommand = true,
     });
 
     public static XFleetSetting<CalendarSpec> BackupCalendar { get; } = Add<CalendarSpec>(new("BackupCalendar", CalendarSpec.TryParse)
@@ -265,6 +278,7 @@ internal static class XFleetTable
         Count = XFleetCount.All,
         Split = UnquotedWords,
         Revision = _ => ServiceSettings.RevisionOfPorts,
+        SuitsAnyCommand = true,
     });
 
     public static XFleetSetting<bool?> Surge { get; } = Add<bool?>(new("Surge", Flag)
@@ -287,6 +301,7 @@ internal static class XFleetTable
     public static XFleetSetting<string> CredentialVersion { get; } = Add<string>(new(SecretPins.Setting, AnyText)
     {
         Count = XFleetCount.All,
+        SuitsAnyCommand = true,
     });
 
     /// <summary>Returns null for a name that fleet ignores.</summary>

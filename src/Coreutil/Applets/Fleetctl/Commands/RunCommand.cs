@@ -75,8 +75,7 @@ internal static class RunCommand
         var file = unit.Path.Length == 0 ? unit.File : await shipment.PrepareAsync(unit, cancel);
 
         // The backups belong to the unit itself, and a run is gone before it could have one.
-        var options = ContainerFile.ForRun(file).Options
-            .Where(option => option.Section != XFleetRequirements.Section || !option.Name.StartsWith("Backup", StringComparison.Ordinal))
+        var options = XFleetRequirements.WithoutBackups(name, ContainerFile.ForRun(file))
             .Select(option => option with { Value = WithPrefix(option.Value, UnitName.Prefix(name)) });
         var job = new UnitFile([.. options, .. JobOutput.Settings, new(XFleetRequirements.Section, "Once", "true")]);
         string nameOfRun = NameOfRun(name);

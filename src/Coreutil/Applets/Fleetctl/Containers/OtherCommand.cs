@@ -8,12 +8,6 @@ namespace Coreutil.Applets.Fleetctl.Containers;
 /// <summary>Gives a container the command of <c>run --command</c>. It keeps its image, inputs and placement, but serves nobody.</summary>
 internal static class OtherCommand
 {
-    private static readonly string[] _keptOfFleet =
-    [
-        "MachineID", "MachineOf", "MachineMetadata", "MembersOnly", "Memory", "Sticky", "Connect", "Fetch", "ImageLogin", "ImageVolumes",
-        "Credential", "CredentialEnvironment", "CredentialEnvironmentFile", "CredentialVersion",
-    ];
-
     /// <exception cref="FleetApiException">The unit is no container, or the command has no words.</exception>
     public static UnitFile Apply(string unit, UnitFile file, string command)
     {
@@ -34,7 +28,7 @@ internal static class OtherCommand
 
     private static bool IsKept(UnitOption option) => option.Section switch
     {
-        XFleetRequirements.Section => _keptOfFleet.Contains(option.Name) || option.Name.StartsWith("X-Condition", StringComparison.Ordinal),
+        XFleetRequirements.Section => XFleetRequirements.SuitsAnyCommand(option.Name),
         ContainerSection.Stored => option.Name is not ("Exec" or "Notify") && !option.Name.StartsWith("Health", StringComparison.Ordinal),
 
         // The end of the run must not clean up for the server, which may still run.
