@@ -73,6 +73,12 @@ internal sealed class StepPreparations(Deployment deployment, ClusterState state
             return null;
         }
 
+        // The forecast can change. Two machines that create one repository at the same time leave it with a key that opens nothing.
+        if (Stored.FirstOrDefault(one => one.Task?.Unit == job.Name && state.HasAgent(one.Machine)) is { } begun)
+        {
+            return begun;
+        }
+
         bool isKnown = state.Jobs.GetValueOrDefault(job.Name)?.Application.Backup?.Secret == secret
             || state.Backups.GetValueOrDefault(job.Name)?.Secret?.Name == secret;
         var probe = new DataTask(_attempt, DataAction.Probe, job.Name, Data: []) { Secret = secret };
