@@ -25,12 +25,9 @@ internal sealed class RemoteBackup(ThisMachine machine, TimeProvider time, Cance
             return;
         }
 
-        using var registry = _store.OpenRegistry();
-        var jobs = (await registry.ReadAsync(cancel)).Jobs.Values;
-        if (jobs.FirstOrDefault(job => job.Application.SecretNames.Contains(secret)) is { } user)
+        if (await FindExposureAsync(secret) is { } exposure)
         {
-            throw new BackupException(
-                $"{user.Name} uses the secret {secret}, so its machine could read all keys of the cluster: set one with another password");
+            throw new BackupException(exposure);
         }
 
         await OpenAsync(secret, mayCreate: true);
@@ -53,7 +50,7 @@ internal sealed class RemoteBackup(ThisMachine machine, TimeProvider time, Cance
             var planned = new DataSnapshot("", time.GetUtcNow(), Generation: 1, files.Length, bytes, TimeSpan.Zero);
             var saved = await restic.SaveAsync(planned, local.Location, ["."], rereads: true);
             string? expiry = local.MissingUploads.Length == 0 ? await restic.ExpireAsync(BackupSettings.DefaultKeep) : null;
-            return local with { Snapshot = saved.Id, Warning = expiry ?? restic.Access.Warning };
+            return local with { Snapshot = saved.Id, Warning = await FindExposureAsync(secret) ?? expiry ?? restic.Access.Warning };
         }
         catch (Exception failure) when (failure is IOException or BackupException || ClusterStore.IsFailure(failure))
         {
@@ -63,14 +60,49 @@ internal sealed class RemoteBackup(ThisMachine machine, TimeProvider time, Cance
 
     public void Dispose() => _store.Dispose();
 
+    /// <summary>Names a unit whose machine could open the repository, or returns null.</summary>
+    private async Task<string?> FindExposureAsync(string secret)
+    {
+        const string Danger = "so its machine could read all keys of the cluster: set one with another password";
+        using var registry = _store.OpenRegistry();
+        var jobs = (await registry.ReadAsync(cancel)).Jobs.Values;
+        if (jobs.FirstOrDefault(job => job.Application.SecretNames.Contains(secret)) is { } user)
+        {
+            return $"{user.Name} uses the secret {secret}, {Danger}";
+        }
+
+        var own = await ReadAccessAsync(secret);
+        foreach (var job in jobs.Where(job => job.Application.Backup is not null).DistinctBy(job => job.Application.Backup!.Secret))
+        {
+            try
+            {
+                if (own.SharesPassword(await ReadAccessAsync(job.Application.Backup!.Secret)))
+                {
+                    return $"the backups of {job.Name} have the password of the secret {secret}, {Danger}";
+                }
+            }
+            catch (BackupException)
+            {
+                // The unit's own backup reports that its secret is missing or unusable.
+            }
+        }
+
+        return null;
+    }
+
     private async Task<Restic> OpenAsync(string secret, bool mayCreate)
+    {
+        string cache = Path.GetFullPath(Path.Combine(machine.Fleet.StateDirectory, "data", "cache"));
+        var restic = new Restic(await ReadAccessAsync(secret), cache, time, cancel);
+        await restic.OpenAsync(mayCreate, creator: $"coreutil setup --backup {secret}");
+        return restic;
+    }
+
+    private async Task<ResticAccess> ReadAccessAsync(string secret)
     {
         try
         {
-            var access = new ResticAccess(secret, await ReadSecretAsync(secret), Repository);
-            var restic = new Restic(access, Path.GetFullPath(Path.Combine(machine.Fleet.StateDirectory, "data", "cache")), time, cancel);
-            await restic.OpenAsync(mayCreate);
-            return restic;
+            return new(secret, await ReadSecretAsync(secret), Repository);
         }
         catch (InvalidDataException unusable)
         {

@@ -70,7 +70,10 @@ internal sealed partial class RegistryData
     private static BackupReport ReportOf(BackupRecord record, ClusterState state)
     {
         var wait = record.Run is null ? null : new DataStages(record.Run, state).Judge(record) as DataVerdict.Wait;
-        return new(record.Unit, record.Snapshots, [.. record.Runs], record.Warnings) { Error = record.Error, Waiting = wait?.Reason };
+
+        // No later backup would end the error of a unit that has none any more.
+        string? error = state.Jobs.GetValueOrDefault(record.Unit)?.Application.Backup is null ? null : record.Error;
+        return new(record.Unit, record.Snapshots, [.. record.Runs], record.Warnings) { Error = error, Waiting = wait?.Reason };
     }
 
     private static string? WhyMalformed(DataRequest request) => request switch

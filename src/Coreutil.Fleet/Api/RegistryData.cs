@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Coreutil.Core.Tasks;
+using Coreutil.Fleet.Engine.Data;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
@@ -38,7 +39,7 @@ internal sealed partial class RegistryData(
         string[] gaps = choice is { IsForced: true, MachineId: { } target } ? await CheckCopiedAsync(target, views, before, cancel) : [];
         var strays = choice.IsEmpty ? await FindStraysAsync(views, before, cancel) : [];
         var orders = await CarryOutAsync(Use, cancel);
-        return new([.. gaps, .. DataChoiceEffects.FindLostJobs(choice.Unit, views, orders.Chosen, before)]);
+        return new([.. gaps, .. LostJobs.OfChoice(choice.Unit, views, orders.Chosen, before)]);
 
         string? Use(DataOrders one) =>
             one.Use(choice.Unit, choice.MachineId, choice.IsForced, strays) ?? DataChoiceEffects.FindInterrupted(one.After);

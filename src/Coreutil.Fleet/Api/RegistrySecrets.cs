@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Coreutil.Fleet.Alerts;
+using Coreutil.Fleet.Backups.Work;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Ingress.Certificates;
 using Coreutil.Fleet.Jobs;
@@ -135,9 +136,15 @@ internal sealed class RegistrySecrets(
             : OperationRules.WhyBusy(ClusterState.Of(snapshot));
     }
 
+    private static string? WhyUnfitForBackups(string name, SecretValue value, RegistrySnapshot snapshot)
+    {
+        bool isUsed = name == snapshot.ClusterBackupSecret || snapshot.Jobs.Values.Any(job => job.Application.Backup?.Secret == name);
+        return isUsed ? ResticAccess.WhyUnusable(name, value.Value) : null;
+    }
+
     private string? WhyUnfit(string name, SecretValue value, RegistrySnapshot snapshot) =>
         WhyBadName(name) ?? WhyTooLarge(value) ?? CertificateRules.WhyUnusable(name, value.Value, snapshot, time.GetUtcNow())
-        ?? Receiver.WhyUnusable(name, value.Value, snapshot);
+        ?? Receiver.WhyUnusable(name, value.Value, snapshot) ?? WhyUnfitForBackups(name, value, snapshot);
 
     private async Task<bool> HasValueAsync(SecretVersion version, SecretKeys opening, SecretValue value, CancellationToken cancel) =>
         await RegistryCall.RunAsync(registry.ReadSecretAsync(version, cancel)) is { } stored

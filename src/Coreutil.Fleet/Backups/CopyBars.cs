@@ -16,10 +16,13 @@ internal sealed class CopyBars(string directory)
     public string? Explain(string unit, bool hasBackup)
     {
         string advice = $"run 'fleetctl data restore {unit}', or accept the files there with 'fleetctl data backup --force {unit}'";
+
+        // The later copy comes first, because a restore would lose its writes since the last backup.
+        string wayBack = $"choose the later copy with 'fleetctl data use {unit} MACHINE'";
         return SmallFile.TryReadText(PathOf(unit)) switch
         {
             Incomplete => $"has a copy whose restore was interrupted: {advice}",
-            Superseded when hasBackup => $"has a copy that a move or restore has superseded: {advice}",
+            Superseded when hasBackup => $"has a copy that a move or restore has superseded: {wayBack}, {advice}",
             _ => null,
         };
     }

@@ -21,11 +21,13 @@ public sealed class VolumeMoveTests
               [X-Fleet] Backup=vault >db.container
             coreutil setup; {SetVault}
             fleetctl deploy --wait 0s --app shop db.container
+            truncate -s 8M {InDocker}.sparse
             """);
         await worker.ShellAsync((await SetupTests.InviteAsync(member, 1, "--worker"))[0]);
 
         Assert.Contains("with a pause of", await member.TypeAsync("time fleetctl data move --app shop db n2"), StringComparison.Ordinal);
         await AssertContinuesAsync(member, InDocker, worker, InPodman);
+        Assert.Equal("8388608 0\n", await worker.ShellAsync($"stat -c '%s %b' {InPodman}.sparse"));
 
         await member.FailsAsync("coreutil setup remove --yes n2", "--with-data");
         string removal = await member.TypeAsync("coreutil setup remove --yes --with-data n2");

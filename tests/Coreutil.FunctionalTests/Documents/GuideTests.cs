@@ -108,6 +108,8 @@ public sealed class GuideTests
         using var reader = new Reader(network);
 
         await reader.FollowAsync(Guide, "Back up");
+        await hosts[0].ShellAsync("fleetctl secret set copy /root/vault.env");
+        await hosts[0].FailsAsync("coreutil setup --backup copy", "have the password of");
         await hosts[0].CrashAsync();
         await reader.FollowAsync(Guide, "Recover from the loss of all machines");
     }

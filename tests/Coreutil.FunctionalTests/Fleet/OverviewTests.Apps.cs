@@ -45,7 +45,7 @@ public sealed partial class OverviewTests
     [Fact]
     public async Task The_dialog_of_a_unit_shows_its_snapshots_and_a_failed_backup()
     {
-        const string Snapshot = """{"id":"5c0e9a41","time":"2026-01-01T00:00:00Z","generation":1,"files":2,"bytes":0,"pause":"00:00:00"}""";
+        const string Snapshot = """{"id":"5c0e9a41","time":"2026-01-01T00:00:00Z","generation":1,"files":2,"bytes":9,"pause":"00:00:00"}""";
         const string Record = $$"""{"unit":"db.service","error":"the store is away","snapshots":[{{Snapshot}}]}""";
         await using var browser = await Browser.StartAsync(_directory["profile"]);
         await using var cluster = await FleetCluster.StartNamedAsync(_directory, 1, _slow);
@@ -58,6 +58,7 @@ public sealed partial class OverviewTests
         await browser.UntilAsync("#units tbody", "db.service");
         await browser.ClickAsync("#units", "db.service");
         await browser.UntilAsync("#snapshots", "The last backup has failed: the store is away 5c0e9a41, ");
+        await browser.UntilAsync("#snapshots", "9 bytes in 2 files");
     }
 
     private async Task DeployTwoApplicationsAsync(FleetCluster cluster)

@@ -95,6 +95,26 @@ internal sealed class FileTools(TimeProvider time, CancellationToken cancel)
         static string Stamp(DateTimeOffset moment) => moment.ToString("O", CultureInfo.InvariantCulture);
     }
 
+    /// <summary>True if a file was born before the time, or may be. Hidden files do not count, because <c>rm *</c> spares them.</summary>
+    public async Task<bool> HasOlderFileAsync(string[] paths, DateTimeOffset moment)
+    {
+        double limit = (moment - DateTimeOffset.UnixEpoch).TotalSeconds;
+        string[] arguments = [.. paths, "-type", "f", "!", "-name", ".*", "-exec", "stat", "-c", "%.9W", "{}", "+"];
+        bool isFound = false;
+        try
+        {
+            await new Tool("find", time).RunAsync(arguments, Note, cancel);
+        }
+        catch (ToolException)
+        {
+            // The running unit has deleted a file meanwhile. The others were listed.
+        }
+
+        return isFound;
+
+        void Note(string birth) => isFound |= !double.TryParse(birth, CultureInfo.InvariantCulture, out double born) || born <= limit;
+    }
+
     public Task CopyAsync(string from, string to) => WritingTo("cp", to).RunAsync(["-aT", "--reflink=auto", from, to], cancel);
 
     /// <summary>Renames a tree, or copies it to another disk.</summary>

@@ -11,6 +11,7 @@ namespace Coreutil.Fleet.Backups.Work;
 public sealed class Restic(ResticAccess access, string cache, TimeProvider time, CancellationToken cancel)
 {
     private const string Program = "restic";
+    private const string SparseFlag = "--sparse";
     private const long CacheRoom = 100 << 20;
     private const long LeastProgress = 64 << 10;
 
@@ -25,21 +26,31 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
     internal TimeSpan StallTimeout { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>Returns <see cref="Snapshots"/>.</summary>
-    public async Task<DataSnapshot[]> OpenAsync(bool mayCreate)
+    /// <param name="creator">The command that creates a missing repository, for the error.</param>
+    public async Task<DataSnapshot[]> OpenAsync(bool mayCreate, string? creator = null)
     {
         try
         {
             return Snapshots = SnapshotList.Parse(await NewTool().RunAsync(["snapshots", "--json", "--no-lock", CacheFlag], cancel));
         }
-        catch (ToolException) when (mayCreate)
+        catch (ToolException failure)
         {
             // 0.14 has one exit code for a wrong password and a missing repository. "init" refuses one that exists.
-            if (await TryAsync("init") is not null)
+            string? refusal = mayCreate ? await TryAsync("init") : failure.Message;
+            if (refusal is null)
             {
-                throw;
+                return Snapshots = [];
             }
 
-            return Snapshots = [];
+            bool mayBeMissing = failure.Message.Contains("unable to open config file", StringComparison.Ordinal);
+            string cause = mayBeMissing ? refusal : failure.Message;
+            string advice = $"check the secret {access.Secret} and its store";
+            if (mayBeMissing && !mayCreate && creator is not null)
+            {
+                advice += $". If the repository is gone for good, '{creator}' begins a new one";
+            }
+
+            throw new IOException($"cannot open the repository {access.Name} ({cause}): {advice}", failure);
         }
     }
 
@@ -49,7 +60,7 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
     {
         if (access.Directory is { } local)
         {
-            Room.Require(local, planned.Bytes);
+            Room.Require(local, planned.Bytes - planned.Holes);
         }
 
         string? id = null;
@@ -64,7 +75,7 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
         catch (ToolException) when (id is not null)
         {
             // restic also makes a snapshot if it could not read all files.
-            await TryAsync("forget", id);
+            await ForgetAsync(id);
             throw;
         }
 
@@ -86,11 +97,28 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
         return null;
     }
 
+    /// <summary>Takes a bad snapshot back. A failure of that must not hide why it is bad.</summary>
+    internal async Task ForgetAsync(string id)
+    {
+        if (await TryAsync("forget", id) is null)
+        {
+            Snapshots = Array.FindAll(Snapshots!, snapshot => snapshot.Id != id);
+        }
+    }
+
     internal Task<string> ReadAsync(DataSnapshot snapshot, string file) =>
         NewTool().RunAsync(["dump", "--no-lock", "--quiet", CacheFlag, snapshot.Id, $"/{file}"], cancel);
 
-    internal Task RestoreAsync(DataSnapshot snapshot, string target) =>
-        NewTool(target).RunAsync(["restore", "--no-lock", "--quiet", "--verify", CacheFlag, "--target", target, snapshot.Id], cancel);
+    internal async Task<bool> CanMakeHolesAsync() =>
+        (await NewTool().RunAsync(["restore", "--help"], cancel)).Contains(SparseFlag, StringComparison.Ordinal);
+
+    /// <summary>It begins with an empty cache in the target, because the machine's own would hide what the store has lost.</summary>
+    internal Task RestoreAsync(DataSnapshot snapshot, string target, bool makesHoles)
+    {
+        string[] flags = ["--no-lock", "--quiet", "--verify", $"--cache-dir={target}/.restic-cache", $"--target={target}"];
+        string[] sparse = makesHoles ? [SparseFlag] : [];
+        return NewTool(target).RunAsync(["restore", .. flags, .. sparse, snapshot.Id], cancel);
+    }
 
     private string CacheFlag => Room.FindLack(cache, CacheRoom) is null ? $"--cache-dir={cache}" : "--no-cache";
 

@@ -9,6 +9,7 @@ namespace Coreutil.Fleet.Backups.Work;
 public sealed partial class ResticAccess
 {
     private const string RepositoryVariable = "RESTIC_REPOSITORY";
+    private const string PasswordVariable = "RESTIC_PASSWORD";
     private const string LocalPrefix = "local:";
     private const int LongestError = 400;
 
@@ -22,21 +23,33 @@ public sealed partial class ResticAccess
         _variables["HOME"] = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
         foreach (var (variable, text) in EnvironmentText.ParseFile(SecretEnvironment.Format(new(null, secret), value)))
         {
-            _variables[variable] = text;
+            _variables[variable] = variable is RepositoryVariable or PasswordVariable && ShellExpansion().IsMatch(text)
+                ? throw new InvalidDataException($"no shell reads the secret {secret}, so {variable} is not expanded: write its value")
+                : text;
         }
 
         string top = _variables.GetValueOrDefault(RepositoryVariable, "");
         top = top.StartsWith(LocalPrefix, StringComparison.Ordinal) ? top[LocalPrefix.Length..] : top;
         bool hasPassword =
-            _variables.Any(pair => pair.Key.StartsWith("RESTIC_PASSWORD", StringComparison.Ordinal) && pair.Value.Length > 0);
+            _variables.Any(pair => pair.Key.StartsWith(PasswordVariable, StringComparison.Ordinal) && pair.Value.Length > 0);
         if (!hasPassword || !(top.StartsWith('/') || top.Contains(':', StringComparison.Ordinal)))
         {
             throw new InvalidDataException(
                 $"the secret {secret} needs RESTIC_PASSWORD=, and {RepositoryVariable}= with a URL or an absolute path: set it again");
         }
 
+        if (top.Split(':')[0] is "http" or "https")
+        {
+            throw new InvalidDataException($"{RepositoryVariable}= in the secret {secret} needs s3: or rest: before its URL");
+        }
+
         _variables[RepositoryVariable] = Join(top, name);
+        (Secret, Name) = (secret, name);
     }
+
+    public string Secret { get; }
+
+    public string Name { get; }
 
     public IReadOnlyDictionary<string, string> Variables => _variables;
 
@@ -47,6 +60,23 @@ public sealed partial class ResticAccess
     public string? Warning => Directory is { } path && Room.DriveOf(path).DriveType != DriveType.Network
         ? $"the repository {path} lies on the same machine as the data, so one loss takes both: choose a store elsewhere"
         : null;
+
+    /// <summary>Returns why no backup could work with a value, or null.</summary>
+    public static string? WhyUnusable(string secret, byte[] value)
+    {
+        try
+        {
+            _ = new ResticAccess(secret, value, name: "");
+            return null;
+        }
+        catch (InvalidDataException unusable)
+        {
+            return $"the backups could not use this value: {unusable.Message}";
+        }
+    }
+
+    public bool SharesPassword(ResticAccess other) =>
+        _variables.GetValueOrDefault(PasswordVariable) is [_, ..] own && own == other._variables.GetValueOrDefault(PasswordVariable);
 
     /// <summary>Returns a line of restic without logins, because errors reach the registry and the alerts.</summary>
     public string Redact(string line)
@@ -69,6 +99,10 @@ public sealed partial class ResticAccess
             _ => $"{top.TrimEnd('/')}/{leaf}",
         };
     }
+
+    // A random password may have a dollar sign, so only the forms that are hardly an accident count.
+    [GeneratedRegex(@"\$\{[A-Z_][A-Z0-9_]+\}|^\$\(.+\)$")]
+    private static partial Regex ShellExpansion();
 
     [GeneratedRegex("(PASS|PASSWORD|SECRET|KEY|TOKEN|SAS)$")]
     private static partial Regex SecretName();

@@ -21,10 +21,14 @@ internal sealed class Restoring(WorkOrder order, Restic restic, FileTools files)
         }
 
         var snapshot = Choose(await restic.OpenAsync(mayCreate: false));
-        Room.Require(_scratch, snapshot.Bytes + (snapshot.Files * RoomPerFile));
+
+        // restic makes a hole of all zeros, also of the room that a database has reserved. So only data that needs holes gets them.
+        bool makesHoles = snapshot.Holes > snapshot.Bytes / 2 && await restic.CanMakeHolesAsync();
+        long bytes = makesHoles ? snapshot.Bytes - snapshot.Holes : snapshot.Bytes;
+        Room.Require(_scratch, bytes + (snapshot.Files * RoomPerFile));
         var manifest = _task.Action == DataAction.Check
             ? Manifest.Parse(await restic.ReadAsync(snapshot, Manifest.FileName))
-            : await DownloadAsync(snapshot);
+            : await DownloadAsync(snapshot, makesHoles);
         var entries = manifest.Match(_task.Data);
         if (_task.Action == DataAction.Download)
         {
@@ -46,10 +50,10 @@ internal sealed class Restoring(WorkOrder order, Restic restic, FileTools files)
             ?? throw new IOException($"the repository that this machine sees has no snapshot {id}: see 'fleetctl data list {unit}'");
     }
 
-    private async Task<Manifest> DownloadAsync(DataSnapshot snapshot)
+    private async Task<Manifest> DownloadAsync(DataSnapshot snapshot, bool makesHoles)
     {
         await files.CreateSideAsync(order.Paths[0]);
-        await restic.RestoreAsync(snapshot, _scratch);
+        await restic.RestoreAsync(snapshot, _scratch, makesHoles);
         var manifest = Manifest.Parse(await File.ReadAllTextAsync(await LocateAsync(Manifest.FileName)));
         foreach (var entry in manifest.Entries)
         {

@@ -11,12 +11,17 @@ namespace Coreutil.Fleet.Backups.Work;
 /// </summary>
 internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, TimeProvider time, CancellationToken cancel)
 {
+    /// <summary>A program may replace a few files all the time, as Redis does with its dump, but hardly this many.</summary>
+    private const int ManyFiles = 50;
+
     private readonly DataTask _task = order.Task;
     private readonly FileTools _files = new(time, cancel);
 
     private string Advice => $"run 'fleetctl data restore {_task.Unit}', or {Acceptance}";
 
-    private string Acceptance => $"accept these files with 'fleetctl data backup --force {_task.Unit}'";
+    private string Acceptance => $"accept these files with '{ForcedBackup}'";
+
+    private string ForcedBackup => $"fleetctl data backup --force {_task.Unit}";
 
     public async Task<DataResult> RunAsync()
     {
@@ -26,9 +31,9 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
         }
 
         // The store is asked first, so that no unit pauses in vain.
-        var newest = (await restic.OpenAsync(_task.MayCreate)).FirstOrDefault();
+        var newest = (await restic.OpenAsync(_task.MayCreate, creator: ForcedBackup)).FirstOrDefault();
         var tallies = await CountAsync(order.Paths, newest);
-        int generation = await MarkAsync(newest);
+        int generation = await MarkAsync(newest, tallies.Sum(tally => tally.Bytes));
 
         // A clock that was set back must not hide the new snapshot behind its predecessor.
         var now = time.GetUtcNow();
@@ -36,6 +41,13 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
         var saved = _task.Action == DataAction.Backup && _task.Pause > TimeSpan.Zero
             ? await SaveCopyAsync(planned, tallies.Sum(tally => tally.Allocated))
             : await UploadAsync(planned, folder.Location, order.Paths, tallies);
+
+        // A move would lose what an unknown writer adds, and the snapshot may be torn.
+        if (_task.Action == DataAction.FinalBackup && await _files.FindChangedAsync(order.Paths, now) is { } changed)
+        {
+            await restic.ForgetAsync(saved.Id);
+            throw new IOException($"{changed} has changed after the stop: let only units that name this data write it");
+        }
 
         // The unit of a final backup is down.
         string? expiry = _task.Action == DataAction.Backup ? await restic.ExpireAsync(_task.Keep) : null;
@@ -61,19 +73,33 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
     }
 
     /// <summary>Returns the generation of this copy. The mark comes before the snapshot, which would otherwise look foreign.</summary>
-    private async Task<int> MarkAsync(DataSnapshot? newest)
+    private async Task<int> MarkAsync(DataSnapshot? newest, long bytes)
     {
         string?[] identities = await Task.WhenAll(order.Paths.Select(_files.IdentifyAsync));
         var present = _task.Data.Zip(identities).ToDictionary(pair => pair.First, pair => pair.Second ?? "");
         var mark = CopyMark.Read(CopyMark.PathOf(order));
         int generation = mark?.Generation ?? 1;
-        if (newest is not null && CopyMark.WhyForeign(mark, present, newest) is { } reason)
+        string? reason = newest is null ? null : CopyMark.WhyForeign(mark, present, newest);
+        if (reason is null && newest?.Generation == generation && await HasBegunAnewAsync(newest, bytes))
         {
-            generation = _task.IsForced ? newest.Generation + 1 : throw new IOException($"{reason}: {Advice}");
+            reason = "the data has shrunk, and all files of the last backup are gone, as if the program has begun anew";
+        }
+
+        if (reason is not null)
+        {
+            generation = _task.IsForced ? newest!.Generation + 1 : throw new IOException($"{reason}: {Advice}");
         }
 
         new CopyMark(generation, present).Write(CopyMark.PathOf(order));
         return generation;
+    }
+
+    /// <summary>An emptied directory keeps its identity. The dumps and uploads of a unit without a pause may all come and go.</summary>
+    private async Task<bool> HasBegunAnewAsync(DataSnapshot newest, long bytes)
+    {
+        bool isDatabase = _task.Action == DataAction.Backup && _task.Pause > TimeSpan.Zero;
+        long leastBytes = newest.Files >= ManyFiles ? newest.Bytes : newest.Bytes / 2;
+        return isDatabase && bytes < leastBytes && !await _files.HasOlderFileAsync(order.Paths, newest.Time);
     }
 
     private async Task<DataSnapshot> SaveCopyAsync(DataSnapshot planned, long bytes)
@@ -146,6 +172,7 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
         byte[] json = JsonSerializer.SerializeToUtf8Bytes(manifest, WorkJson.Default.Manifest);
         await File.WriteAllBytesAsync(Path.Combine(directory, Manifest.FileName), json, cancel);
         planned = planned with { Files = tallies.Sum(tally => tally.Files), Bytes = tallies.Sum(tally => tally.Bytes) };
+        planned = planned with { Holes = tallies.Sum(tally => Math.Max(0, tally.Bytes - tally.Allocated)) };
         return await restic.SaveAsync(planned, directory, paths.Prepend(Manifest.FileName), rereads: isExact);
     }
 }

@@ -16,7 +16,7 @@ internal static class SnapshotList
 
     public static string TagsOf(DataSnapshot one) => string.Create(
         CultureInfo.InvariantCulture,
-        $"generation={one.Generation},time={one.Time:O},files={one.Files},bytes={one.Bytes},pause={one.Pause:c}");
+        $"generation={one.Generation},time={one.Time:O},files={one.Files},bytes={one.Bytes},pause={one.Pause:c},holes={one.Holes}");
 
     /// <summary>Returns the snapshots newest first. It leaves out those without the tags, which somebody else has made.</summary>
     public static DataSnapshot[] Parse(string json)
@@ -33,11 +33,12 @@ internal static class SnapshotList
         }
     }
 
-    /// <summary>The last snapshot of each generation stays, because it has what a restore has undone.</summary>
+    /// <summary>A snapshot stays until its successor is old too, so the last one before a restore or a gap gets its whole time.</summary>
     public static DataSnapshot[] FindExpired(DataSnapshot[] newestFirst, DateTimeOffset before)
     {
-        var lasts = newestFirst.DistinctBy(snapshot => snapshot.Generation);
-        return [.. newestFirst.Skip(FewestKept).Except(lasts).Where(snapshot => snapshot.Time < before)];
+        return [.. newestFirst.Where(HasExpired)];
+
+        bool HasExpired(DataSnapshot one, int index) => index >= FewestKept && one.Time < before && newestFirst[index - 1].Time < before;
     }
 
     private static DataSnapshot? Read(JsonElement snapshot)
@@ -53,7 +54,10 @@ internal static class SnapshotList
                 int.Parse(tags["generation"], culture),
                 long.Parse(tags["files"], culture),
                 long.Parse(tags["bytes"], culture),
-                TimeSpan.Parse(tags["pause"], culture));
+                TimeSpan.Parse(tags["pause"], culture))
+            {
+                Holes = long.Parse(tags.GetValueOrDefault("holes", "0"), culture),
+            };
         }
         catch (Exception foreign) when (foreign is KeyNotFoundException or FormatException or OverflowException)
         {

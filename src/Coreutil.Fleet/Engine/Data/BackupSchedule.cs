@@ -6,7 +6,7 @@ using Coreutil.Fleet.Scheduling;
 namespace Coreutil.Fleet.Engine.Data;
 
 /// <summary>Begins the backups that are due. It never begins a restore.</summary>
-internal sealed class BackupSchedule(ClusterState state, DateTimeOffset now)
+internal sealed class BackupSchedule(ClusterState state, Func<string, SecretVersion?> findSecret, DateTimeOffset now)
 {
     /// <summary>The orders of all runs share one key.</summary>
     private const int MostRuns = 16;
@@ -42,8 +42,10 @@ internal sealed class BackupSchedule(ClusterState state, DateTimeOffset now)
             return null;
         }
 
+        // A new value may name an empty store, or have a wrong password. That must not show only at the next time of the calendar.
         var record = stored;
-        if (record.OwedSince is null && record.Secret?.Name != job.Application.Backup!.Secret)
+        bool isUntried = record.Secret is null || record.Secret != findSecret(job.Application.Backup!.Secret);
+        if (record.OwedSince is null && isUntried)
         {
             record = record with { OwedSince = now };
         }

@@ -64,14 +64,14 @@ internal sealed class DataOutcome(BackupRecord record, ClusterState state, Func<
             return own.End(result.Error);
         }
 
+        if (_run.Request.Kind == DataRunKind.Restore && step.Action == DataAction.Install)
+        {
+            result = result with { Warnings = LostJobs.OfRestore(step.Unit, _run, state) };
+        }
+
         DataStep[] steps = [.. _run.Steps];
         steps[_run.Done] = step with { Result = result with { Snapshots = null } };
         var next = _run with { Steps = steps, Done = _run.Done + 1 };
-        if (_run.Request.Kind == DataRunKind.Restore && step.Action == DataAction.Install)
-        {
-            next = next with { LaterJobs = [.. _run.LaterJobs.Union(FindLaterJobs(step.Unit))] };
-        }
-
         if (step.Action == DataAction.Switch && _run.From is { } from && from != _run.To && !FormerDisk.Is(from))
         {
             own = own.WithChores(Installs.Select(install => install with { Action = DataAction.Supersede, Machine = from, Result = null }));
@@ -79,14 +79,6 @@ internal sealed class DataOutcome(BackupRecord record, ClusterState state, Func<
 
         own = own with { Run = next };
         return next.Done == steps.Length ? own.End(error: null) : own;
-    }
-
-    /// <summary>A migration reaches its database over the network, so each job of the application counts.</summary>
-    private IEnumerable<string> FindLaterJobs(string unit)
-    {
-        var time = Array.Find(_run.Steps, step => step.Unit == unit && step.Action == DataAction.Download)?.Result?.Snapshot?.Time;
-        var related = state.Jobs.Values.Where(job => job.App == state.Jobs[unit].App || _run.Units.Contains(job.Name));
-        return related.Where(job => (job.OnlyRun?.Ended ?? job.OnlyRun?.Started) > time).Select(job => job.Name);
     }
 
     /// <summary>The copies of other services under the same name, such as those of sibling instances, stay as they are.</summary>

@@ -3,6 +3,7 @@ using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Engine.Moves;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Scheduling;
 
@@ -11,6 +12,8 @@ namespace Coreutil.Fleet.Engine.Data;
 /// <summary>Turns a request into the steps of a run. All that the registry can refuse is refused here, before anything stops.</summary>
 internal sealed class DataPlanner(ClusterState state, DateTimeOffset now)
 {
+    private const int MostNamedMachines = 3;
+
     private readonly DataRules _rules = new(state);
 
     private MovePlanner Moves => field ??= new(state);
@@ -68,13 +71,15 @@ internal sealed class DataPlanner(ClusterState state, DateTimeOffset now)
             return (null, tie);
         }
 
-        string? to = stays ? from : request.MachineId ?? Choose(request, group, owners);
+        string? to = stays ? from : request.MachineId ?? Moves.Board.Choose(group[0].Service, Resources.Sum(group), Takes)?.Id;
         if (to is null)
         {
-            return (null, $"no other machine can take {job.Name} and its data: name one to see why");
+            var others = state.Machines.Keys.Except(request.Leave).Take(MostNamedMachines);
+            var reasons = others.Select(id => $" ({_rules.Label(id)}: {WhyNot(id)})");
+            return (null, $"no other machine can take {job.Name} and its data{string.Concat(reasons)}");
         }
 
-        if ((_rules.WhyNoTarget(request, owners, to) ?? (stays ? null : FindObstacle(group, to))) is { } obstacle)
+        if (WhyNot(to) is { } obstacle)
         {
             return (null, $"{_rules.Label(to)} cannot take {job.Name}: {obstacle}");
         }
@@ -85,6 +90,10 @@ internal sealed class DataPlanner(ClusterState state, DateTimeOffset now)
         return (RunOf(request, group, home, to, ListSteps(job, [.. byWay[true]], [.. byWay[false]], from ?? to, to)), null);
 
         bool IsRestored(Job one) => request.Kind == DataRunKind.Restore && one.Name == job.Name;
+
+        string? WhyNot(string id) => _rules.WhyNoTarget(request, owners, id) ?? (stays ? null : FindObstacle(group, id));
+
+        bool Takes(MachineState machine) => !request.Leave.Contains(machine.Id) && WhyNot(machine.Id) is null;
     }
 
     /// <summary>The first backup of a move makes the final one short, and gives the target something to read before the stop.</summary>
@@ -129,14 +138,6 @@ internal sealed class DataPlanner(ClusterState state, DateTimeOffset now)
     }
 
     private static Job WithoutPeers(Job job) => job with { Requirements = job.Requirements with { Peers = [] } };
-
-    private string? Choose(DataRequest request, ImmutableArray<Job> group, Job[] owners)
-    {
-        return Moves.Board.Choose(group[0].Service, Resources.Sum(group), machine => Takes(machine.Id))?.Id;
-
-        bool Takes(string id) =>
-            !request.Leave.Contains(id) && (_rules.WhyNoTarget(request, owners, id) ?? FindObstacle(group, id)) is null;
-    }
 
     private string? FindObstacle(ImmutableArray<Job> group, string machineId)
     {

@@ -145,9 +145,10 @@ internal sealed class DataStages(DataRun run, ClusterState state)
             return Fail(unfenced);
         }
 
+        string warning = $"{_rules.Label(machineId)} does not answer, so it has not confirmed the stop of its units";
         return state.Late.Contains(machineId) && !run.Request.IsForced
             ? new DataVerdict.Wait($"the fence of {_rules.Label(machineId)} may not have stopped its units yet", _longWait)
-            : _success;
+            : new DataVerdict.End(new() { Warnings = [warning] });
     }
 
     private DataVerdict JudgeTask()

@@ -37,7 +37,7 @@ internal sealed class BackupRunner(IRegistry registry, TimeProvider time)
         _nextLook = DateTimeOffset.MinValue;
         if (time.GetElapsedTime(_lookedAt) >= _lookPause && !pass.State.IsSettling)
         {
-            pass.Add(cancel => FollowScheduleAsync(new(pass.State, time.GetUtcNow()), cancel));
+            pass.Add(cancel => FollowScheduleAsync(new(pass.State, pass.Index.Snapshot.CurrentSecret, time.GetUtcNow()), cancel));
         }
     }
 

@@ -119,4 +119,9 @@ public enum DataFault
 /// <param name="Id">The short ID of restic.</param>
 /// <param name="Time">The snapshot has each write that was acknowledged before this time.</param>
 /// <param name="Generation">Each restore and each move begins a new one. The newest snapshot is the last one of the highest.</param>
-public sealed record DataSnapshot(string Id, DateTimeOffset Time, int Generation, long Files, long Bytes, TimeSpan Pause);
+public sealed record DataSnapshot(string Id, DateTimeOffset Time, int Generation, long Files, long Bytes, TimeSpan Pause)
+{
+    /// <summary>The bytes that take no room on the disk, as in sparse files. Only the repository keeps this number.</summary>
+    [JsonIgnore]
+    public long Holes { get; init; }
+}

@@ -56,9 +56,6 @@ public sealed record DataRun(DataRequest Request, DateTimeOffset Time, string[] 
     /// <summary>The units that must be healthy in the end.</summary>
     public string[] Healthy { get => field ?? []; init; }
 
-    /// <summary>The jobs that have run after the restored snapshot.</summary>
-    public string[] LaterJobs { get => field ?? []; init; }
-
     public bool IsOver { get; init; }
 
     public string? Error { get; init; }

@@ -23,7 +23,7 @@ public sealed class DataWorkTests : IDisposable
     public async Task An_empty_replaced_foreign_or_superseded_copy_never_becomes_the_newest_snapshot()
     {
         Fill("m1", "first");
-        await FailsAsync("m1", TaskOf(DataAction.Backup) with { MayCreate = false }, "restic says");
+        await FailsAsync("m1", TaskOf(DataAction.Backup) with { MayCreate = false }, "check the secret vault");
         var first = await RunAsync("m1", TaskOf(DataAction.Backup));
         Assert.Contains("same machine", Assert.Single(first.Warnings), StringComparison.Ordinal);
 
@@ -38,6 +38,48 @@ public sealed class DataWorkTests : IDisposable
         var forced = await RunAsync("m2", TaskOf(DataAction.Backup) with { IsForced = true });
         Assert.Equal([2, 1], forced.Snapshots!.Select(snapshot => snapshot.Generation));
         await FailsAsync("m1", TaskOf(DataAction.Backup), "snapshots of a later copy");
+    }
+
+    [Fact]
+    public async Task A_database_that_has_begun_anew_in_its_emptied_directory_is_refused_and_one_that_has_shrunk_is_not()
+    {
+        Fill("m1", new('x', 1000));
+        await RunAsync("m1", TaskOf(DataAction.Backup));
+        Fill("m1", new('x', 100));
+        await RunAsync("m1", TaskOf(DataAction.Backup));
+        Replace(length: 90);
+        await RunAsync("m1", TaskOf(DataAction.Backup));
+        Replace(length: 10);
+        await FailsAsync("m1", TaskOf(DataAction.Backup), "has begun anew");
+
+        void Replace(int length)
+        {
+            Array.ForEach(PathsOn("m1"), path => File.Delete($"{path}/file"));
+            Fill("m1", new('x', length));
+        }
+    }
+
+    [Fact]
+    public async Task A_verification_notices_what_the_store_has_lost_although_the_cache_has_it()
+    {
+        Fill("m1", "first");
+        await RunAsync("m1", TaskOf(DataAction.Backup));
+        await RunAsync("m1", TaskOf(DataAction.Verify));
+        var cached = Directory.GetFiles($"{_root}/m1/state/cache", "*", SearchOption.AllDirectories).Select(Path.GetFileName);
+        string[] packs = Directory.GetFiles($"{_root}/store/db.service/data", "*", SearchOption.AllDirectories);
+        string trees = Assert.Single(packs, pack => cached.Contains(Path.GetFileName(pack)));
+        byte[] zeros = new byte[new FileInfo(trees).Length];
+        File.Delete(trees);
+        await File.WriteAllBytesAsync(trees, zeros, Cancel);
+
+        await FailsAsync("m1", TaskOf(DataAction.Verify), "restic says");
+    }
+
+    [Fact]
+    public async Task A_repository_that_cannot_be_created_says_why()
+    {
+        File.CreateSymbolicLink($"{_root}/store", $"{_root}/unmounted/store");
+        await FailsAsync("m1", TaskOf(DataAction.Probe), "create repository");
     }
 
     [Fact]
@@ -60,11 +102,13 @@ public sealed class DataWorkTests : IDisposable
         Assert.Equal([$"{_root}/m2/.fleet-data/db/old-1"], Directory.GetFileSystemEntries($"{_root}/m2/.fleet-data/db"));
     }
 
-    [Fact]
-    public async Task A_writer_that_is_not_frozen_voids_the_copy()
+    [Theory]
+    [InlineData(DataAction.Backup, "has changed during the pause")]
+    [InlineData(DataAction.FinalBackup, "has changed after the stop")]
+    public async Task A_writer_that_is_not_frozen_or_stopped_voids_the_backup(DataAction action, string error)
     {
         Fill("m1", "first");
-        var backup = FailsAsync("m1", TaskOf(DataAction.Backup), "has changed during the pause");
+        var backup = FailsAsync("m1", TaskOf(action), error);
         for (int file = 0; file < 2000; file++)
         {
             await File.WriteAllTextAsync($"{_root}/m1/wal/{file}", "The copy must outlast several ticks of the clock.", Cancel);
@@ -77,6 +121,7 @@ public sealed class DataWorkTests : IDisposable
         }
 
         await backup;
+        Assert.Empty(Directory.GetFiles($"{_root}/store/db.service/snapshots"));
     }
 
     [Fact]

@@ -19,6 +19,9 @@ public sealed class SnapshotRulesTests
     [InlineData("RESTIC_REPOSITORY=/mnt")]
     [InlineData("RESTIC_REPOSITORY=relative\nRESTIC_PASSWORD=p")]
     [InlineData("RESTIC_PASSWORD=p")]
+    [InlineData("RESTIC_REPOSITORY=https://store.test/bucket\nRESTIC_PASSWORD=p")]
+    [InlineData("RESTIC_REPOSITORY=/mnt/${NAME}\nRESTIC_PASSWORD=p")]
+    [InlineData("RESTIC_REPOSITORY=/mnt\nRESTIC_PASSWORD=$(cat password)")]
     public void A_secret_without_a_place_or_a_password_is_refused(string text) => Assert.Throws<InvalidDataException>(() => Access(text));
 
     [Fact]
@@ -31,19 +34,26 @@ public sealed class SnapshotRulesTests
     [Fact]
     public void A_late_snapshot_of_a_superseded_copy_is_not_the_newest_and_a_foreign_one_does_not_count()
     {
-        DataSnapshot[] own = [Snapshot(generation: 2, day: 1), Snapshot(generation: 1, day: 2)];
+        DataSnapshot[] own = [Snapshot(generation: 2, day: 1) with { Holes = 1 }, Snapshot(generation: 1, day: 2)];
         var listed = own.Reverse()
             .Select(one => $$"""{"id":"{{one.Id}}","tags":["{{string.Join("\",\"", SnapshotList.TagsOf(one).Split(','))}}"]}""");
         Assert.Equal(own, SnapshotList.Parse($$"""[{{string.Join(',', listed)}},{"id":"byhand"}]"""));
     }
 
     [Fact]
-    public void The_three_newest_snapshots_and_the_last_of_each_generation_never_expire()
+    public void The_three_newest_snapshots_stay_and_the_others_until_their_successor_is_old_enough()
     {
-        DataSnapshot[] all = [Snapshot(2, 6), Snapshot(2, 5), Snapshot(2, 4), Snapshot(2, 3), Snapshot(1, 2), Snapshot(1, 1)];
-        Assert.Equal([all[3], all[5]], SnapshotList.FindExpired(all, before: DateTimeOffset.MaxValue));
+        DataSnapshot[] all = [Snapshot(4, 43), Snapshot(4, 42), Snapshot(3, 41), Snapshot(2, 40), Snapshot(1, 2), Snapshot(1, 1)];
+        Assert.Equal(all[3..], SnapshotList.FindExpired(all, before: DateTimeOffset.MaxValue));
         Assert.Equal([all[5]], SnapshotList.FindExpired(all, before: all[3].Time));
     }
+
+    [Theory]
+    [InlineData("RESTIC_PASSWORD=p", "RESTIC_PASSWORD='p'", true)]
+    [InlineData("RESTIC_PASSWORD=p", "RESTIC_PASSWORD=q", false)]
+    [InlineData("RESTIC_PASSWORD_FILE=/p", "RESTIC_PASSWORD_FILE=/q", false)]
+    public void A_password_is_recognised_in_another_secret(string one, string other, bool expected) =>
+        Assert.Equal(expected, Access($"RESTIC_REPOSITORY=/a\n{one}").SharesPassword(Access($"RESTIC_REPOSITORY=/b\n{other}")));
 
     [Theory]
     [InlineData("b a", "b a")]

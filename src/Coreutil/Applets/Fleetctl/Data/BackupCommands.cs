@@ -26,7 +26,7 @@ internal static class BackupCommands
         var command = new Command("verify", "Restore a snapshot into a scratch directory, and compare it with its manifest") { snapshot };
         return Bind(session, command, "verifying", call => call.RunAsync(call.Request(DataRunKind.Verify) with
         {
-            Snapshot = call.Parsed.GetValue(snapshot),
+            Snapshot = call.ReadSnapshot(snapshot),
         }));
     }
 
@@ -39,7 +39,7 @@ internal static class BackupCommands
         var command = new Command("restore", "Set a unit's files aside, and give it those of a snapshot") { snapshot, to, from, isForced };
         return Bind(session, command, "restoring", call => call.RunAsync(call.Request(DataRunKind.Restore) with
         {
-            Snapshot = call.Parsed.GetValue(snapshot),
+            Snapshot = call.ReadSnapshot(snapshot),
             MachineId = call.Parsed.GetValue(to) is { } machine ? call.Names.FindMachine(machine) : null,
             Source = call.Parsed.GetValue(from) is { } other ? UnitName.Mangle(other) : null,
             IsForced = call.Parsed.GetValue(isForced),
@@ -89,6 +89,9 @@ internal static class BackupCommands
     private sealed record Call(ParseResult Parsed, string[] Words, string Unit, DataNames Names, DataRuns Runs)
     {
         public DataRequest Request(DataRunKind kind) => DataRuns.NewRequest(kind, Unit);
+
+        /// <summary>Returns null for the newest one, which restic calls "latest".</summary>
+        public string? ReadSnapshot(Option<string?> option) => Parsed.GetValue(option) is var id and not "latest" ? id : null;
 
         public Task RunAsync(DataRequest request) => Runs.RunAsync(request);
     }

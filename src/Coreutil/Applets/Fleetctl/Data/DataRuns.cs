@@ -95,9 +95,7 @@ internal sealed class DataRuns(IFleetApi api, AppletContext context, DataNames n
             await context.Out.WriteLineAsync(line);
         }
 
-        var undone = (step.Action == DataAction.Switch ? run.LaterJobs : [])
-            .Select(job => $"{job} ran after this snapshot, so the data lacks its changes: repeat it with 'fleetctl restart {job}'");
-        foreach (string warning in undone.Concat(step.Result?.Warnings ?? []).Where(_warned.Add))
+        foreach (string warning in (step.Result?.Warnings ?? []).Where(_warned.Add))
         {
             await context.Error.WriteLineAsync($"WARNING: {warning}");
         }
@@ -113,7 +111,7 @@ internal sealed class DataRuns(IFleetApi api, AppletContext context, DataNames n
 
         return step.Action switch
         {
-            DataAction.Stop => [$"Took {string.Join(", ", run.Units)} off {machine}"],
+            DataAction.Stop when step.Result is { Warnings: [] } => [$"Took {string.Join(", ", run.Units)} off {machine}"],
             DataAction.Install => (step.Result?.SetAside ?? []).Select(path => $"Set the earlier files aside in {path} on {machine}"),
             DataAction.Start when run.Request.Kind == DataRunKind.Move =>
                 [$"Moved {string.Join(", ", run.Units)} to {machine}. The older copy stays on {Legend(run.From!)}."],
@@ -152,12 +150,13 @@ internal sealed class DataRuns(IFleetApi api, AppletContext context, DataNames n
 
         if (run.HasReached(DataAction.Install) && run.From == run.To)
         {
-            return "The earlier files may have been set aside already. Run the same command again.";
+            return "The earlier files may have been set aside already. The unit then starts on those of the snapshot, or waits if "
+                + "it lacks some of them. To finish the restore, run it again.";
         }
 
         return run.HasReached(DataAction.Stop)
-            ? "The units keep the copy that they had, and start there again. Remove the cause, and run the same command again."
-            : "Nothing was stopped. Remove the cause, and run the same command again.";
+            ? "The units keep the copy that they had, and return to it."
+            : "Nothing was stopped.";
     }
 
     private string Legend(string machineId) => names.Legend(machineId, isFull: false);

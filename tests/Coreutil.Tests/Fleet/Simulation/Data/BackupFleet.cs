@@ -7,12 +7,13 @@ namespace Coreutil.Tests.Fleet.Simulation.Data;
 internal static class BackupFleet
 {
     public const string Directory = "/var/lib/db";
+    public const string Secret = "RESTIC_REPOSITORY=/store\nRESTIC_PASSWORD=any";
 
     public static ScriptedFleet Start(string demands = "", bool hasFence = false)
     {
         var fleet = new ScriptedFleet(hasFence);
         fleet.Vault.Disks[("m2", Directory)] = 1;
-        fleet.Type($"secret set vault {fleet.Write("vault.env", "RESTIC_PASSWORD=any")}");
+        fleet.Type($"secret set vault {fleet.Write("vault.env", Secret)}");
         fleet.TypeOnSecond($"deploy {fleet.Write("db.service", DataFleet.Service($"Backup=vault\n{demands}"))}");
         Assert.Single(fleet.Vault.Saved);
         return fleet;

@@ -111,11 +111,62 @@ public sealed class BackupScheduleTests
     }
 
     [Fact]
+    public void Only_one_machine_creates_a_repository_although_the_place_of_the_unit_changes()
+    {
+        using var fleet = new ScriptedFleet();
+        fleet.Type($"secret set vault {fleet.Write("vault.env", BackupFleet.Secret)}");
+        fleet.Begin($"deploy {fleet.Write("db.service", Service("Backup=vault"))}");
+        fleet.Until(() => fleet.Registry.Preparations.Any(order => order.Task is not null), step: 0.05);
+        fleet.Start(ScriptedFleet.Text("web", "MachineID=m1\nConflicts=db.service"), "web");
+        fleet.Until(() => fleet.Vault.Saved.Count > 0);
+
+        Assert.Equal("m2", fleet.PlaceOf("db"));
+        Assert.Equal(["m1"], fleet.Vault.Probes);
+    }
+
+    [Fact]
+    public void A_new_value_of_the_secret_is_checked_and_gets_one_backup_soon()
+    {
+        using var fleet = BackupFleet.Start();
+        fleet.Fails($"secret set vault {fleet.Write("vault.env", $"export {BackupFleet.Secret}")}", "line 1 of the secret vault");
+        fleet.Type($"secret set vault {fleet.Write("vault.env", $"{BackupFleet.Secret}\nLOGIN=new")}");
+        fleet.Pass(200);
+        Assert.Equal(2, fleet.Vault.Saved.Count);
+        Assert.Empty(fleet.Stops);
+    }
+
+    [Fact]
+    public void A_failure_is_no_longer_reported_when_the_unit_has_no_backups_any_more()
+    {
+        using var fleet = BackupFleet.Start();
+        fleet.Vault.Failures[DataAction.Backup] = new("the store is away");
+        fleet.Fails("data backup db", "the store is away");
+        Says("the store is away", fleet.Type("data list"));
+        string list = fleet.Type($"deploy {fleet.Write("db.service", Service("Sticky=strict"))}", "data list");
+        Assert.DoesNotContain("WARNING", list, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("run")]
+    [InlineData("run --command /bin/long")]
+    public void A_run_is_as_strict_as_its_unit_and_has_no_backups(string command)
+    {
+        using var fleet = new ScriptedFleet();
+        string text = ScriptedFleet.ContainerText("long", "data", "Backup=vault\nBackupKeep=2d");
+        var (exit, screen) = fleet.Begin($"{command} {fleet.Write("box.container", text)}");
+        fleet.Until(() => exit.IsCompleted || fleet.Runs.Count > 0);
+
+        Assert.False(exit.IsCompleted, screen.Error);
+        Assert.True(Assert.Single(fleet.Registry.Jobs.Values) is { Requirements.IsStrict: true, Application.Backup: null });
+    }
+
+    [Fact]
     public void Settings_that_cannot_work_are_refused()
     {
         using var fleet = BackupFleet.Start();
         fleet.Do(cancel => fleet.Store.SetAsync(fleet.Paths.ClusterBackup, "keys", new(), cancel));
-        fleet.Type($"secret set keys {fleet.Write("keys.env", "A=b")}");
+        fleet.Fails($"secret set keys {fleet.Write("keys.env", "A=b")}", "could not use this value");
+        fleet.Type($"secret set keys {fleet.Write("keys.env", BackupFleet.Secret)}");
         fleet.Fails("secret rm keys", "the backup of the cluster uses");
         Refuses(Service("Backup=keys", "other"), "opens the backup of the cluster");
         Refuses(Service("Backup=vault\nMachineOf=db.service", "db/inner"), "both have Backup=");

@@ -35,6 +35,7 @@ public sealed class DataMoveTests : IDisposable
         _fleet.Fails("data move db m3", "on m3: no such repository");
         _fleet.Type("drain m1");
         _fleet.Fails("data move db m1", "the machine is drained");
+        _fleet.Fails("drain --with-data m2 m3", "(m1: the machine is drained)");
         _fleet.StartOn("m3", Service("Sticky=strict\nMachineID=m3", "plain"), "plain");
         _fleet.Fails("data move plain m1", "plain.service has no Backup=");
         _fleet.Start(Service("Sticky=true\nMachineOf=db.service", "tied"), "tied");
@@ -130,7 +131,7 @@ public sealed class DataMoveTests : IDisposable
         _fleet.Type("data move db m3", "data use --no-block db m2");
         _fleet.Pass(30);
         Assert.Equal("", _fleet.Running);
-        _fleet.Fails("data backup db", "superseded");
+        _fleet.Fails("data backup db", "superseded: choose the later copy with 'fleetctl data use db.service MACHINE'");
         _fleet.Type("data backup --force db");
         _fleet.Until(() => _fleet.Running == "db/m2/db");
     }

@@ -15,11 +15,11 @@ public sealed class DataRestoreTests
         fleet.Vault.Disks[("m2", BackupFleet.Directory)] = 2;
         fleet.Type("data backup db");
         fleet.Fails("data restore db --snapshot 0000000f", "Nothing was stopped");
-        fleet.Fails("data restore db --snapshot latest", "is not the ID of a snapshot");
+        fleet.Fails("data restore db --snapshot yesterday", "is not the ID of a snapshot");
         Assert.Empty(fleet.Stops);
-        Assert.DoesNotContain("migrate", fleet.Type("data restore db"), StringComparison.Ordinal);
+        Assert.DoesNotContain("migrate", fleet.Type("data restore db --snapshot latest"), StringComparison.Ordinal);
 
-        Assert.Matches("(?s)made .* ago.*migrate.service ran after this snapshot", fleet.Type("data restore db --snapshot 00000001"));
+        Assert.Matches("(?s)made .* ago.*migrate.service counts as done", fleet.Type("data restore db --snapshot 00000001"));
         Assert.Equal(("db/m2/db", 1), (fleet.Running, fleet.Content()));
         fleet.Until(() => fleet.Record().Snapshots[0].Generation > 1, step: 5);
     }
@@ -46,6 +46,15 @@ public sealed class DataRestoreTests
     }
 
     [Fact]
+    public void The_snapshot_of_another_unit_also_lacks_the_jobs_that_ran_before_it()
+    {
+        using var fleet = BackupFleet.Start();
+        fleet.Start(Service("Sticky=true", "staging"), "staging");
+        fleet.Start(ScriptedFleet.Text("migrate", "Once=true", "Type=oneshot\n"), "migrate");
+        Says("migrate.service counts as done", fleet.Type("data backup db", "data restore staging --from db"));
+    }
+
+    [Fact]
     public void A_silent_machine_needs_force_and_never_serves_its_copy_again()
     {
         using var fleet = BackupFleet.Start();
@@ -54,7 +63,7 @@ public sealed class DataRestoreTests
         fleet.Fails("data move db m3", "fleetctl data restore db.service");
         Says("fleetctl data restore db.service", fleet.Why("db"));
         fleet.Fails("data restore db", "has no fence");
-        fleet.Type("data restore db --force");
+        Says("m2 does not answer, so it has not confirmed the stop", fleet.Type("data restore db --force"));
         fleet.BringSecondBack();
 
         Assert.Equal(["m2", "m1"], fleet.Runs.Select(run => run.Machine));

@@ -20,6 +20,9 @@ internal sealed class SimulatedVault(TimeProvider time)
     /// <summary>The results that tasks get in place of their work.</summary>
     public Dictionary<DataAction, DataResult> Failures { get; } = [];
 
+    /// <summary>The machine of each attempt to open or create a repository for a deployment.</summary>
+    public List<string> Probes { get; } = [];
+
     public TimeSpan Pause { get; set; } = _workTime;
 
     public bool HasDownloads => _downloads.Count > 0;
@@ -42,6 +45,9 @@ internal sealed class SimulatedVault(TimeProvider time)
             case DataAction.Install when _downloads.Remove((machine, task.Unit), out int[]? content):
                 disks.Zip(content).ToList().ForEach(pair => Disks[pair.First] = pair.Second);
                 _generations[(machine, task.Unit)] = task.Generation;
+                return new();
+            case DataAction.Probe:
+                Probes.Add(machine);
                 return new();
             case DataAction.Discard:
                 _downloads.Remove((machine, task.Unit));

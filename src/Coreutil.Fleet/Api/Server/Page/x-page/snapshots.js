@@ -3,7 +3,9 @@ import { path, read } from './api.js';
 import { $, writeList } from './dom.js';
 import { count, size, time } from './format.js';
 
-const describe = snapshot => `${snapshot.id}, ${time(snapshot.time)}, ${size(snapshot.bytes)} in ${count(snapshot.files, 'file')}`;
+// A small snapshot must not look like an empty one.
+const amount = bytes => bytes < 2 ** 20 ? count(bytes, 'byte') : size(bytes);
+const describe = snapshot => `${snapshot.id}, ${time(snapshot.time)}, ${amount(snapshot.bytes)} in ${count(snapshot.files, 'file')}`;
 
 // Returns no line for a unit without Backup=.
 export async function readSnapshots(unit) {
