@@ -68,6 +68,7 @@ provide_system_peers() {
   from_conda proxies traefik coredns || true
   from_conda caddy caddy || true
   from_conda rclone rclone || true
+  from_conda compose docker-compose || true
   provide_restic
   unpack_packages prometheus bookworm "$host_architecture" prometheus || true
   unpack_packages pebble bookworm "$host_architecture" pebble || true
@@ -87,7 +88,8 @@ provide_host_roots() {
   make_root bookworm-systemd bookworm \
     systemd,systemd-sysv,dbus,iproute2,procps,openssh-server,sudo,curl,docker.io,docker-registry,nginx-light || true
   make_layer bookworm-shop bookworm-systemd bookworm nodejs node-pg postgresql || true
-  make_layer bookworm-web bookworm-systemd bookworm nodejs gunicorn python3-django uvicorn python3-starlette php-cli openssl || true
+  make_layer bookworm-frameworks bookworm-systemd bookworm nodejs node-{express,pg} gunicorn python3-{django,psycopg2,whitenoise} uvicorn \
+    python3-starlette libjs-jquery php-cli libapache2-mod-php openssl || true
   make_layer bookworm-net bookworm-systemd bookworm nftables ufw wireguard-tools wireguard-go || true
   make_layer bookworm-databases bookworm-systemd bookworm postgresql mariadb-server sqlite3 || true
   make_root trixie-systemd trixie systemd,systemd-sysv,dbus,iproute2 || true

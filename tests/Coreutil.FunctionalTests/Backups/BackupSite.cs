@@ -14,6 +14,13 @@ internal static class BackupSite
     /// <summary>Succeeds if that counter runs.</summary>
     public const string Counts = $"lines=$(wc -l <{Log}); sleep 0.5; [ $(wc -l <{Log}) -gt $lines ]";
 
+    public const string WriteLogins = """
+        for name in vault cluster; do
+          printf '%s\n' RESTIC_REPOSITORY=s3:http://10.0.0.8:9000/backups RESTIC_PASSWORD=password-of-$name \
+            AWS_ACCESS_KEY_ID=ann AWS_SECRET_ACCESS_KEY=s3cret >/root/$name.env
+        done
+        """;
+
     /// <summary>Appends the next number to the file that it gets, until its stop is over. So a lost write leaves a shorter file.</summary>
     private const string Counter = """
         trap 'echo last >>$1; exit' TERM
@@ -24,9 +31,9 @@ internal static class BackupSite
     public static void SkipUnlessSoaking() =>
         Assert.SkipWhen(Environment.GetEnvironmentVariable("COREUTIL_SOAK") is null, "./build.sh soak --target backups runs this test");
 
-    public static async Task<NspawnHost> StartStoreAsync(HostNetwork network)
+    public static async Task<NspawnHost> StartStoreAsync(HostNetwork network, params string[] binds)
     {
-        var store = await network.BootAsync(8, binds: $"{PeerFiles.Cached("rclone/bin/rclone")}:/usr/bin/rclone");
+        var store = await network.BootAsync(8, binds: [$"{PeerFiles.Cached("rclone/bin/rclone")}:/usr/bin/rclone", .. binds]);
         await store.ShellAsync(
             "mkdir -p /store/backups; systemd-run -u store rclone serve s3 --addr 10.0.0.8:9000 --auth-key ann,s3cret /store");
         await store.UntilAsync("curl --noproxy '*' 10.0.0.8:9000");
@@ -34,18 +41,14 @@ internal static class BackupSite
     }
 
     /// <summary>A host with an odd number has the restic of Debian 12, and the others that of Debian 13.</summary>
+    public static string ResticOf(int number) =>
+        PeerFiles.Cached($"restic-{(number % 2 == 1 ? "0.14" : "0.18")}/usr/bin/restic") + ":/usr/bin/restic";
+
     public static async Task<NspawnHost> BootAsync(HostNetwork network, int number, params string[] binds)
     {
-        string restic = PeerFiles.Cached($"restic-{(number % 2 == 1 ? "0.14" : "0.18")}/usr/bin/restic");
-        var host = await network.BootAsync(number, binds: [.. EngineSetup.FindBinds(), $"{restic}:/usr/bin/restic", .. binds]);
+        var host = await network.BootAsync(number, binds: [.. EngineSetup.FindBinds(), ResticOf(number), .. binds]);
         await File.WriteAllTextAsync(host.Inside("/image/count"), Counter);
-        await host.ShellAsync("""
-            coreutil --install /usr/bin
-            for name in vault cluster; do
-              printf '%s\n' RESTIC_REPOSITORY=s3:http://10.0.0.8:9000/backups RESTIC_PASSWORD=password-of-$name \
-                AWS_ACCESS_KEY_ID=ann AWS_SECRET_ACCESS_KEY=s3cret >/root/$name.env
-            done
-            """);
+        await host.ShellAsync($"coreutil --install /usr/bin\n{WriteLogins}");
         return host;
     }
 

@@ -9,40 +9,78 @@ namespace Coreutil.FunctionalTests.Documents;
 public sealed class GuideTests
 {
     private const string SetUp = "/root/release/install.sh /root/release && coreutil setup";
+    private const string ClusterPage = "docs/start/cluster.md";
+    private const string DataPage = "docs/guides/data.md";
+    private const string Authorities = "/etc/ssl/certs/ca-certificates.crt";
 
     [Fact]
-    public async Task The_README_leads_to_an_HTTPS_address()
+    public async Task The_README_and_the_guides_to_applications_lead_to_HTTPS_addresses()
     {
-        const string Prompt = "    n1# ";
-        await using var network = await HostNetwork.StartAsync(root: NspawnHost.WebRoot);
-        var host = await network.BootAsync(1, binds: [$"{await Published.Release}:/root/release", Pebble.Bind]);
-        using var reader = new Reader(network);
-        await reader.FollowAsync("README.md");
-        await Pebble.StartAsync(host, "www.example.com");
+        string[] sites = ["www", "api", "blog", "staging", "site", "wiki", "notes", "polls", "forum", "album"];
+        await using var network = await HostNetwork.StartAsync(root: NspawnHost.GuideRoot);
+        await Task.WhenAll(GuideSite.StartInternetAsync(network), GuideSite.BootAsync(network, 1));
+        var host = network["n1"];
+        await Pebble.StartAsync(host, string.Join(' ', sites.Select(site => $"{site}.example.com")));
+        await host.ShellAsync("""
+            set -e
+            rm -f /etc/nginx/sites-enabled/default
+            mkdir -p /root/shop/app
+            echo 'require("http").createServer((_, to) => to.end("Welcome")).listen(process.env.PORT)' >/root/shop/app/server.js
+            """);
 
-        string page = Page.Read("README.md").Replace("YOUR_MAIL_ADDRESS", "admin@shop.test", StringComparison.Ordinal);
-        var settings = Page.CodeLines(page).Where(line => line.Language == "ini").Select(line => line.Text);
-        await File.AppendAllLinesAsync(host.Inside("/root/web.service"), settings);
-        var commands = page.Split('\n').Where(line => line.StartsWith(Prompt, StringComparison.Ordinal));
-        string output = await host.ShellAsync($"cd /root && {string.Join(" && ", commands.Select(line => line[Prompt.Length..]))}");
-
-        Assert.EndsWith("https://www.example.com is served by 10.0.0.1\n", output, StringComparison.Ordinal);
-        await host.ShellAsync("curl -fsS https://www.example.com/status");
+        await FollowAsync(network, "README.md");
+        await host.ShellAsync(BackupSite.SetVault);
+        await FollowAsync(
+            network,
+            "docs/guides/applications.md",
+            "docs/guides/routes.md",
+            "docs/guides/secrets.md",
+            "docs/guides/jobs.md",
+            "docs/guides/nginx.md",
+            "docs/guides/php.md",
+            "docs/guides/uploaded-files.md",
+            "docs/guides/containers.md",
+            "docs/guides/databases.md",
+            "docs/guides/nodejs.md",
+            "docs/guides/django.md");
     }
 
     [Fact]
-    public Task One_machine_grows_to_three_and_is_operated() =>
-        FollowAsync(
-            4,
-            _ => Task.CompletedTask,
-            "docs/start/first-steps.md",
-            "docs/start/cluster.md",
+    public async Task One_machine_grows_to_three_goes_to_production_and_comes_back_from_its_backups()
+    {
+        await using var network = await HostNetwork.StartAsync(root: NspawnHost.GuideRoot);
+        var booting = Task.WhenAll(Enumerable.Range(1, 4).Select(number => GuideSite.BootAsync(network, number)));
+        await Task.WhenAll(booting, GuideSite.StartInternetAsync(network));
+        var hosts = await booting;
+        await Pebble.StartAsync(hosts[0], "ca.example.com");
+        using var reader = new Reader(network);
+
+        await reader.FollowAsync("docs/start/first-steps.md");
+        await reader.FollowAsync(ClusterPage, "Join", "Run three instances");
+        await hosts[2].CrashAsync();
+        await reader.FollowAsync(ClusterPage, "Lose a machine");
+        await hosts[2].RestartAsync();
+        await reader.FollowAsync(ClusterPage, "Bring it back");
+        await FollowAsync(
+            network,
             "docs/guides/deployments.md",
             "docs/guides/monitoring.md",
             "docs/guides/upgrade.md",
             "docs/guides/machines.md",
-            "docs/guides/backup.md",
-            "docs/guides/troubleshooting.md");
+            "docs/guides/troubleshooting.md",
+            "docs/start/production.md");
+        await hosts[0].ShellAsync("fleetctl secret set copy /root/vault.env");
+        await hosts[0].FailsAsync("coreutil setup --backup copy", "have the password of");
+        await reader.FollowAsync(DataPage, "Back up", "Undo a mistake", "Move to another machine");
+        await FollowAsync(network, "docs/guides/backup.md");
+
+        string authorities = await File.ReadAllTextAsync(hosts[0].Inside(Authorities));
+        await Task.WhenAll(hosts.Select(host => host.CrashAsync()));
+        var spare = await GuideSite.BootAsync(network, 5);
+        await spare.ShellAsync("rm /root/vault.env && mkdir -p /etc/ssl/certs");
+        await File.WriteAllTextAsync(spare.Inside(Authorities), authorities);
+        await reader.FollowAsync(DataPage, "Recover from the loss of all machines");
+    }
 
     [Fact]
     public Task Every_way_of_installation_works() => FollowAsync(3, async network =>
@@ -95,31 +133,17 @@ public sealed class GuideTests
         await host.ShellAsync("/root/release/install.sh /root/release");
     }, "docs/guides/external-etcd.md");
 
-    [Fact]
-    public async Task A_site_comes_back_from_its_store_and_the_kept_password()
-    {
-        const string Guide = "docs/guides/data.md";
-        await using var network = await HostNetwork.StartAsync();
-        var booting = Enumerable.Range(1, 2).Select(number => BackupSite.BootAsync(network, number, "/bin/busybox:/usr/bin/busybox"));
-        var hosts = await Task.WhenAll(booting.Append(BackupSite.StartStoreAsync(network)));
-        var unit = Page.CodeLines(Page.Read(Guide)).Where(line => line.Language == "ini").Select(line => line.Text);
-        await File.WriteAllLinesAsync(hosts[0].Inside("/root/notes.service"), unit);
-        await Task.WhenAll(hosts[0].ShellAsync("coreutil setup"), hosts[1].ShellAsync("rm /root/vault.env"));
-        using var reader = new Reader(network);
-
-        await reader.FollowAsync(Guide, "Back up");
-        await hosts[0].ShellAsync("fleetctl secret set copy /root/vault.env");
-        await hosts[0].FailsAsync("coreutil setup --backup copy", "have the password of");
-        await hosts[0].CrashAsync();
-        await reader.FollowAsync(Guide, "Recover from the loss of all machines");
-    }
-
     private static async Task FollowAsync(int hosts, Func<HostNetwork, Task> prepare, params string[] pages)
     {
         await using var network = await HostNetwork.StartAsync(root: NspawnHost.NetworkRoot);
         string release = await Published.Release;
         await Task.WhenAll(Enumerable.Range(1, hosts).Select(number => network.BootAsync(number, binds: $"{release}:/root/release")));
         await prepare(network);
+        await FollowAsync(network, pages);
+    }
+
+    private static async Task FollowAsync(HostNetwork network, params string[] pages)
+    {
         using var reader = new Reader(network);
         foreach (string page in pages)
         {

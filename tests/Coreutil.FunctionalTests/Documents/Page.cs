@@ -46,7 +46,23 @@ internal static partial class Page
             steps[^1] = IsUnfinished(last.Command) ? last with { Command = $"{last.Command}\n{text}" } : last with { Output = $"{last.Output}{text}\n" };
         }
 
-        return [.. steps];
+        return [.. steps.Concat(SavedFiles(markdown)).OrderBy(step => step.Line)];
+    }
+
+    /// <summary>Returns the page without the code blocks that its test saves as files.</summary>
+    public static string WithoutSavedFiles(string markdown) => SavedFile().Replace(markdown, "");
+
+    /// <summary>Returns a command on n1 for each code block that follows "Save … as `PATH`:".</summary>
+    private static IEnumerable<Step> SavedFiles(string markdown)
+    {
+        var sections = CodeLines(markdown).ToDictionary(line => line.Number, line => line.Section);
+        foreach (Match file in SavedFile().Matches(markdown))
+        {
+            var text = file.Groups["text"];
+            int number = markdown.AsSpan(0, text.Index).Count('\n') + 1;
+            string command = $"install -D -m 644 /dev/stdin {file.Groups["path"].Value} <<'EOF'\n{text.Value}EOF";
+            yield return new(number, sections[number], "root", "n1", command, "");
+        }
     }
 
     private static bool IsUnfinished(string command) =>
@@ -54,4 +70,7 @@ internal static partial class Page
 
     [GeneratedRegex(@"^(?:(\w+)@)?([\w-]+)[#$] (.+)$")]
     private static partial Regex Prompt();
+
+    [GeneratedRegex(@"\b[Ss]ave\s[^.`]*\bas\s`(?<path>[^`]+)`:\n\n```\w+\n(?<text>(?:.*\n)+?)```")]
+    private static partial Regex SavedFile();
 }

@@ -1,9 +1,7 @@
-using System.Text.RegularExpressions;
-
 namespace Coreutil.FunctionalTests.Documents;
 
 /// <summary>Rules for all pages, and for the comparison of their output.</summary>
-public sealed partial class PageTests
+public sealed class PageTests
 {
     public static TheoryData<string> Pages { get; } =
     [
@@ -17,7 +15,7 @@ public sealed partial class PageTests
     [MemberData(nameof(Pages))]
     public void A_test_runs_every_command_of_a_page(string path)
     {
-        var lines = Page.CodeLines(Page.Read(path)).ToArray();
+        var lines = Page.CodeLines(Page.WithoutSavedFiles(Page.Read(path))).ToArray();
         string[] classes =
             ["Documents/GuideTests", "Documents/ExampleTests", "Documents/ShopTests", "Containers/FeedsTests", "Firewall/WireGuardTests"];
         string tests = string.Concat(classes.Select(name => Page.Read($"tests/Coreutil.FunctionalTests/{name}.cs")));
@@ -25,21 +23,22 @@ public sealed partial class PageTests
         Assert.All(
             lines.Where(line => line.Language is not ("console" or "ini" or "yaml" or "mermaid")),
             line => Assert.Matches(@"^\./build\.sh (run|test|package|package --arch arm64) +#", line.Text));
-        Assert.True(lines.All(line => line.Language != "console") || tests.Contains($"\"{path}\"", StringComparison.Ordinal), $"no test follows {path}");
+        Assert.True(Page.Steps(Page.Read(path)).IsEmpty || tests.Contains($"\"{path}\"", StringComparison.Ordinal), $"no test follows {path}");
     }
 
     [Fact]
     public void The_figures_of_the_README_are_those_of_the_last_measurement()
     {
         string speed = Page.Read("README.md").Split("## Speed")[1].Split("\n## ")[0];
-        var measured = Figures().Matches(Page.Read("docs/reference/performance.md")).Select(PairOf).ToHashSet();
+        string[][] measured = [.. Page.Read("docs/reference/performance.md").Split('\n').Select(CellsOf)];
 
-        var headlines = Figures().Matches(speed).Select(PairOf).ToHashSet();
+        string[][] headlines = [.. speed.Split('\n').Select(CellsOf).Where(cells => cells is [_, _, not ("coreutil" or "---")])];
 
-        Assert.Equal(speed.Split('\n').Count(line => line.StartsWith('|')) - 2, headlines.Count);
-        Assert.Subset(measured, headlines);
+        // A measured row can have several peers before coreutil's figure.
+        Assert.NotEmpty(headlines);
+        Assert.All(headlines, row => Assert.Contains(measured, cells => cells.SkipWhile(cell => cell != row[1]).Skip(1).Contains(row[2])));
 
-        static (string Peer, string Ours) PairOf(Match row) => (row.Groups["peer"].Value, row.Groups["ours"].Value);
+        static string[] CellsOf(string line) => line.Split('|', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
     }
 
     [Theory]
@@ -48,15 +47,23 @@ public sealed partial class PageTests
     [InlineData("", "warning\n", false)]
     [InlineData("a", "Still waiting for unit a\n  0123456789abcdef0123456789abcdef: a conflict\na\n", true)]
     [InlineData("a", "Still waiting for unit a\n  warning\na\n", false)]
+    [InlineData("a", "Not healthy yet: a starts\nThe last lines of a:\n  one\na\n", true)]
     [InlineData("a.b", "axb\n", false)]
     [InlineData("a…d", "ab\ncd\n", false)]
     [InlineData("a\n…\nd", "a\nb\nc\nd\n", true)]
     [InlineData("Dec 24 10:00:00 id 0123456789ab", "Jan 01 11:11:11 id ffffffffffff\n", true)]
     [InlineData("id 0123456789ab", "id none\n", false)]
-    public void Output_may_differ_only_in_blanks_gaps_times_and_IDs(string documented, string real, bool matches) =>
+    [InlineData("Deployment 1: 7d36f96 (137 bytes), 4s ago", "Deployment 12: 1234567 (1.03K), 2min ago\n", true)]
+    [InlineData("on 2e052bb4...", "on 38635412...\n", false)]
+    [InlineData("3 healthy", "2 healthy\n", false)]
+    public void Output_may_differ_only_in_what_changes_between_runs(string documented, string real, bool matches) =>
         Assert.Equal(matches, Assert.Single(Page.Steps($"```console\nn1# true\n{documented}\n```")).TryMatch(real) is not null);
 
-    // The first table of the performance page has the name of the peer before its figure.
-    [GeneratedRegex(@"^\|[^|]+\|(?: [A-Za-z][^|]*\|)? (?<peer>\d[^|]*?) +\| (?<ours>\d[^|]*?) +\|", RegexOptions.Multiline)]
-    private static partial Regex Figures();
+    [Theory]
+    [InlineData("curl -s https://shop.example.com/", false)]
+    [InlineData("curl -s https://shop.example.com/    # may take a moment", true)]
+    [InlineData("fleetctl list-units", true)]
+    [InlineData("fleetctl deploy .", false)]
+    public void A_change_or_a_visit_to_a_route_is_not_repeated(string command, bool isRepeated) =>
+        Assert.Equal(isRepeated, Assert.Single(Page.Steps($"```console\nn1# {command}\n```")).IsQuestion);
 }

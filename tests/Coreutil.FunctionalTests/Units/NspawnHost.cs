@@ -33,8 +33,11 @@ internal sealed class NspawnHost : IAsyncDisposable
     /// <summary>Debian 12 below a layer with Node.js and PostgreSQL, in the notation of an overlay.</summary>
     public static string ShopRoot => $"{CacheDirectory.Of("bookworm-shop")}:{NetworkRoot}";
 
-    /// <summary>Debian 12 below a layer with Node.js, gunicorn, Django, uvicorn and PHP.</summary>
-    public static string WebRoot => $"{CacheDirectory.Of("bookworm-web")}:{NetworkRoot}";
+    /// <summary>Debian 12 below a layer with Node.js, Express, gunicorn, Django, uvicorn, Apache and PHP.</summary>
+    public static string WebRoot => $"{CacheDirectory.Of("bookworm-frameworks")}:{NetworkRoot}";
+
+    /// <summary><see cref="WebRoot"/> with PostgreSQL. A directory that both layers have created shows only the upper one's files.</summary>
+    public static string GuideRoot => $"{CacheDirectory.Of("bookworm-frameworks")}:{ShopRoot}";
 
     public static bool IsPossible => Environment.UserName == "root" && Directory.Exists(Root) && File.Exists("/usr/bin/systemd-nspawn");
 

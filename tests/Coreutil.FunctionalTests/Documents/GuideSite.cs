@@ -1,0 +1,54 @@
+using Coreutil.FunctionalTests.Backups;
+using Coreutil.FunctionalTests.Routes;
+using Coreutil.FunctionalTests.Units;
+
+namespace Coreutil.FunctionalTests.Documents;
+
+/// <summary>Hosts with the packages that the guides ask for. Host 8 stands in for the internet: S3, Docker Hub and a chat.</summary>
+internal static class GuideSite
+{
+    private const string ServeImagesAndChat = """
+        set -e -o pipefail
+        printf '%s\n' 'version: 0.1' 'http: { addr: ":5000" }' \
+          'storage: { filesystem: { rootdirectory: /var/lib/docker-registry } }' >/etc/docker/registry/config.yml
+        echo 'server { listen 8080; return 200; }' >/etc/nginx/conf.d/chat.conf
+        systemctl restart docker-registry nginx docker
+        hub=127.0.0.1:5000/library
+        /pack-image nginx | docker import -c 'CMD ["nginx", "-g", "daemon off;"]' - $hub/nginx:1.28-alpine
+        /pack-image postgres | docker import -c 'USER postgres' -c 'CMD ["sh", "/start"]' - $hub/postgres:15
+        docker push $hub/nginx:1.28-alpine
+        docker push $hub/postgres:15
+        systemctl stop docker.socket docker containerd
+        """;
+
+    // Only the first host gets a CA, but no host may call Let's Encrypt.
+    private const string UseStandIns = """
+        set -e
+        mkdir -p /etc/docker
+        echo '{ "insecure-registries": ["10.0.0.8:5000"], "registry-mirrors": ["http://10.0.0.8:5000"] }' >/etc/docker/daemon.json
+        systemctl enable --now docker
+        printf '%s=http://10.0.0.8:8080/\n' ALERT_URL HEARTBEAT_URL >/root/pager.env
+        echo FLEET_ACME_URL=https://127.0.0.1:14000/dir >>/etc/default/fleet
+        """;
+
+    public static async Task StartInternetAsync(HostNetwork network)
+    {
+        string packer = $"{Published.Root}/tests/Coreutil.FunctionalTests/Documents/pack-image:/pack-image";
+        var host = await BackupSite.StartStoreAsync(network, packer);
+        (await host.RunAsync(ServeImagesAndChat, TimeSpan.FromMinutes(6))).Of(ServeImagesAndChat);
+    }
+
+    public static async Task<NspawnHost> BootAsync(HostNetwork network, int number)
+    {
+        string[] binds =
+        [
+            $"{await Published.Release}:/root/release",
+            $"{PeerFiles.Cached("compose/bin/docker-compose")}:/usr/libexec/docker/cli-plugins/docker-compose",
+            BackupSite.ResticOf(number),
+            Pebble.Bind,
+        ];
+        var host = await network.BootAsync(number, binds: binds);
+        await host.ShellAsync($"{UseStandIns}\n{BackupSite.WriteLogins}");
+        return host;
+    }
+}
