@@ -9,6 +9,7 @@ using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Metrics;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Etcd.Server.V2;
+using Coreutil.Http;
 using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Etcd.Server;

@@ -14,6 +14,11 @@ internal sealed class ProxyCommands(string directory, int backendPort, string[] 
     /// <summary>The caller writes the certificate and the private key of localhost to this file.</summary>
     public string Pem => Path.GetFullPath($"{directory}/server.pem");
 
+    public bool Compresses { get; init; }
+
+    /// <summary>Further members of each route in the table of an ingress.</summary>
+    public Dictionary<string, object> Settings { get; } = [];
+
     private string Control => $"{directory}/control";
 
     public static string[] Nginx(string directory, int workers, string servers)
@@ -34,6 +39,7 @@ internal sealed class ProxyCommands(string directory, int backendPort, string[] 
     public string[] Nginx(int workers) => Nginx(directory, workers, $$"""
         upstream backend { server {{_backend}}; keepalive 128; keepalive_requests 1000000; }
         map $http_upgrade $connection_upgrade { default upgrade; '' ''; }
+        gzip {{(Compresses ? "on" : "off")}}; gzip_comp_level 4;
         server_names_hash_max_size 8192; client_max_body_size 0;
         ssl_protocols TLSv1.3; ssl_certificate {{Pem}}; ssl_certificate_key {{Pem}};
         proxy_http_version 1.1; proxy_request_buffering off; proxy_max_temp_file_size 0; proxy_read_timeout 1h;
@@ -47,8 +53,9 @@ internal sealed class ProxyCommands(string directory, int backendPort, string[] 
 
     public string[] Caddy(string program)
     {
+        string encode = Compresses ? """{ "handler": "encode", "encodings": { "gzip": {} } },""" : "";
         var routes = hosts.Select(host => $$"""
-            { "match": [{ "host": ["{{host}}"] }], "terminal": true, "handle": [{
+            { "match": [{ "host": ["{{host}}"] }], "terminal": true, "handle": [{{encode}} {
               "handler": "reverse_proxy", "upstreams": [{ "dial": "{{_backend}}" }],
               "transport": { "protocol": "http", "keep_alive": { "max_idle_conns_per_host": 128 } }
             }] }
@@ -83,7 +90,13 @@ internal sealed class ProxyCommands(string directory, int backendPort, string[] 
 
         var table = new
         {
-            routes = hosts.Select(host => new { host, prefix = "", endpoints = (string[])[_backend] }),
+            routes = hosts.Select(host => new Dictionary<string, object>(Settings)
+            {
+                ["host"] = host,
+                ["prefix"] = "",
+                ["endpoints"] = new[] { _backend },
+                ["compresses"] = Compresses,
+            }),
             ports = Array.Empty<int>(),
             certificates = new { localhost = File.ReadAllText(Pem) },
         };

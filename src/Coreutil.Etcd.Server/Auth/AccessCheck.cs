@@ -1,5 +1,6 @@
 using System.Text;
 using Coreutil.Etcd.Server.Keyspace;
+using Coreutil.Http;
 
 namespace Coreutil.Etcd.Server.Auth;
 

@@ -4,6 +4,7 @@ using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Etcd.Server.V2;
+using Coreutil.Http;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Etcd.Server.Auth;

@@ -28,6 +28,7 @@ public static class AdmissionRules
         new IngressPortRule(),
         new ContainerEngineRule(),
         new MissingSecretRule(),
+        new LostPasswordRule(),
         new ConnectRule(),
         new ContainerNameRule(),
         new SurgeRule(),

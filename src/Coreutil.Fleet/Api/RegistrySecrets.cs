@@ -3,6 +3,7 @@ using Coreutil.Fleet.Alerts;
 using Coreutil.Fleet.Backups.Work;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Ingress.Certificates;
+using Coreutil.Fleet.Ingress.Proxies;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
@@ -144,7 +145,8 @@ internal sealed class RegistrySecrets(
 
     private string? WhyUnfit(string name, SecretValue value, RegistrySnapshot snapshot) =>
         WhyBadName(name) ?? WhyTooLarge(value) ?? CertificateRules.WhyUnusable(name, value.Value, snapshot, time.GetUtcNow())
-        ?? Receiver.WhyUnusable(name, value.Value, snapshot) ?? WhyUnfitForBackups(name, value, snapshot);
+        ?? Receiver.WhyUnusable(name, value.Value, snapshot) ?? WhyUnfitForBackups(name, value, snapshot)
+        ?? RoutePasswords.WhyUnusable(name, value.Value, snapshot);
 
     private async Task<bool> HasValueAsync(SecretVersion version, SecretKeys opening, SecretValue value, CancellationToken cancel) =>
         await RegistryCall.RunAsync(registry.ReadSecretAsync(version, cancel)) is { } stored

@@ -64,7 +64,11 @@ public sealed record ApplicationSettings
     public IEnumerable<string> Logins => Fetches.Select(item => item.Login).Append(ImageLogin).Append(Backup?.Secret).OfType<string>();
 
     /// <summary>The names of all secrets that the unit, its downloads or its routes need.</summary>
-    public IEnumerable<string> SecretNames => Credentials.Union(Logins).Union(RouteCertificate is null ? [] : [RouteCertificate]);
+    public IEnumerable<string> SecretNames => Credentials.Union(Logins).Union(RouteSecrets);
+
+    /// <summary>The secrets that only the ingresses read.</summary>
+    public IEnumerable<string> RouteSecrets =>
+        new[] { RouteCertificate, Site.Password }.OfType<string>().Where(name => name != SiteSettings.InvalidPassword);
 
     /// <summary>The hash of the file without the versions of its secrets, if the unit is a job. Each such file runs once.</summary>
     public string? OnceHash { get; private init; }
@@ -79,6 +83,8 @@ public sealed record ApplicationSettings
 
     /// <summary>The secret with the certificate of the routes. The unit does not get it, so a new value restarts nothing.</summary>
     public string? RouteCertificate { get; private init; }
+
+    public SiteSettings Site { get; private init; } = SiteSettings.None;
 
     public ImmutableArray<Connection> Connections { get; private init; } = [];
 
@@ -122,6 +128,7 @@ public sealed record ApplicationSettings
         bool hasOwnNetwork = ContainerHosts.HasOwnNetwork(file);
         int? port = section.One(XFleetTable.Port);
         string owner = SurgeMark.ReadOriginal(section.Unit, file) ?? section.Unit;
+        var routes = section.All(XFleetTable.Route);
         var settings = new ApplicationSettings
         {
             Used = used,
@@ -141,7 +148,8 @@ public sealed record ApplicationSettings
             OnceHash = isOnce && type == "service" ? UnitText.HashOf(SecretPins.Remove(file).Serialise()) : null,
             HasAttempts = file.Value("Service", "Restart") is not (null or "" or "no"),
             Schedule = isOnce && type == "timer" ? TimerSchedule.Read(section.Unit, file) : null,
-            Routes = section.All(XFleetTable.Route),
+            Routes = routes,
+            Site = ReadSite(section, routes),
             RouteCertificate = section.One(XFleetTable.RouteCertificate),
             Connections = [.. section.All(XFleetTable.Connect).Select(one => hasOwnNetwork ? one.ForContainer() : one).Distinct()],
             HasOwnNetwork = hasOwnNetwork,
@@ -189,7 +197,7 @@ public sealed record ApplicationSettings
             return "Once cannot be used with Global";
         }
 
-        return settings.IsJob ? FindMisuseOfJob(settings, section.File) : null;
+        return settings.IsJob ? FindMisuseOfJob(settings, section.File) : FindMisuseOfSite(section, settings.Routes);
     }
 
     private static string? FindMisuseOfJob(ApplicationSettings settings, UnitFile file)
@@ -219,6 +227,54 @@ public sealed record ApplicationSettings
         return file.Options.Any(option => TimerSchedule.FirstTriggers.Contains(option.Name))
             ? null
             : "Once cannot be used with a timer without OnCalendar= or OnActiveSec=, because it would never fire";
+    }
+
+    private static SiteSettings ReadSite(XFleetSection section, ImmutableArray<Route> routes)
+    {
+        if (!section.Has(XFleetTable.Route))
+        {
+            return SiteSettings.None;
+        }
+
+        string? password = section.Has(XFleetTable.RoutePassword)
+            ? section.One(XFleetTable.RoutePassword) ?? SiteSettings.InvalidPassword
+            : null;
+        string? main = routes.FirstOrDefault(route => !route.IsWildcard)?.Host;
+        var redirects =
+            from host in section.All(XFleetTable.RouteRedirect)
+            from target in routes
+            where target.Host == main
+            select new Route(target.IsSecure, host, Prefix: "");
+        return new()
+        {
+            Password = password == SiteSettings.NoPassword ? null : password,
+            IsOpenOnPurpose = password == SiteSettings.NoPassword,
+            Compresses = section.One(XFleetTable.RouteCompression) == true,
+            HasAffinity = section.One(XFleetTable.RouteAffinity) == true,
+            Headers = section.All(XFleetTable.RouteHeader),
+            Redirects = [.. redirects.Distinct()],
+            MainHost = main,
+            RevisionOfIngress = section.FindRevisionOfIngress().Revision,
+        };
+    }
+
+    private static string? FindMisuseOfSite(XFleetSection section, ImmutableArray<Route> routes)
+    {
+        if (routes.FirstOrDefault(route => route is { IsWildcard: true, IsSecure: true }) is { } wildcard
+            && !section.Has(XFleetTable.RouteCertificate))
+        {
+            return $"Route={wildcard} needs RouteCertificate=, because fleet orders no certificate for a wildcard";
+        }
+
+        var redirected = section.All(XFleetTable.RouteRedirect);
+        if (routes.FirstOrDefault(route => redirected.Contains(route.Host)) is { } own)
+        {
+            return $"RouteRedirect={own.Host} is also the host of Route={own}: name the host that visitors should leave";
+        }
+
+        // A template's routes with %i are not known yet.
+        bool lacksTarget = !routes.IsEmpty && routes.All(route => route.IsWildcard) && !UnitName.IsTemplate(section.Unit);
+        return lacksTarget && !redirected.IsEmpty ? "RouteRedirect= needs a Route= without a wildcard, to which it leads" : null;
     }
 
     private static BackupSettings? ReadBackup(XFleetSection section)

@@ -88,7 +88,7 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
             IsRouted = !routes.IsEmpty,
             CheckTimeout = section.One(XFleetTable.CheckTimeoutSec) ?? _usualCheckTimeout,
             CheckInterval = section.One(XFleetTable.CheckIntervalSec) ?? _usualCheckInterval,
-            CheckRoute = checkRoute,
+            CheckRoute = checkRoute is null ? null : checkRoute with { Host = Route.SampleOf(checkRoute.Host) },
             DrainTimeout = routes.IsEmpty ? TimeSpan.Zero : section.One(XFleetTable.DrainTimeoutSec) ?? _usualDrainTimeout,
         };
         return settings.IsWithdrawn ? settings with { Delay = section.One(XFleetTable.AnnounceDelaySec) ?? _usualDelay } : settings;
@@ -109,7 +109,7 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
         return section.Has(XFleetTable.Route) ? "Route= needs Port=auto, or Port= with the program's own port" : null;
     }
 
-    /// <summary>Returns the first route that leads to the path, or else the first one. Those with https go first.</summary>
+    /// <summary>Returns the first route that leads to the path, or else the first one. Exact hosts and https go first.</summary>
     private static Route? ChooseRoute(IEnumerable<Route> routes, string path) =>
-        routes.MaxBy(route => ($"{path}/".StartsWith($"{route.Prefix}/", StringComparison.Ordinal), route.IsSecure));
+        routes.MaxBy(route => ($"{path}/".StartsWith($"{route.Prefix}/", StringComparison.Ordinal), !route.IsWildcard, route.IsSecure));
 }

@@ -114,7 +114,7 @@ internal sealed class XFleetSection(string unit, UnitFile file)
         }
 
         // As in systemd, an empty line removes those before it.
-        string[] kept = lines[(Array.LastIndexOf(lines, "") + 1)..];
+        string[] kept = setting.RefusesEmpty ? lines : lines[(Array.LastIndexOf(lines, "") + 1)..];
         return setting.Count == XFleetCount.Last ? [.. kept.TakeLast(1)] : kept;
     }
 

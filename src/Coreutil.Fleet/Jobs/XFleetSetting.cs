@@ -43,6 +43,9 @@ internal abstract class XFleetSetting(string name)
     /// <summary>A percent sign in the value may begin an encoded byte.</summary>
     public bool HasUrl { get; init; }
 
+    /// <summary>An empty line is an invalid value, so that an empty placeholder cannot switch the setting off.</summary>
+    public bool RefusesEmpty { get; init; }
+
     public bool EmptyFitsNoMachine { get; init; }
 
     /// <summary>It gives the unit its place or an input, so <c>fleetctl run --command</c> keeps it.</summary>

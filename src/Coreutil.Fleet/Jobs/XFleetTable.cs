@@ -255,7 +255,7 @@ internal static class XFleetTable
         Count = XFleetCount.All,
         Split = UnquotedWords,
         HasUrl = true,
-        Revision = _ => ServiceSettings.RevisionOfPorts,
+        Revision = line => line.Contains("://*.", StringComparison.Ordinal) ? SiteSettings.Revision : ServiceSettings.RevisionOfPorts,
     });
 
     public static XFleetSetting<string> RouteCertificate { get; } = Add<string>(new("RouteCertificate", SecretName)
@@ -263,6 +263,37 @@ internal static class XFleetTable
         Expected = SecretVersion.FormOfName,
         Needs = Route,
     });
+
+    public static XFleetSetting<string> RoutePassword { get; } = Add<string>(new("RoutePassword", SecretName)
+    {
+        Explain = _ => $"is neither {SiteSettings.NoPassword} nor {SecretVersion.FormOfName}",
+        RefusesEmpty = true,
+        Needs = Route,
+        Revision = line => line.Trim('"') == SiteSettings.NoPassword ? XFleetSetting.AnyRevision : SiteSettings.Revision,
+    });
+
+    public static XFleetSetting<string> RouteRedirect { get; } = Add<string>(new("RouteRedirect", Routes.Route.ParseHost)
+    {
+        Expected = "a host such as www.example.com",
+        Count = XFleetCount.All,
+        Split = UnquotedWords,
+        Needs = Route,
+        Revision = _ => SiteSettings.Revision,
+    });
+
+    public static XFleetSetting<RouteHeader> RouteHeader { get; } = Add<RouteHeader>(new("RouteHeader", Routes.RouteHeader.Parse)
+    {
+        Expected = Routes.RouteHeader.Form,
+        Count = XFleetCount.All,
+        Split = line => [Joined(line)],
+        HasUrl = true,
+        Needs = Route,
+        Revision = _ => SiteSettings.Revision,
+    });
+
+    public static XFleetSetting<bool?> RouteCompression { get; } = Add(RouteFlag("RouteCompression"));
+
+    public static XFleetSetting<bool?> RouteAffinity { get; } = Add(RouteFlag("RouteAffinity"));
 
     public static XFleetSetting<TimeSpan?> DrainTimeoutSec { get; } =
         Add<TimeSpan?>(new("DrainTimeoutSec", Seconds(0, ServiceSettings.LongestDrainSeconds))
@@ -312,6 +343,13 @@ internal static class XFleetTable
         Expected = "a time from 1s to 1h",
         Needs = Check,
         Revision = _ => ServiceSettings.RevisionOfDrains,
+    };
+
+    private static XFleetSetting<bool?> RouteFlag(string name) => new(name, Flag)
+    {
+        Expected = "true or false",
+        Needs = Route,
+        Revision = line => Flag(line.Trim('"')) == false ? XFleetSetting.AnyRevision : SiteSettings.Revision,
     };
 
     private static XFleetSetting<T> Add<T>(XFleetSetting<T> row)

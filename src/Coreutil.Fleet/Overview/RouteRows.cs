@@ -41,7 +41,9 @@ internal static class RouteRows
         var warnings = new InstanceWarnings(snapshot);
         var ingresses = snapshot.Machines.Values.Where(machine => machine.Ingress is not null).ToList();
         bool hasAcme = ingresses.Exists(machine => machine.Ingress?.HasAcme == true);
-        return [.. table.Routes.OrderBy(one => one.Route.Address, StringComparer.Ordinal).Select(RowOf)];
+        var closed = ingresses.SelectMany(machine => machine.Ingress!.Report?.Closed ?? [])
+            .ToLookup(one => one.Address, one => $"it is closed: {one.Reason}");
+        return [.. table.Addresses.OrderBy(one => one.Route.Address, StringComparer.Ordinal).Select(RowOf)];
 
         RouteRow RowOf(RoutedService routed)
         {
@@ -49,10 +51,15 @@ internal static class RouteRows
             var healthy = table.FindHealthy(units);
             var record = route.IsSecure ? snapshot.Certificates.GetValueOrDefault(route.Host) : null;
             bool lacksSource = route.IsSecure && !hasAcme && secrets[route.Host] is null;
+            int revision = units[0].Application.Site.RevisionOfIngress;
+            var serving = ingresses.Where(machine => machine.Revision >= revision && Serves(machine.Ingress!, route, record, healthy));
+            var tooOld = ingresses.Where(machine => machine.Revision < revision)
+                .Select(machine => $"the ingress on {machine.PublicIp} is too old for its settings: upgrade it");
+            var ofInstances = healthy.SelectMany(state => WarningsOf(state, units[0].Service, warnings));
             return new($"{route}", units[0].Service, healthy.Length, record?.Expires, lacksSource ? NoSource : ErrorOf(record))
             {
-                ServedBy = [.. ingresses.Where(machine => Serves(machine.Ingress!, route, record, healthy)).Select(machine => machine.Id)],
-                Warnings = [.. healthy.SelectMany(state => WarningsOf(state, units[0].Service, warnings)).Distinct()],
+                ServedBy = [.. serving.Select(machine => machine.Id)],
+                Warnings = [.. closed[route.Address].Union(tooOld).Union(ofInstances)],
             };
         }
     }
@@ -62,7 +69,8 @@ internal static class RouteRows
         var report = ingress.Report ?? IngressReport.Empty;
         bool lacksCertificate = route.IsSecure && (certificate?.Expires is null || report.Pending.Contains(route.Host));
         var reached = healthy.Select(state => state.Endpoint).Except(report.Unreachable).Except(report.Pending);
-        return ingress.Error is null && !lacksCertificate && reached.Any();
+        bool isClosed = report.Closed.Any(one => one.Address == route.Address);
+        return ingress.Error is null && !lacksCertificate && !isClosed && reached.Any();
     }
 
     private static IEnumerable<string> WarningsOf(PublishedState state, string service, InstanceWarnings warnings)

@@ -49,6 +49,7 @@ public sealed class RegistryCare(IKeysApi keys, RegistryKeys layout, TimeProvide
 
         await NoteLostAsync(snapshot, patience, cancel);
         var used = snapshot.Jobs.Values.SelectMany(job => job.Version.Hashes)
+            .Concat(snapshot.States.Where(state => state.Endpoint is not null || state.IsBusy).Select(state => state.UnitHash))
             .Concat(snapshot.BrokenJobs.Values.Select(job => job.UnitHash))
             .Concat(snapshot.Deployments.Values.SelectMany(deployment => deployment.Plan.Hashes))
             .Concat(snapshot.Operations.Values.SelectMany(operation => operation.Request.Files).Select(file => file.Hash))

@@ -21,6 +21,8 @@ internal sealed class Backend(string endpoint, Action<string> log, TimeProvider 
 
     public string Origin { get; } = $"http://{endpoint}";
 
+    public ulong AffinityKey => field == 0 ? field = Affinity.KeyOf(endpoint) : field;
+
     /// <summary>Lower is better. An instance that has stopped answering collects waiting requests, and so gets no more.</summary>
     public int Cost => HasFailedLately ? int.MaxValue : _waiting;
 

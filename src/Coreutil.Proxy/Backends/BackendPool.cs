@@ -51,12 +51,13 @@ internal sealed class BackendPool(TimeProvider time)
     public void Close() => (_isDraining, _lastDraining) = (false, 0);
 
     /// <summary>Tries instances until one accepts a connection. Other failures end it, because no request may run twice.</summary>
+    /// <param name="client">The client's key for <see cref="Affinity"/>. Null: the least busy instance is used.</param>
     /// <exception cref="UnreachableException">None has within <see cref="Timeout"/>, and no successor is expected.</exception>
-    public async Task<T> UseAsync<T>(Func<Backend, Task<T>> use, CancellationToken cancel)
+    public async Task<T> UseAsync<T>(Func<Backend, Task<T>> use, ulong? client, CancellationToken cancel)
     {
         for (long begun = time.GetTimestamp(); ; await Task.Delay(_pause, time, cancel))
         {
-            if (Choose() is { } backend)
+            if ((client is { } key ? ChooseFor(key) : Choose()) is { } backend)
             {
                 backend.CountWaiting(+1);
                 try
@@ -81,6 +82,12 @@ internal sealed class BackendPool(TimeProvider time)
     }
 
     private bool IsRecent(long timestamp, TimeSpan span) => timestamp != 0 && time.GetElapsedTime(timestamp) <= span;
+
+    private Backend? ChooseFor(ulong client)
+    {
+        var reachable = _backends.Where(backend => !backend.HasFailedLately);
+        return reachable.MaxBy(backend => Affinity.Score(client, backend.AffinityKey)) ?? Choose();
+    }
 
     private Backend? Choose()
     {

@@ -17,7 +17,7 @@ internal sealed class BackendSet(Action<string> log, TimeProvider time)
 
     public void Replace(ProxyTable table)
     {
-        HashSet<string> serving = [.. table.Routes.SelectMany(one => one.Endpoints), .. table.Ports.SelectMany(one => one.Endpoints)];
+        HashSet<string> serving = [.. table.Routes.SelectMany(one => one.Instances), .. table.Ports.SelectMany(one => one.Endpoints)];
         foreach (string withdrawn in _serving.Except(serving))
         {
             _ = _backends[withdrawn].CloseIfDeadAsync();

@@ -23,6 +23,7 @@ public sealed record ProxyTable(ProxyRoute[] Routes, ProxyPort[] Ports)
     public string[] Frozen { get => field ?? []; init; }
 }
 
+/// <param name="Host">A first label of <c>*</c> stands for any one label.</param>
 /// <param name="Prefix">Empty, or a path without a final slash.</param>
 /// <param name="Endpoints">The healthy instances, as <c>HOST:PORT</c>.</param>
 /// <param name="GetsChallenges">The cluster orders no certificate for this host, so the program may have its own ACME client.</param>
@@ -30,7 +31,33 @@ public sealed record ProxyRoute(string Host, string Prefix, bool AllowsHttp, str
 {
     /// <summary>An instance finishes its requests before a voluntary stop, so clients that find no other one wait.</summary>
     public bool IsDraining { get; init; }
+
+    /// <summary>Null if the route has no password.</summary>
+    public ProxyGuard? Guard { get; init; }
+
+    /// <summary>The host to which all requests are redirected, or null.</summary>
+    public string? RedirectsTo { get; init; }
+
+    public bool Compresses { get; init; }
+
+    public bool HasAffinity { get; init; }
+
+    public ProxyHeader[] Headers { get => field ?? []; init; }
+
+    [JsonIgnore]
+    public string[] Instances => Guard?.Endpoints ?? Endpoints;
+
+    /// <summary>
+    /// Returns the route with a password. Its instances move into the guard, because a proxy of 0.4.0 gets this table during an upgrade
+    /// or a downgrade. That proxy ignores the guard, and so has no instance to serve.
+    /// </summary>
+    public ProxyRoute GuardedBy(string users) => this with { Endpoints = [], Guard = new(users, Instances) };
 }
+
+/// <param name="Users">The lines of the secret. Without a user, or with an invalid line, the route is closed.</param>
+public sealed record ProxyGuard(string Users, string[] Endpoints);
+
+public sealed record ProxyHeader(string Name, string Value);
 
 /// <summary>A port on the loopback interface that leads to a service.</summary>
 /// <param name="Address">Null: both addresses of localhost.</param>

@@ -47,7 +47,8 @@ internal sealed class ClientCounts(IngressLimits limits)
         }
     }
 
-    private static IPAddress ClientOf(IPAddress address) => address.AddressFamily == AddressFamily.InterNetwork
+    /// <summary>One client may use all addresses of a /64.</summary>
+    public static IPAddress ClientOf(IPAddress address) => address.AddressFamily == AddressFamily.InterNetwork
         ? address
         : new([.. address.GetAddressBytes()[..NetworkBytes], .. new byte[NetworkBytes]]);
 }

@@ -9,7 +9,7 @@ namespace Coreutil.Proxy.Ingress;
 /// Brings one request to an instance, and holds the connection until the response has ended. It chooses the instance below YARP, which
 /// sends each request only once.
 /// </summary>
-internal sealed class Delivery(HttpContext http, BackendPool pool, string target) : HttpMessageHandler
+internal sealed class Delivery(HttpContext http, BackendPool pool, string target, ulong? affinity) : HttpMessageHandler
 {
     private bool _hasBody;
     private bool _isRepeatable;
@@ -37,7 +37,7 @@ internal sealed class Delivery(HttpContext http, BackendPool pool, string target
         Upgrades.Offer(http, request);
         _hasBody = request.Content is not null && http.Features.GetRequiredFeature<IHttpRequestBodyDetectionFeature>().CanHaveBody;
         _isRepeatable = ReuseRules.IsRepeatable(request.Method, _hasBody);
-        return pool.UseAsync(backend => SendToAsync(backend, request, cancellationToken), cancellationToken);
+        return pool.UseAsync(backend => SendToAsync(backend, request, cancellationToken), affinity, cancellationToken);
     }
 
     protected override void Dispose(bool disposing)

@@ -7,7 +7,7 @@ using Yarp.ReverseProxy.Forwarder;
 namespace Coreutil.Proxy.Ingress;
 
 /// <summary>Corrects what YARP makes of one request and its response.</summary>
-internal sealed class Exchange(HttpContext http, Delivery delivery) : HttpTransformer, IDisposable
+internal sealed class Exchange(HttpContext http, ServedRoute route, Delivery delivery) : HttpTransformer, IDisposable
 {
     private CancellationTokenRegistration _abort;
 
@@ -58,6 +58,8 @@ internal sealed class Exchange(HttpContext http, Delivery delivery) : HttpTransf
         {
             response.Headers.StrictTransportSecurity = policies.Count == 1 ? new(policies.ToString()) : new([.. policies]);
         }
+
+        route.SetHeaders(response);
 
         // Kestrel would turn this common mistake into the status 500.
         if (response.StatusCode is StatusCodes.Status204NoContent or StatusCodes.Status205ResetContent)

@@ -11,10 +11,10 @@ internal static class ForwardedHeaders
     private const string RealIp = "X-Real-IP";
 
     /// <summary>Rewrites the headers of the request, and returns the client and whether it has used TLS.</summary>
-    public static (string Client, bool IsSecure) Apply(HttpRequest request, IPAddress peer, RouteIndex index)
+    public static (IPAddress Client, bool IsSecure) Apply(HttpRequest request, IPAddress peer, RouteIndex index)
     {
         var headers = request.Headers;
-        string client = $"{FindClient(headers, peer, index)}";
+        var client = FindClient(headers, peer, index);
         if (!index.Trusts(peer))
         {
             RemoveAll(headers);
@@ -25,8 +25,8 @@ internal static class ForwardedHeaders
             headers[Proto] = first.ToLowerInvariant();
         }
 
-        headers[For] = client;
-        headers[RealIp] = client;
+        headers[For] = client.ToString();
+        headers[RealIp] = client.ToString();
         headers.TryAdd("X-Forwarded-Host", headers.Host);
         headers.TryAdd(Proto, request.Scheme);
         return (client, request.IsHttps || headers[Proto] == "https");

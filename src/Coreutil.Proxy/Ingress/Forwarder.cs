@@ -1,8 +1,8 @@
 using System.Net;
-using System.Runtime.CompilerServices;
 using System.Text;
 using Coreutil.Core.Net;
 using Coreutil.Proxy.Backends;
+using Coreutil.Proxy.Sites;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.DependencyInjection;
@@ -16,10 +16,12 @@ internal sealed class Forwarder : IDisposable
     private readonly ServiceProvider _services = new ServiceCollection().AddLogging().AddHttpForwarder().BuildServiceProvider();
     private readonly IHttpForwarder _yarp;
     private readonly ForwarderRequestConfig _config;
+    private readonly TextCompression _compression;
 
     public Forwarder(TimeSpan silenceTimeout)
     {
         _yarp = _services.GetRequiredService<IHttpForwarder>();
+        _compression = new(_services);
         _config = new()
         {
             Version = HttpVersion.Version11,
@@ -40,25 +42,31 @@ internal sealed class Forwarder : IDisposable
         return RequestTarget.Encode(target, Encoding.Latin1);
     }
 
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    public async ValueTask<ForwarderError> SendAsync(HttpContext http, BackendPool pool)
+    /// <summary>A failure is left in the request's <see cref="IForwarderErrorFeature"/>.</summary>
+    public Task SendAsync(HttpContext http, ServedRoute route, IPAddress client)
+    {
+        ulong? affinity = route.Rule.HasAffinity ? Affinity.KeyOf($"{ClientCounts.ClientOf(client)}") : null;
+        return route.Rule.Compresses ? CompressAsync(http, route, affinity) : ForwardAsync(http, route, affinity);
+    }
+
+    public void Dispose() => _services.Dispose();
+
+    private Task CompressAsync(HttpContext http, ServedRoute route, ulong? affinity) =>
+        _compression.RunAsync(http, () => ForwardAsync(http, route, affinity));
+
+    private async Task ForwardAsync(HttpContext http, ServedRoute route, ulong? affinity)
     {
         Upgrades.Prepare(http.Request);
-        var delivery = new Delivery(http, pool, TargetOf(http));
+        var delivery = new Delivery(http, route.Pool, TargetOf(http), affinity);
         using var client = new HttpMessageInvoker(delivery, disposeHandler: true);
-        using var exchange = new Exchange(http, delivery);
+        using var exchange = new Exchange(http, route, delivery);
         await _yarp.SendAsync(http, Exchange.Unchosen.OriginalString, client, _config, exchange);
 
         // YARP's result lacks an error that the exchange has found.
-        var error = http.GetForwarderErrorFeature()?.Error ?? ForwarderError.None;
-        delivery.IsComplete = error == ForwarderError.None;
+        delivery.IsComplete = http.GetForwarderErrorFeature() is null;
         if (!delivery.IsComplete && delivery.Backend is { IsFrozen: true } && !http.Response.HasStarted)
         {
             http.Response.StatusCode = StatusCodes.Status504GatewayTimeout;
         }
-
-        return error;
     }
-
-    public void Dispose() => _services.Dispose();
 }

@@ -1,6 +1,9 @@
+using System.Net;
 using System.Text;
 using Coreutil.Core.Go;
 using Coreutil.Proxy.Backends;
+using Coreutil.Proxy.Control;
+using Coreutil.Proxy.Sites;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Yarp.ReverseProxy.Forwarder;
@@ -12,6 +15,7 @@ internal sealed class IngressHandler(Forwarder forwarder, int httpsPort, Action<
 {
     private const string ChallengePath = "/.well-known/acme-challenge/";
     private const int UsualHttpsPort = 443;
+    private readonly PasswordGate _gate = new(time);
 
     public async Task AnswerAsync(HttpContext http, RouteIndex index)
     {
@@ -32,15 +36,27 @@ internal sealed class IngressHandler(Forwarder forwarder, int httpsPort, Action<
         {
             await WriteAsync(http, StatusCodes.Status404NotFound, "No route has this address.\n");
         }
-        else if (!isSecure && !route.Rule.AllowsHttp)
+        else if (route.Rule.RedirectsTo is not null || (!isSecure && !route.Rule.AllowsHttp))
         {
-            // A client that has reached another port as port 80 has come through a mapping, which then covers 443 too.
-            string port = address.Port is null || httpsPort == UsualHttpsPort ? "" : $":{httpsPort}";
-            http.Response.Redirect($"https://{route.Rule.Host}{port}{Forwarder.TargetOf(http)}", permanent: true, preserveMethod: true);
+            route.SetHeaders(http.Response);
+            string origin = OriginOfRedirect(route.Rule, host, address.Port, isSecure);
+            http.Response.Redirect(origin + Forwarder.TargetOf(http), permanent: true, preserveMethod: true);
         }
-        else if (route.Pool.IsDown || await forwarder.SendAsync(http, route.Pool) != ForwarderError.None)
+        else if (await CheckPasswordAsync(http, index, route, client) is var (status, text))
         {
-            await TellFailureAsync(http);
+            await RefuseAsync(http, route, status, text);
+        }
+        else if (route.Pool.IsDown)
+        {
+            await TellFailureAsync(http, route);
+        }
+        else
+        {
+            await forwarder.SendAsync(http, route, client);
+            if (http.GetForwarderErrorFeature() is not null)
+            {
+                await TellFailureAsync(http, route);
+            }
         }
 
         var duration = time.GetElapsedTime(begun);
@@ -90,7 +106,7 @@ internal sealed class IngressHandler(Forwarder forwarder, int httpsPort, Action<
     private static bool BeginsWith(string target, string prefix) => prefix.Length == 0
         || new PathString(Uri.UnescapeDataString(target.Split('?')[0])).StartsWithSegments(new(prefix), StringComparison.Ordinal);
 
-    private static Task TellFailureAsync(HttpContext http)
+    private static Task TellFailureAsync(HttpContext http, ServedRoute route)
     {
         if (http.Response.HasStarted)
         {
@@ -104,8 +120,18 @@ internal sealed class IngressHandler(Forwarder forwarder, int httpsPort, Action<
         }
 
         return http.GetForwarderErrorFeature() is null or { Exception: UnreachableException }
-            ? WriteAsync(http, StatusCodes.Status503ServiceUnavailable, "No instance of this service is healthy.\n")
-            : WriteAsync(http, http.Response.StatusCode, "The request has ended without an answer of the service.\n");
+            ? RefuseAsync(http, route, StatusCodes.Status503ServiceUnavailable, "No instance of this service is healthy.\n")
+            : RefuseAsync(http, route, http.Response.StatusCode, "The request has ended without an answer of the service.\n");
+    }
+
+    private static Task RefuseAsync(HttpContext http, ServedRoute route, int status, string text)
+    {
+        route.SetHeaders(http.Response);
+
+        // A lifetime in RouteHeader= is meant for the program's responses, and would make an outage last in the caches.
+        http.Response.Headers.CacheControl = default;
+        http.Response.Headers.Expires = default;
+        return WriteAsync(http, status, text);
     }
 
     private static Task WriteAsync(HttpContext http, int status, string text)
@@ -114,5 +140,25 @@ internal sealed class IngressHandler(Forwarder forwarder, int httpsPort, Action<
         http.Response.ContentType = "text/plain";
         http.Response.ContentLength = text.Length;
         return http.Response.WriteAsync(text);
+    }
+
+    private ValueTask<(int Status, string Text)?> CheckPasswordAsync(
+        HttpContext http, RouteIndex index, ServedRoute route, IPAddress client)
+    {
+        var guards = index.FindGuards(route, Forwarder.TargetOf(http));
+        return guards.Length == 0 ? default : _gate.JudgeAsync(http, guards, $"{ClientCounts.ClientOf(client)}");
+    }
+
+    private string OriginOfRedirect(ProxyRoute rule, string host, int? port, bool isSecure)
+    {
+        if (!isSecure && !rule.AllowsHttp)
+        {
+            // A client that has reached another port as port 80 has come through a mapping, which then covers 443 too.
+            port = port is null || httpsPort == UsualHttpsPort ? null : httpsPort;
+            isSecure = true;
+        }
+
+        string origin = $"{(isSecure ? "https" : "http")}://{rule.RedirectsTo ?? host.ToLowerInvariant()}";
+        return port is null ? origin : $"{origin}:{port}";
     }
 }

@@ -51,7 +51,8 @@ internal static class IngressMetrics
         text.Family(Seconds, MetricType.Counter, "The sum of the durations of those requests.");
         Array.ForEach(routes, route => text.Sample(Seconds, route.Counts.Duration.TotalSeconds, ("route", route.Name)));
         text.Family(Endpoints, MetricType.Gauge, "Healthy instances of the route, as this ingress knows them.");
-        Array.ForEach(routes, route => text.Sample(Endpoints, route.Pool.Count, ("route", route.Name)));
+        var forwarded = Array.FindAll(routes, route => route.Rule.RedirectsTo is null);
+        Array.ForEach(forwarded, route => text.Sample(Endpoints, route.Pool.Count, ("route", route.Name)));
         return text.ToString();
     }
 }

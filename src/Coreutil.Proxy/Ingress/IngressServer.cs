@@ -28,6 +28,7 @@ internal sealed class IngressServer(
     private readonly Lazy<SslStreamCertificateContext> _selfSigned = new(() => HostCertificate.CreateSelfSigned(time.GetUtcNow()));
     private volatile RouteIndex? _index;
     private HttpServer? _server;
+    private long _closedAt;
 
     public async Task ApplyAsync(ProxyTable table, BackendSet backends)
     {
@@ -49,6 +50,7 @@ internal sealed class IngressServer(
         if (_server is not null)
         {
             await Task.Delay(hasSuccessor ? _farewell : TimeSpan.Zero, time, timeout).EndAsync();
+            _closedAt = time.GetTimestamp();
             await _server.StopAsync(timeout);
         }
     }
@@ -61,6 +63,13 @@ internal sealed class IngressServer(
 
     private Task AnswerAsync(HttpContext request, IngressHandler handler)
     {
+        // A client of HTTP/2 can ignore the end for an hour, but the table gets no more changes, such as a new password.
+        if (_closedAt != 0 && time.GetElapsedTime(_closedAt) > limits.ClientTimeout)
+        {
+            request.Response.StatusCode = StatusCodes.Status421MisdirectedRequest;
+            return Task.CompletedTask;
+        }
+
         if (stop.IsCancellationRequested && HttpProtocol.IsHttp11(request.Request.Protocol))
         {
             request.Response.Headers.Connection = "close";

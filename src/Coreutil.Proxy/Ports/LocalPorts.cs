@@ -90,7 +90,7 @@ internal sealed class LocalPorts(Listeners listeners, BackendSet backends, TimeP
             }
 
             client.NoDelay = true;
-            await using var server = await pool.UseAsync(backend => backend.ConnectAsync(), CancellationToken.None);
+            await using var server = await pool.UseAsync(backend => backend.ConnectAsync(), client: null, CancellationToken.None);
             await Relay.RunAsync(client, server.Socket);
         }
         catch (Exception failure) when (failure is UnreachableException or SocketException or NetworkInformationException)

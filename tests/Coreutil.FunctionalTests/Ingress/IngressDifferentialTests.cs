@@ -26,22 +26,32 @@ public sealed class IngressDifferentialTests(ITestOutputHelper output)
             var visits = new RandomVisits(seed++).Create();
             Visit[] compared = [.. visits.Where(IsForPeers)];
             var recordings = await Task.WhenAll(
-                RecordAsync(visits, proxy => proxy.Ingress(Published.Binary), proxy => Task.FromResult(proxy.TrySendTable())),
+                RecordIngressAsync(visits, hasSettings: false),
                 RecordAsync(compared, proxy => proxy.Nginx(workers: 1), AcceptsAsync),
                 RecordAsync(compared, proxy => proxy.Caddy(caddyProgram), AcceptsAsync));
             Array.ForEach(recordings[1..], AssertPeerWorks);
             Judge(ours: recordings[0], peers: recordings[1..]);
+
+            output.WriteLine("with the settings of a site");
+            var site = await RecordIngressAsync(SiteVisits.Prepare(visits), hasSettings: true);
+            Assert.InRange(site.Observations.Values.Count(seen => seen.IsCompressed), visits.Length / 10, visits.Length);
+            Judge(site, peers: recordings[1..]);
         }
         while (watch.Elapsed < duration);
     }
 
+    private static Task<Recording> RecordIngressAsync(Visit[] visits, bool hasSettings) =>
+        RecordAsync(visits, proxy => proxy.Ingress(Published.Binary), proxy => Task.FromResult(proxy.TrySendTable()), hasSettings);
+
     private static async Task<Recording> RecordAsync(
-        Visit[] visits, Func<ProxyCommands, string[]> commandOf, Func<ProxyCommands, Task<bool>> isReady)
+        Visit[] visits, Func<ProxyCommands, string[]> commandOf, Func<ProxyCommands, Task<bool>> isReady, bool hasSettings = false)
     {
-        var recording = new Recording(visits);
+        var recording = new Recording(visits, hasSettings);
         using var directory = new TemporaryDirectory();
         await using var backend = new RawServer(recording.AnswerAsync);
-        var proxy = new ProxyCommands(directory.Path, backend.Port, [Visit.RoutedHost]);
+        var proxy = hasSettings
+            ? SiteVisits.Configure(directory.Path, backend.Port)
+            : new(directory.Path, backend.Port, [Visit.RoutedHost]);
         using var authority = new TestAuthority("ingress");
         var (certificate, key) = authority.Issue("localhost");
         await File.WriteAllTextAsync(proxy.Pem, certificate + key);

@@ -14,11 +14,13 @@ internal sealed class Observation(Visit visit)
     /// <summary>False if all visitors have given up before, each after a timeout.</summary>
     public bool IsSent { get; set; }
 
+    public bool IsCompressed { get; set; }
+
     public bool HasTimedOut { get; set; }
 }
 
 /// <summary>Plays the clients and the backend of some visits through one proxy.</summary>
-internal sealed class Recording(IEnumerable<Visit> visits)
+internal sealed class Recording(IEnumerable<Visit> visits, bool hasSettings)
 {
     private const int Visitors = 8;
 
@@ -56,7 +58,7 @@ internal sealed class Recording(IEnumerable<Visit> visits)
         return isAnswered || await RespondAsync(request.Connection, visit);
     }
 
-    private static async Task VisitAsync(int port, ConcurrentQueue<Observation> waiting)
+    private async Task VisitAsync(int port, ConcurrentQueue<Observation> waiting)
     {
         using var visitor = new Visitor(port);
         while (waiting.TryDequeue(out var observation))
@@ -64,7 +66,9 @@ internal sealed class Recording(IEnumerable<Visit> visits)
             try
             {
                 observation.IsSent = true;
-                observation.Response = await visitor.SendAsync(observation.Visit);
+                var response = await visitor.SendAsync(hasSettings ? SiteVisits.WithLogin(observation.Visit) : observation.Visit);
+                observation.IsCompressed = SiteVisits.IsCompressed(response);
+                observation.Response = hasSettings ? SiteVisits.Undo(response) : response;
             }
             catch (TimeoutException)
             {

@@ -52,6 +52,7 @@ internal static class SlowTests
         new(Pace.Sleeping, typeof(SystemdFleetTests), nameof(SystemdFleetTests.No_outage_disturbs_a_unit)),
         new(Pace.Sleeping, typeof(AlertTests)),
         new(Pace.Sleeping, typeof(RouteTests)),
+        new(Pace.Long, typeof(SiteTests)),
         new(Pace.Sleeping, typeof(Etcd3ClusterTests)),
         new(Pace.Sleeping, typeof(StaticStabilityOnBuiltInEtcdTests)),
         new(Pace.Sleeping, typeof(StaticStabilityOnEtcd3Tests)),

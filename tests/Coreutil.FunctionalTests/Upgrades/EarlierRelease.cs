@@ -10,9 +10,15 @@ internal static class EarlierRelease
 
     private static readonly string? _files = Environment.GetEnvironmentVariable("COREUTIL_UPGRADE_FROM");
 
+    public static string FindBinary()
+    {
+        SkipUnlessBuilt();
+        return $"{_files}/usr/bin/coreutil";
+    }
+
     public static Task<HostNetwork> StartNetworkAsync(string? root = null)
     {
-        Assert.SkipWhen(_files is null, "the earlier release is not built: test-system needs a clone that has its commit");
+        SkipUnlessBuilt();
         return HostNetwork.StartAsync(root: root);
     }
 
@@ -27,4 +33,7 @@ internal static class EarlierRelease
 
     /// <summary>Prints nothing and succeeds if a process runs the installed program.</summary>
     public static string RunsInstalled(string processId) => $"cmp /usr/bin/coreutil /proc/{processId}/exe";
+
+    private static void SkipUnlessBuilt() =>
+        Assert.SkipWhen(_files is null, "the earlier release is not built: test-system needs a clone that has its commit");
 }

@@ -99,10 +99,11 @@ internal sealed partial class NodeCluster : IUserCluster, IAsyncDisposable
     public ProgramStart[] ListStarts() => _starts.Read();
 
     /// <summary>Sends more requests than a service has instances.</summary>
-    public async Task<int[]> VisitAsync(string host)
+    public async Task<int[]> VisitAsync(string host, bool hasPassword)
     {
         string[] curl = ["curl", "-si", "--noproxy", "*", "--max-time", "2", "--fail-early", "-H", $"Host: {host}", "127.0.0.1/[1-6]"];
-        var outcome = await Published.RunAsync("nsenter", [InNetwork, .. curl]);
+        string[] login = hasPassword ? ["--user", AppDesign.Login] : [];
+        var outcome = await Published.RunAsync("nsenter", [InNetwork, .. curl, .. login]);
         return [.. SerialHeader().Matches(outcome.Output).Select(found => int.Parse(found.Groups[1].Value, CultureInfo.InvariantCulture))];
     }
 

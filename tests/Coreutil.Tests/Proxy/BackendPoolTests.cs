@@ -23,7 +23,7 @@ public sealed class BackendPoolTests
         for (int drain = 0; drain < 2; drain++)
         {
             _pool.Replace([], isDraining: true);
-            var client = _pool.UseAsync(Task.FromResult, ProxyBench.Cancel);
+            var client = _pool.UseAsync(Task.FromResult, client: null, ProxyBench.Cancel);
             await PassAsync(seconds: 120);
             _pool.Replace([], isDraining: false);
             await PassAsync(seconds: 29);
@@ -43,7 +43,7 @@ public sealed class BackendPoolTests
     {
         _pool.Replace([], isDraining: true);
         _pool.Replace([], keepsDraining);
-        var client = _pool.UseAsync(Task.FromResult, ProxyBench.Cancel);
+        var client = _pool.UseAsync(Task.FromResult, client: null, ProxyBench.Cancel);
 
         await PassAsync(seconds - 2);
         _time.Advance(TimeSpan.FromSeconds(2));

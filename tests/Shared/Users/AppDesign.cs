@@ -6,6 +6,8 @@ namespace Coreutil.Tests.Shared.Users;
 internal sealed class AppDesign(string name, SeededRandom random, IUserCluster cluster)
 {
     public const string SharedSecret = "shared";
+    public const string UsersSecret = "users";
+    public const string Login = "ann:open-sesame";
 
     public string Name => name;
 
@@ -43,6 +45,15 @@ internal sealed class AppDesign(string name, SeededRandom random, IUserCluster c
     public bool WebRequiresJob { get; private set; }
 
     public string? RouteOf { get; private set; } = random.Chance(70) ? name : null;
+
+    /// <summary>The releases add and remove the password, and so do their failures.</summary>
+    public string SiteSettings => (WebRelease % 5) switch
+    {
+        1 => $"RoutePassword=none\nRouteRedirect=www.{RouteOf}.test\nRouteHeader=X-Release: {WebRelease}\nRouteCompression=true",
+        2 => $"RoutePassword={UsersSecret}\nRouteAffinity=true",
+        3 => $"RoutePassword={UsersSecret}\nRoute=http://*.{RouteOf}.test",
+        _ => "RoutePassword=none",
+    };
 
     public string SecretSetting { get; private set; } = "";
 

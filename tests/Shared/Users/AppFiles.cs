@@ -106,7 +106,7 @@ internal sealed class AppFiles(AppDesign design, IUserCluster cluster, int conne
         List<string> demands = ["Port=auto", "Check=/health", "AnnounceDelaySec=1s", design.SecretSetting];
         if (design.RouteOf is { } host)
         {
-            demands.Add($"Route=http://{host}.test\nDrainTimeoutSec=5s");
+            demands.Add($"Route=http://{host}.test\nDrainTimeoutSec=5s\n{design.SiteSettings}");
         }
 
         if (design.HasSimilarVolume)

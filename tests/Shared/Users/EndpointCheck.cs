@@ -11,16 +11,22 @@ internal static class EndpointCheck
         foreach (string host in Hosts)
         {
             int[] fit = [.. sight.Running.Where(start => Serves(start, host, sight)).Select(start => start.Serial)];
-            int[] reached = await cluster.VisitAsync(host);
+            int[] reached = await cluster.VisitAsync(host, hasPassword: true);
             faults.AddRange(reached.Except(fit).Select(serial => $"endpoint: {host} leads to #{serial}"));
             if (fit.Length > 0 && reached.Length == 0)
             {
                 faults.Add($"endpoint: {host} does not lead to {sight[fit[0]]}");
             }
+
+            int[] guarded = [.. fit.Where(serial => HasPassword(sight.Find(sight[serial].Unit)!))];
+            int[] open = guarded.Length == 0 ? [] : await cluster.VisitAsync(host, hasPassword: false);
+            faults.AddRange(open.Intersect(guarded).Select(serial => $"password: {host} leads to #{serial} without it"));
         }
 
         return faults;
     }
+
+    public static bool HasPassword(ListedUnit unit) => unit.Text.Has($"RoutePassword={AppDesign.UsersSecret}");
 
     private static bool Serves(ProgramStart start, string host, Sight sight) => !start.Tag.IsFaulty
         && sight.Find(start.Unit) is { IsLaunched: true } unit

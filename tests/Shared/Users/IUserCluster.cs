@@ -30,5 +30,5 @@ internal interface IUserCluster
     ProgramStart[] ListStarts();
 
     /// <summary>Returns the serial numbers of the programs that get the requests for a host. 0 is an endpoint without a program.</summary>
-    Task<int[]> VisitAsync(string host);
+    Task<int[]> VisitAsync(string host, bool hasPassword);
 }

@@ -52,6 +52,11 @@ internal sealed class RandomUser
             await new Repair(Session, _orders, _cluster.Machines).RunAsync(_apps);
         }
 
+        if (!HasFailed && Sight.Units.Any(EndpointCheck.HasPassword))
+        {
+            await ChangeUsersAsync();
+        }
+
         if (!HasFailed && _makesBackups)
         {
             await new BackupMoves(Session, _orders, _cluster, _random, _apps[0]).RunAsync();
@@ -197,6 +202,15 @@ internal sealed class RandomUser
         var order = _orders.SetSecret(name);
         var template = Array.Find(Sight.UnitsOf(app.Name), unit => unit is { IsTemplate: true, Tag.Role: Role.Web });
         await (template is not null && _random.Chance(50) ? StartDuringAsync(order, template) : Session.RunAsync(order));
+    }
+
+    private async Task ChangeUsersAsync()
+    {
+        var step = await Session.RunAsync(_orders.SetUsers("bob:second"));
+        if (step.Exit != 0 || step.Stopped.Any(start => start.Tag.Role == Role.Web))
+        {
+            Session.Fail("password: a new value fails or stops a unit");
+        }
     }
 
     /// <summary>A unit that is created during the change of a secret can miss the new value.</summary>

@@ -99,7 +99,14 @@ internal sealed class UserOrders(IUserCluster cluster, SeededRandom random)
     {
         string[] names = ["shop-key", "blog-key", AppDesign.SharedSecret, .. Enumerable.Range(1, 6).Select(number => $"batch-{number}")];
         string path = WriteValue().Path;
-        return new("secret set", string.Join(' ', names.Select(name => $"{name} {path}")));
+        return new("secret set", string.Join(' ', names.Select(name => $"{name} {path}").Append(SetUsers("bob:first").Arguments)));
+    }
+
+    public Order SetUsers(string secondUser)
+    {
+        string path = Path.Combine(cluster.Folder, AppDesign.UsersSecret);
+        File.WriteAllText(path, $"{AppDesign.Login}\n{secondUser}\n");
+        return new("secret set", $"{AppDesign.UsersSecret} {path}") { Secret = (AppDesign.UsersSecret, "") };
     }
 
     public Order SetSecret(string name)

@@ -4,6 +4,7 @@ using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Auth;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Membership;
+using Coreutil.Http;
 using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Etcd.Server.Api.Admin;

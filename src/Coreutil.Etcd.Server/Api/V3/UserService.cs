@@ -2,6 +2,7 @@ using System.Text;
 using Coreutil.Etcd.Rpc;
 using Coreutil.Etcd.Server.Auth;
 using Coreutil.Etcd.Server.V3;
+using Coreutil.Http;
 
 namespace Coreutil.Etcd.Server.Api.V3;
 

@@ -33,6 +33,16 @@ internal sealed class AddressRule : IAdmissionRule
         foreach (var route in job.Application.Routes)
         {
             yield return new($"route {route.Address}", job.Service, job.Name, $"Route={route}");
+        }
+
+        var site = job.Application.Site;
+        foreach (var redirect in site.Redirects)
+        {
+            yield return new($"route {redirect.Address}", $"to {site.MainHost}", job.Name, $"RouteRedirect={redirect.Host}");
+        }
+
+        foreach (var route in job.Application.Routes.Concat(site.Redirects))
+        {
             if (job.Application.RouteCertificate is { } secret)
             {
                 yield return new($"host {route.Host}", secret, job.Name, $"RouteCertificate={secret}");

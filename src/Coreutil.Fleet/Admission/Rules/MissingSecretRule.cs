@@ -5,7 +5,7 @@ using Coreutil.Units.Files;
 namespace Coreutil.Fleet.Admission.Rules;
 
 /// <summary>
-/// A deployment has the secrets of its certificates and logins. Its units would start without them: a machine that has a download asks
+/// A deployment has the secrets of its routes and logins. Its units would start without them: a machine that has a download asks
 /// for no login, so that fault would show only in a failover.
 /// </summary>
 internal sealed class MissingSecretRule : IAdmissionRule
@@ -21,7 +21,7 @@ internal sealed class MissingSecretRule : IAdmissionRule
         return
             from job in outcome.Changed
             let logins = UnitName.IsTemplate(job.Name) ? [] : job.Application.Logins
-            from secret in logins.Prepend(job.Application.RouteCertificate).OfType<string>()
+            from secret in job.Application.RouteSecrets.Concat(logins)
             where outcome.Proposal.Before.CurrentSecret(secret) is null
             select new Violation(secret, $"{job.Name}: {SecretVersion.WhyMissing(secret)}", job.Name) { Weight = Weight.Always };
     }

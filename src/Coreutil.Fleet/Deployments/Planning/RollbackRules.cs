@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Deployments.Ordering;
+using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
@@ -6,8 +7,8 @@ using Coreutil.Fleet.Scheduling;
 namespace Coreutil.Fleet.Deployments.Planning;
 
 /// <summary>
-/// Keeps a rollback from starting a command, from leaving its application, and from bringing a file that cannot start. It sees each
-/// request that undoes a deployment, so it also corrects the plans of an older fleetctl.
+/// Keeps a rollback from starting a command, leaving its application, removing a password, and bringing a file that cannot start.
+/// It sees each request that undoes a deployment, so it also corrects the plans of an older fleetctl.
 /// </summary>
 internal sealed class RollbackRules(Deployment undone, RegistrySnapshot snapshot)
 {
@@ -62,6 +63,11 @@ internal sealed class RollbackRules(Deployment undone, RegistrySnapshot snapshot
         if (WhyOutside(changed.Select(job => job.Name).Concat(overrides.Removed)) is { } outside)
         {
             return outside;
+        }
+
+        if (LostPasswords.Find(snapshot.Jobs.Values, changed).FirstOrDefault() is ({ } open, var route))
+        {
+            return $"{route} would lose its password: deploy the old file of {open.Service} with RoutePassword=";
         }
 
         var starting = changed.Where(job => overrides.Targets.GetValueOrDefault(job.Name, job.TargetState) == TargetState.Launched);

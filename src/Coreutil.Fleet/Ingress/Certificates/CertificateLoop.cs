@@ -28,6 +28,9 @@ internal sealed class CertificateLoop(
     /// <summary>A corrected deployment soon brings its route back, and must then find the pause.</summary>
     private static readonly TimeSpan _memory = TimeSpan.FromHours(1);
 
+    /// <summary>A certificate may last until the year 9999, to whose end no time can be added.</summary>
+    private static readonly DateTimeOffset _farFuture = DateTimeOffset.MaxValue.AddYears(-1);
+
     private readonly Dictionary<string, (SecretVersion? Version, CertificateRecord Result)> _judged = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Task> _calls = new(StringComparer.Ordinal);
     private readonly AcmeSource? _source = config.AcmeDirectory is { } directory ? new(directory, config.AcmeEmail) : null;
@@ -149,7 +152,8 @@ internal sealed class CertificateLoop(
         _judged.Remove(host);
         var now = time.GetUtcNow();
         bool isValid = record.Issuer is not null && now < record.Expires;
-        if (isValid || CertificateRules.HasRecentOrder(record, now) || now < record.RetryAt + _memory)
+        bool isPausing = record.OrderedFrom is not null && now < record.RetryAt + _memory;
+        if (isValid || isPausing || CertificateRules.HasRecentOrder(record, now))
         {
             return;
         }
@@ -171,7 +175,9 @@ internal sealed class CertificateLoop(
         {
             string pem = await store.ReadAsync(version ?? throw new InvalidDataException(SecretVersion.WhyMissing(secret)), cancel);
             var expires = CertificateRules.Judge(pem, host, $"the secret {secret}", time.GetUtcNow()).Expires;
-            next = new() { Secret = $"{version}", Expires = expires };
+
+            // A keeper of 0.4.0 sees no route with newer settings, and would remove the record unless it has a pause.
+            next = new() { Secret = $"{version}", Expires = expires, RetryAt = expires < _farFuture ? expires : _farFuture };
         }
         catch (InvalidDataException unusable)
         {

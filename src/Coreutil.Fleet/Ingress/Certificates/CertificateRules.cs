@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Ingress.Routing;
+using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Proxy.Ingress;
@@ -84,7 +85,7 @@ internal static class CertificateRules
         {
             using var certificate = HostCertificate.Load(pem).TargetCertificate;
             DateTimeOffset expires = certificate.NotAfter.ToUniversalTime();
-            if (!certificate.MatchesHostname(host) || expires < now)
+            if (!certificate.MatchesHostname(Route.SampleOf(host)) || expires < now)
             {
                 throw new InvalidDataException(expires < now ? "has expired" : $"is not for {host}");
             }

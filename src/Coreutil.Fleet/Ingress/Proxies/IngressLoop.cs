@@ -12,7 +12,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Fleet.Ingress.Proxies;
 
-/// <summary>Runs the ingress of this machine, and gives it the routes and the opened certificates.</summary>
+/// <summary>Runs the ingress of this machine, and gives it the routes and the opened certificates and passwords.</summary>
 internal sealed class IngressLoop(
     IngressConfig config, ProxyProcess process, RoutingView view, ISecretSource secrets, TimeProvider time, ILogger log)
     : ProxyLoop(process, view, log)
@@ -22,6 +22,8 @@ internal sealed class IngressLoop(
 
     private static readonly TimeSpan _countInterval = TimeSpan.FromSeconds(5);
     private readonly EndpointProbes _probes = new(time);
+    private readonly RoutePasswords _passwords = new(secrets);
+    private readonly List<ClosedRoute> _closed = [];
     private ImmutableDictionary<string, (SecretVersion Version, string Text)> _opened = [];
     private string[] _hostsWithoutCertificate = [];
 
@@ -77,7 +79,12 @@ internal sealed class IngressLoop(
 
         var snapshot = View.Read();
         var unreadable = snapshot is null ? null : await OpenAsync(snapshot, cancel);
-        var status = await KeepAsync(snapshot, _opened, Build, cancel);
+        if (snapshot is not null)
+        {
+            await _passwords.OpenAsync(new(snapshot, View.IsRecovering), cancel);
+        }
+
+        var status = await KeepAsync(snapshot, (_opened, _passwords.Opened), Build, cancel);
         if (Table is not null)
         {
             await ReportAsync(Table, status, cancel);
@@ -123,7 +130,7 @@ internal sealed class IngressLoop(
     /// <param name="status">Null if no proxy runs.</param>
     private async Task ReportAsync(ProxyTable table, ProxyStatus? status, CancellationToken cancel)
     {
-        await _probes.UpdateAsync(table.Routes.SelectMany(route => route.Endpoints), status?.Unreachable ?? [], cancel);
+        await _probes.UpdateAsync(table.Routes.SelectMany(route => route.Instances), status?.Unreachable ?? [], cancel);
         string[] drained = status?.Drained ?? [.. table.Stopping.Keys];
 
         // Nothing can ask a proxy that was replaced, and it may still have requests.
@@ -131,7 +138,10 @@ internal sealed class IngressLoop(
             Draining: [.. table.Stopping.Keys.Except(drained)],
             Drained: Process.HasPredecessor ? [] : drained,
             _probes.Unreachable,
-            Pending: [.. _probes.Pending, .. _hostsWithoutCertificate]);
+            Pending: [.. _probes.Pending, .. _hostsWithoutCertificate])
+        {
+            Closed = [.. _closed],
+        };
         if (!report.IsSame(Report))
         {
             Report = report;
@@ -144,11 +154,8 @@ internal sealed class IngressLoop(
         var secure = table.FindSecureHosts();
         _hostsWithoutCertificate = [.. secure.Keys.Except(_opened.Keys)];
         var ordered = secure.Where(host => host.Value is null).ToDictionary();
-        var routes = table.Routes.Select(one => new ProxyRoute(
-            one.Route.Host, one.Route.Prefix, one.AllowsHttp, table.EndpointsOf(one.Units), !ordered.ContainsKey(one.Route.Host))
-        {
-            IsDraining = table.IsDraining(one.Units),
-        });
+        _closed.Clear();
+        var routes = table.Addresses.Select(one => BuildRoute(one, table) with { GetsChallenges = !ordered.ContainsKey(one.Route.Host) });
         return new([.. routes], Ports: [])
         {
             Certificates = _opened.Remove(Account).ToDictionary(host => host.Key, host => host.Value.Text),
@@ -158,5 +165,36 @@ internal sealed class IngressLoop(
             TrustedProxies = [.. config.TrustedProxies.Select(network => $"{network}")],
             LogsRequests = config.LogsRequests,
         };
+    }
+
+    private ProxyRoute BuildRoute(RoutedService routed, RoutingTable table)
+    {
+        var site = routed.Units.MaxBy(job => job.TargetState == TargetState.Launched)!.Application.Site;
+        var route = new ProxyRoute(routed.Route.Host, routed.Route.Prefix, routed.AllowsHttp, Endpoints: [])
+        {
+            RedirectsTo = routed.RedirectsTo,
+            Headers = [.. site.Headers.Select(header => new ProxyHeader(header.Name, header.Value))],
+            Compresses = site.Compresses,
+            HasAffinity = routed.Units.Any(job => job.Application.Site.HasAffinity),
+        };
+        if (routed.RedirectsTo is not null)
+        {
+            return route;
+        }
+
+        var access = RouteAccess.Of(routed, table);
+        route = route with { Endpoints = access.Endpoints, IsDraining = table.IsDraining(routed.Units) };
+        if (access.Secret is null)
+        {
+            return route;
+        }
+
+        var (users, error) = _passwords.Find(access.Secret, table.Snapshot);
+        if (error is not null)
+        {
+            _closed.Add(new(routed.Route.Address, error));
+        }
+
+        return route.GuardedBy(users);
     }
 }

@@ -50,7 +50,8 @@ internal abstract partial class ProxyLoop(ProxyProcess process, RoutingView view
     protected async Task<ProxyStatus?> KeepAsync(
         RegistrySnapshot? snapshot, object demand, Func<RoutingTable, ProxyTable> build, CancellationToken cancel)
     {
-        bool isSame = ReferenceEquals(snapshot, _source.Snapshot) && view.IsRecovering == _source.IsRecovering && demand == _source.Demand;
+        bool isSame = ReferenceEquals(snapshot, _source.Snapshot) && view.IsRecovering == _source.IsRecovering
+            && demand.Equals(_source.Demand);
         if (snapshot is not null && !isSame)
         {
             _source = (snapshot, view.IsRecovering, demand);
@@ -58,7 +59,7 @@ internal abstract partial class ProxyLoop(ProxyProcess process, RoutingView view
         }
 
         var status = await process.KeepAsync(Table, cancel);
-        return demand == _source.Demand ? status : null;
+        return demand.Equals(_source.Demand) ? status : null;
     }
 
     [LoggerMessage(120, LogLevel.Warning, "A proxy is not up to date: {Reason}")]

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleet.Registry;
@@ -8,27 +9,29 @@ namespace Coreutil.Fleet.Ingress.Routing;
 
 /// <summary>An address with the units behind it.</summary>
 /// <param name="Route">It is secure if any unit asks for https.</param>
-internal sealed record RoutedService(Route Route, bool AllowsHttp, Job[] Units);
+internal sealed record RoutedService(Route Route, bool AllowsHttp, Job[] Units)
+{
+    /// <summary>The host to which <c>RouteRedirect=</c> sends this address, or null.</summary>
+    public string? RedirectsTo { get; init; }
+}
 
 /// <summary>Derives from the registry where requests and connections go.</summary>
 /// <param name="isRecovering">The store has been away lately, so the absence of a machine proves nothing yet.</param>
 internal sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering = false)
 {
+    public RegistrySnapshot Snapshot => snapshot;
+
     /// <summary>If two services name one address despite the rules of admission, the older one keeps it.</summary>
-    public IEnumerable<RoutedService> Routes =>
-        from job in snapshot.Jobs.Values
-        where job.TargetState != TargetState.Inactive
-        from route in job.Application.Routes
-        group (Job: job, Route: route) by route.Address into claims
-        let owner = FindOwner([.. claims.Select(claim => claim.Job)])
-        let own = claims.Where(claim => claim.Job.Service == owner).ToList()
-        select new RoutedService(
-            own.MaxBy(claim => claim.Route.IsSecure).Route,
-            AllowsHttp: own.Exists(claim => !claim.Route.IsSecure),
-            [.. own.Select(claim => claim.Job).DistinctBy(job => job.Name)]);
+    public IEnumerable<RoutedService> Routes => FindOwners(job => job.Application.Routes);
+
+    /// <summary>The routes and the redirected hosts. A route prevails while a deployment turns one into the other.</summary>
+    public IEnumerable<RoutedService> Addresses => Routes.UnionBy(Redirects, one => one.Route.Address);
+
+    private IEnumerable<RoutedService> Redirects =>
+        FindOwners(job => job.Application.Site.Redirects).Select(one => one with { RedirectsTo = one.Units[0].Application.Site.MainHost });
 
     /// <summary>Returns each host with https, and the secret of its <c>RouteCertificate=</c> or null.</summary>
-    public Dictionary<string, string?> FindSecureHosts() => Routes.Where(one => one.Route.IsSecure).GroupBy(one => one.Route.Host)
+    public Dictionary<string, string?> FindSecureHosts() => Addresses.Where(one => one.Route.IsSecure).GroupBy(one => one.Route.Host)
         .ToDictionary(host => host.Key, host => host.SelectMany(one => one.Units).Min(job => job.Application.RouteCertificate));
 
     /// <summary>Returns the units that <c>Connect=</c> reaches under this name.</summary>
@@ -39,15 +42,17 @@ internal sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering 
     /// Returns the instances that get clients: the healthy ones, or else the busy ones. An instance on a vanished machine counts only while
     /// its service has no other one. Then it can do no harm, and perhaps only its fleetd is gone.
     /// </summary>
-    public string[] EndpointsOf(Job[] units)
+    public (PublishedState State, string Endpoint)[] FindServing(Job[] units)
     {
         var usable =
             from state in StatesOf(units)
             let endpoint = state.Withdrawal is { Reason: WithdrawalReason.Busy } busy ? busy.Endpoint : state.Endpoint
             where IsAddress(endpoint)
-            group endpoint by (IsVanished: !MayLive(state.MachineId), IsBusy: state.Endpoint is null);
+            group (state, endpoint) by (IsVanished: !MayLive(state.MachineId), IsBusy: state.Endpoint is null);
         return usable.MinBy(rank => rank.Key)?.ToArray() ?? [];
     }
+
+    public string[] EndpointsOf(Job[] units) => [.. FindServing(units).Select(one => one.Endpoint)];
 
     public PublishedState[] FindHealthy(Job[] units) =>
         [.. StatesOf(units).Where(state => IsAddress(state.Endpoint) && MayLive(state.MachineId))];
@@ -73,6 +78,18 @@ internal sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering 
 
     private static bool IsAddress(string? endpoint) =>
         Uri.TryCreate($"tcp://{endpoint}", UriKind.Absolute, out var url) && url is { Port: > 0, PathAndQuery: "/", Fragment: "" };
+
+    private IEnumerable<RoutedService> FindOwners(Func<Job, ImmutableArray<Route>> routesOf) =>
+        from job in snapshot.Jobs.Values
+        where job.TargetState != TargetState.Inactive
+        from route in routesOf(job)
+        group (Job: job, Route: route) by route.Address into claims
+        let owner = FindOwner([.. claims.Select(claim => claim.Job)])
+        let own = claims.Where(claim => claim.Job.Service == owner).ToList()
+        select new RoutedService(
+            own.MaxBy(claim => claim.Route.IsSecure).Route,
+            AllowsHttp: own.Exists(claim => !claim.Route.IsSecure),
+            [.. own.Select(claim => claim.Job).DistinctBy(job => job.Name)]);
 
     /// <summary>A copy that the engine has replaced never counts, so no clients write to two databases.</summary>
     private IEnumerable<PublishedState> StatesOf(Job[] units) =>

@@ -1,13 +1,17 @@
+using System.Net;
 using System.Text.RegularExpressions;
 
 namespace Coreutil.Fleet.Jobs.Routes;
 
 /// <summary>One value of <c>Route=</c>.</summary>
-/// <param name="Host">In lower case, and as punycode.</param>
+/// <param name="Host">In lower case, and as punycode. It may begin with <c>*.</c>.</param>
 /// <param name="Prefix">Empty, or a path without a final slash.</param>
 public sealed partial record Route(bool IsSecure, string Host, string Prefix)
 {
-    public const string Form = "https://HOST[/PREFIX] or http://HOST[/PREFIX], without a port or a wildcard";
+    public const string Form = "https://HOST[/PREFIX] or http://HOST[/PREFIX], without a port, and with * only as the first label";
+
+    private const string Wildcard = "*.";
+    private const string SampleLabel = "fleet-check.";
 
     /// <summary>The host is a part of the name of the secret with its certificate.</summary>
     private const int LongestHost = 118;
@@ -15,7 +19,29 @@ public sealed partial record Route(bool IsSecure, string Host, string Prefix)
     /// <summary>Only one service can have it.</summary>
     public string Address => Host + Prefix;
 
+    public bool IsWildcard => Host.StartsWith(Wildcard, StringComparison.Ordinal);
+
+    /// <summary>Returns the host itself, or one that its wildcard covers.</summary>
+    public static string SampleOf(string host) => host.Replace(Wildcard, SampleLabel, StringComparison.Ordinal);
+
+    /// <summary>Parses a host without a wildcard.</summary>
+    public static string? ParseHost(string text) => text.AsSpan().ContainsAny("/:?#@") ? null : ParseExact($"http://{text}")?.Host;
+
     public static Route? Parse(string text)
+    {
+        if (text.Split("://", 2) is not [var scheme, ['*', '.', .. var domain]])
+        {
+            return ParseExact(text);
+        }
+
+        var parent = ParseExact($"{scheme}://{domain}");
+        bool isDomain = parent is not null && !IPAddress.IsValid(parent.Host);
+        return isDomain ? parent! with { Host = Wildcard + parent.Host } : null;
+    }
+
+    public override string ToString() => $"{(IsSecure ? "https" : "http")}://{Address}";
+
+    private static Route? ParseExact(string text)
     {
         if (!Uri.TryCreate(text, UriKind.Absolute, out var url)
             || url is not { Scheme: "http" or "https", IsDefaultPort: true, UserInfo: "", Query: "", Fragment: "" })
@@ -28,8 +54,6 @@ public sealed partial record Route(bool IsSecure, string Host, string Prefix)
         bool isPlain = HostName().IsMatch(host) && host.Length <= LongestHost && !prefix.Any(one => one == '*' || char.IsControl(one));
         return isPlain ? new(url.Scheme == "https", host, prefix) : null;
     }
-
-    public override string ToString() => $"{(IsSecure ? "https" : "http")}://{Address}";
 
     private static string ToAscii(Uri url)
     {

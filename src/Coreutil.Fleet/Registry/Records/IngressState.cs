@@ -21,6 +21,11 @@ public sealed record IngressReport(string[] Draining, string[] Drained, string[]
 {
     public static IngressReport Empty { get; } = new([], [], [], []);
 
+    public ClosedRoute[] Closed { get => field ?? []; init; }
+
     public bool IsSame(IngressReport other) => Draining.SequenceEqual(other.Draining) && Drained.SequenceEqual(other.Drained)
-        && Unreachable.SequenceEqual(other.Unreachable) && Pending.SequenceEqual(other.Pending);
+        && Unreachable.SequenceEqual(other.Unreachable) && Pending.SequenceEqual(other.Pending) && Closed.SequenceEqual(other.Closed);
 }
+
+/// <summary>A route whose <c>RoutePassword=</c> admits nobody.</summary>
+public sealed record ClosedRoute(string Address, string Reason);

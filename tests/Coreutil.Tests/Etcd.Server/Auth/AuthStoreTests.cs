@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Text;
 using Coreutil.Etcd.Server.Auth;
+using Coreutil.Http;
 using Coreutil.Tests.Etcd.Server.Consensus;
 
 namespace Coreutil.Tests.Etcd.Server.Auth;

@@ -1,5 +1,7 @@
 using System.Net;
 using Coreutil.Etcd.Server.Auth;
+using Coreutil.Etcd.Server.Settings;
+using Coreutil.Http;
 
 namespace Coreutil.Tests.Etcd.Server.Auth;
 
@@ -32,7 +34,7 @@ public sealed class PasswordsTests
     [InlineData("$2a$10$short")]
     public async Task A_record_without_a_hash_accepts_no_password(string record)
     {
-        Assert.StartsWith("$2a$10$", Passwords.Hash("right"), StringComparison.Ordinal);
+        Assert.StartsWith("$2a$10$", Passwords.Hash("right", EtcdConfig.UsualPasswordCost), StringComparison.Ordinal);
         Assert.False(await _passwords.VerifyAsync("right", record, "here", CancellationToken.None).Soon());
     }
 
@@ -69,11 +71,12 @@ public sealed class PasswordsTests
     [InlineData("elsewhere")]
     public async Task Guesses_do_not_delay_users_who_know_the_password(string address)
     {
-        string guessed = Passwords.Hash("guessed");
+        string guessed = Passwords.Hash("guessed", EtcdConfig.UsualPasswordCost);
         using var stop = new CancellationTokenSource();
         Task<bool>[] guesses = [.. Enumerable.Range(0, 200).Select(guess => _passwords.VerifyAsync($"{guess}", guessed, "here", stop.Token).AsTask())];
 
-        Assert.True(await _passwords.VerifyAsync("right", Passwords.Hash("right"), "here", CancellationToken.None));
+        string right = Passwords.Hash("right", EtcdConfig.UsualPasswordCost);
+        Assert.True(await _passwords.VerifyAsync("right", right, "here", CancellationToken.None));
         Assert.True(await _passwords.VerifyAsync("guessed", guessed, address, CancellationToken.None));
 
         Assert.True(guesses.Count(guess => guess.IsCompleted) < 100);
@@ -85,7 +88,7 @@ public sealed class PasswordsTests
     [Fact]
     public async Task Requests_with_the_same_credentials_are_answered_together()
     {
-        string guessed = Passwords.Hash("guessed");
+        string guessed = Passwords.Hash("guessed", EtcdConfig.UsualPasswordCost);
         Task<bool>[] before = [Ask("0"), Ask("guessed")];
         Task<bool>[] guesses = [.. Enumerable.Range(1, 50).Select(guess => Ask($"{guess}"))];
 
@@ -101,7 +104,7 @@ public sealed class PasswordsTests
     [Fact]
     public async Task Addresses_without_wrong_guesses_are_served_first()
     {
-        string guessed = Passwords.Hash("guessed");
+        string guessed = Passwords.Hash("guessed", EtcdConfig.UsualPasswordCost);
         string[] addresses = ["a", "b"];
         Assert.False(await Ask("0", "a") || await Ask("0", "b"));
         _ = Ask("1", "a");

@@ -75,8 +75,16 @@ internal static class RouteReport
 
     private static bool IsWaiting(RouteRow route) => IsSecure(route) && route is { Expires: null, Error: null };
 
-    private static string UrlOf(RouteRow route, IngressRow ingress) =>
-        new UriBuilder(route.Url) { Port = IsSecure(route) ? ingress.HttpsPort : ingress.HttpPort }.Uri.AbsoluteUri.TrimEnd('/');
+    private static string UrlOf(RouteRow route, IngressRow ingress)
+    {
+        // A URL can have no wildcard, so that is put back afterwards.
+        string start = route.Url.Contains("://*.", StringComparison.Ordinal) ? "://*." : "://";
+        var url = new UriBuilder(route.Url.Replace(start, "://", StringComparison.Ordinal))
+        {
+            Port = IsSecure(route) ? ingress.HttpsPort : ingress.HttpPort,
+        };
+        return string.Join(start, url.Uri.AbsoluteUri.TrimEnd('/').Split("://", 2));
+    }
 
     private static async Task<(RouteRow[] Routes, IngressRow[] Ingresses)> WaitForCertificatesAsync(
         IFleetApi api, AppletContext context, HashSet<string> services, CancellationToken cancel)

@@ -32,6 +32,7 @@ public sealed class RevisionTests
     [InlineData(OfMachine, false, "the engine is too old for CheckTimeoutSec=")]
     [InlineData(OfMachine + "\nMachineID=old", true, "every machine that it may run on is too old for CheckTimeoutSec=")]
     [InlineData(OfIngress, true, "an ingress is too old for DrainTimeoutSec=")]
+    [InlineData(Routed + "RoutePassword=users", true, "an ingress is too old for RoutePassword=")]
     [InlineData(Routed, false, null)]
     public void A_setting_needs_those_who_carry_it_out(string settings, bool hasNewEngine, string? reason)
     {
@@ -79,6 +80,9 @@ public sealed class RevisionTests
     [Theory]
     [InlineData(OfMachine, 1)]
     [InlineData(OfIngress, 0)]
+    [InlineData(Routed + "RoutePassword=users", 0)]
+    [InlineData(Routed + "RoutePassword=none", 1)]
+    [InlineData("Port=auto\nRoute=http://*.a.test", 0)]
     public void An_older_ingress_sees_no_route_whose_settings_it_would_ignore(string settings, int routes)
     {
         var unit = Store(settings);

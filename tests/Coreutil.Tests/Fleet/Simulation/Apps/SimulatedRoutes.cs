@@ -8,11 +8,12 @@ internal static class SimulatedRoutes
 {
     /// <summary>Returns where each endpoint of a host leads. The unit is null if nothing listens there.</summary>
     public static IEnumerable<(SimulatedMachine Machine, SimulatedUnit? Unit)> Follow(
-        RegistrySnapshot registry, IReadOnlyList<SimulatedMachine> machines, string host)
+        RegistrySnapshot registry, IReadOnlyList<SimulatedMachine> machines, string host, bool hasPassword = true)
     {
         var table = new RoutingTable(registry);
         var services = table.Routes.Where(service => service.Route.Host == host);
-        foreach (string endpoint in services.SelectMany(service => table.EndpointsOf(service.Units)))
+        var admitting = services.Select(service => RouteAccess.Of(service, table)).Where(access => hasPassword || access.Secret is null);
+        foreach (string endpoint in admitting.SelectMany(access => access.Endpoints))
         {
             var address = new Uri($"tcp://{endpoint}");
             var machine = machines.Single(one => one.Id == address.Host);

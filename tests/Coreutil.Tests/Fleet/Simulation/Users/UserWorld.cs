@@ -89,9 +89,9 @@ internal sealed class UserWorld : ClusterWorld, IUserCluster
     }
 
     /// <summary>Like a proxy, it passes over a machine that accepts no connection.</summary>
-    public Task<int[]> VisitAsync(string host) => Task.FromResult<int[]>(
+    public Task<int[]> VisitAsync(string host, bool hasPassword) => Task.FromResult<int[]>(
     [
-        .. SimulatedRoutes.Follow(Cluster.Registry, Cluster.Machines, host)
+        .. SimulatedRoutes.Follow(Cluster.Registry, Cluster.Machines, host, hasPassword)
             .Where(end => end.Machine.HasFleetd)
             .Select(end => end.Unit is null ? 0 : _running.GetValueOrDefault(end.Unit)),
     ]);

@@ -1,15 +1,15 @@
 using System.Security.Cryptography;
 using System.Text;
-using Coreutil.Etcd.Server.Settings;
 
-namespace Coreutil.Etcd.Server.Auth;
+namespace Coreutil.Http;
 
 /// <summary>
-/// Verifies passwords with bcrypt at upstream etcd's cost. Each verdict is cached under a keyed digest, so that not every request costs the 60 ms of a hash.
+/// Verifies passwords with bcrypt. Each verdict is cached under a keyed digest, so that not every request costs the 60 ms of a hash.
 /// The digest includes the stored hash, so a changed password takes effect at once. Hashes are computed one at a time, so that guesses use at most one core.
 /// The source with the fewest wrong guesses comes first, and then the newest request. A client with the right password thus never waits behind many guesses.
 /// </summary>
-internal sealed class Passwords
+/// <param name="restClock">With it, a rest follows each wrong password, so that guesses use at most a quarter of a core.</param>
+public sealed class Passwords(TimeProvider? restClock = null)
 {
     /// <summary>bcrypt ignores all further bytes.</summary>
     public const int LongestPassword = 72;
@@ -19,6 +19,8 @@ internal sealed class Passwords
 
     /// <summary>The cache size for right passwords. There is one per user, and one more for each changed password.</summary>
     private const int MaximumRight = 100_000;
+
+    private const int RestPerWork = 3;
 
     private readonly byte[] _key = RandomNumberGenerator.GetBytes(32);
     private readonly Lock _lock = new();
@@ -34,7 +36,7 @@ internal sealed class Passwords
     private Question? _computed;
     private long _asked;
 
-    public static string Hash(string password, int cost = EtcdConfig.UsualPasswordCost) => BCrypt.Net.BCrypt.HashPassword(password, cost);
+    public static string Hash(string password, int cost) => BCrypt.Net.BCrypt.HashPassword(password, cost);
 
     /// <summary>A hash that matches no password.</summary>
     public static string OfNobody(int cost) => $"$2a${cost:00}$.....................................................";
@@ -84,13 +86,21 @@ internal sealed class Passwords
         {
             var next = _open.Values.MinBy(question => (_guesses.GetValueOrDefault(question.Source), -question.LastAsked))!;
             _computed = next;
-            _ = Task.Run(() => Compute(next));
+            _ = Task.Run(() => ComputeAsync(next));
         }
     }
 
-    private void Compute(Question question)
+    private async Task ComputeAsync(Question question)
     {
-        bool isRight = IsRight(question.Password, question.Hash);
+        // A hash gets its own thread, because the pool has only one for each core.
+        long begun = restClock?.GetTimestamp() ?? 0;
+        bool isRight = await Task.Factory.StartNew(
+            () => IsRight(question.Password, question.Hash), default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        if (!isRight && restClock is not null)
+        {
+            await Task.Delay(RestPerWork * restClock.GetElapsedTime(begun), restClock);
+        }
+
         lock (_lock)
         {
             _computed = null;

@@ -1,0 +1,62 @@
+using System.Collections.Immutable;
+using System.Text;
+using Coreutil.Fleet.Ingress.Routing;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Routes;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Supplies;
+using Coreutil.Proxy.Sites;
+
+namespace Coreutil.Fleet.Ingress.Proxies;
+
+/// <summary>Keeps the present values of the secrets of <c>RoutePassword=</c> for one ingress.</summary>
+internal sealed class RoutePasswords(ISecretSource secrets)
+{
+    /// <summary>It stays the same object until a value changes.</summary>
+    public ImmutableDictionary<SecretVersion, string> Opened { get; private set; } = [];
+
+    /// <summary>Returns why a new value of a secret cannot serve the routes that use it, or null. An empty one closes them.</summary>
+    public static string? WhyUnusable(string secret, byte[] value, RegistrySnapshot snapshot)
+    {
+        bool isUsed = snapshot.Jobs.Values.Any(job => job.Application.Site.Password == secret);
+        return isUsed && new UserList(Decode(value)).Error is { } error ? $"in the new value of RoutePassword={secret}, {error}" : null;
+    }
+
+    public async Task OpenAsync(RoutingTable table, CancellationToken cancel)
+    {
+        var names = table.Routes.Select(routed => RouteAccess.Of(routed, table).Secret).OfType<string>();
+        var wanted = names.Select(table.Snapshot.CurrentSecret).OfType<SecretVersion>().ToHashSet();
+        Opened = Opened.RemoveRange(Opened.Keys.Except(wanted));
+        foreach (var version in wanted.Except(Opened.Keys))
+        {
+            try
+            {
+                Opened = Opened.Add(version, Decode(await secrets.ReadAsync(version, cancel)));
+            }
+            catch (Exception failure) when (failure is InvalidDataException || ExpectedFailure.Is(failure))
+            {
+                // The pass goes on and closes the route, because the proxy's last table may lack the password. The next one tries again.
+            }
+        }
+    }
+
+    /// <summary>Returns the lines of a secret, and why they admit nobody or null.</summary>
+    public (string Users, string? Error) Find(string secret, RegistrySnapshot snapshot)
+    {
+        if (snapshot.CurrentSecret(secret) is not { } version)
+        {
+            return ("", secret == SiteSettings.InvalidPassword ? "RoutePassword= names no secret" : SecretVersion.WhyMissing(secret));
+        }
+
+        if (!Opened.TryGetValue(version, out string? text))
+        {
+            return ("", $"an ingress cannot read the secret {secret}: check its secret_key_file");
+        }
+
+        var users = new UserList(text);
+        string error = $"in the secret {secret}, {users.Error ?? "no line has USER:PASSWORD"}: run 'fleetctl secret set {secret}'";
+        return (text, users.IsEmpty ? error : null);
+    }
+
+    private static string Decode(byte[] value) => Encoding.UTF8.GetString(value).TrimStart('\uFEFF');
+}

@@ -1,0 +1,37 @@
+using System.Collections.Immutable;
+
+namespace Coreutil.Fleet.Jobs.Routes;
+
+/// <summary>What an ingress does for all routes of a unit, beyond passing their requests on.</summary>
+public sealed record SiteSettings
+{
+    public const int Revision = 6;
+
+    /// <summary>The only value that switches <c>RoutePassword=</c> off.</summary>
+    public const string NoPassword = "none";
+
+    /// <summary>Stands for an invalid value, which an older fleetd may have stored. No secret has this name, so the route closes.</summary>
+    public const string InvalidPassword = "";
+
+    public static SiteSettings None { get; } = new();
+
+    /// <summary>The secret with the users. Null if the routes are open.</summary>
+    public string? Password { get; init; }
+
+    public bool IsOpenOnPurpose { get; init; }
+
+    public bool Compresses { get; init; }
+
+    public bool HasAffinity { get; init; }
+
+    public ImmutableArray<RouteHeader> Headers { get; init; } = [];
+
+    /// <summary>The hosts of <c>RouteRedirect=</c>, with each scheme that their target has.</summary>
+    public ImmutableArray<Route> Redirects { get; init; } = [];
+
+    /// <summary>The host of the first route without a wildcard, or null.</summary>
+    public string? MainHost { get; init; }
+
+    /// <summary>An ingress with a lower revision does not see the routes.</summary>
+    public int RevisionOfIngress { get; init; }
+}

@@ -1,0 +1,41 @@
+using Coreutil.Proxy.Backends;
+using Coreutil.Proxy.Control;
+using Coreutil.Proxy.Sites;
+using Microsoft.AspNetCore.Http;
+
+namespace Coreutil.Proxy.Ingress;
+
+/// <summary>A route of one table. Its pool and its counts outlive that table.</summary>
+internal sealed class ServedRoute(ProxyRoute rule, BackendPool pool, RouteCounts counts)
+{
+    public ProxyRoute Rule => rule;
+
+    public BackendPool Pool => pool;
+
+    public RouteCounts Counts => counts;
+
+    public string Name => rule.Host + rule.Prefix;
+
+    /// <summary>Null if the route has no password.</summary>
+    public UserList? Users => rule.Guard is null ? null : field ??= new(rule.Guard.Users);
+
+    private LoosePath LoosePrefix => field ??= new(rule.Prefix);
+
+    /// <summary>True if a program could take the path for one of this route, although the ingress has chosen another route.</summary>
+    public bool MayBeMeant(LoosePath path, ServedRoute chosen) =>
+        path.MayLeadAnywhere || (path.StartsWith(LoosePrefix) && LoosePrefix.StartsWith(chosen.LoosePrefix));
+
+    /// <summary>Replaces the program's headers of the same names.</summary>
+    public void SetHeaders(HttpResponse response)
+    {
+        foreach (var header in rule.Headers)
+        {
+            response.Headers.Remove(header.Name);
+        }
+
+        foreach (var header in rule.Headers)
+        {
+            response.Headers.Append(header.Name, header.Value);
+        }
+    }
+}

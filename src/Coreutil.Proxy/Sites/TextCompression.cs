@@ -1,0 +1,100 @@
+using System.IO.Compression;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.ResponseCompression;
+using Microsoft.Extensions.Options;
+
+namespace Coreutil.Proxy.Sites;
+
+/// <summary>Tells ASP.NET's middleware which responses to compress, and how.</summary>
+internal sealed class TextCompression(IServiceProvider services) : IResponseCompressionProvider
+{
+    private const int FewestBytes = 512;
+
+    // The middleware's own choices are the level 1, whose output is much larger, and levels that take several times as long.
+    private const int GzipLevel = 2;
+    private const int BrotliQuality = 4;
+
+    private static readonly string[] _otherTexts =
+    [
+        "application/json", "application/x-ndjson", "application/javascript", "application/x-javascript", "application/xml",
+        "application/wasm", "font/ttf", "font/otf",
+    ];
+
+    private readonly ResponseCompressionProvider _codings = new(services, Options.Create(CreateOptions()));
+
+    /// <summary>Compresses what <paramref name="respond"/> writes. Each write is sent at once, so no stream is held back.</summary>
+    public Task RunAsync(HttpContext http, Func<Task> respond)
+    {
+        return new ResponseCompressionMiddleware(RespondUnbuffered, this).Invoke(http);
+
+        Task RespondUnbuffered(HttpContext wrapped)
+        {
+            wrapped.Features.GetRequiredFeature<IHttpResponseBodyFeature>().DisableBuffering();
+            return respond();
+        }
+    }
+
+    /// <summary>Also true without <c>Accept-Encoding</c>, because a cache needs <c>Vary</c> on the plain response too.</summary>
+    public bool CheckRequestAcceptsCompression(HttpContext context) =>
+        !HttpMethods.IsHead(context.Request.Method) && !HttpMethods.IsConnect(context.Request.Method);
+
+    public ICompressionProvider? GetCompressionProvider(HttpContext context) =>
+        context.Request.Headers.AcceptEncoding.Count == 0 ? null : _codings.GetCompressionProvider(context);
+
+    /// <summary>The middleware asks once, just before it sends the headers.</summary>
+    public bool ShouldCompressResponse(HttpContext context)
+    {
+        var response = context.Response;
+        if (response.ContentLength < FewestBytes || !IsText(response.ContentType ?? "") || MustPassUnchanged(response))
+        {
+            return false;
+        }
+
+        // Ranges and a strong tag refer to the program's bytes, so a resumed download would mix both forms (RFC 9110, 8.8.1).
+        if (GetCompressionProvider(context) is not null)
+        {
+            response.Headers.AcceptRanges = default;
+            if (response.Headers.ETag is [['"', ..] tag])
+            {
+                response.Headers.ETag = $"W/{tag}";
+            }
+        }
+
+        return true;
+    }
+
+    private static bool MustPassUnchanged(HttpResponse response) =>
+        response.StatusCode is < StatusCodes.Status200OK or StatusCodes.Status206PartialContent or StatusCodes.Status304NotModified
+        || response.Headers.ContentRange.Count > 0
+        || response.Headers.ContentEncoding.Count > 0
+        || response.Headers.CacheControl.ToString().Contains("no-transform", StringComparison.OrdinalIgnoreCase);
+
+    private static bool IsText(string contentType)
+    {
+        string type = contentType.Split(';')[0].Trim().ToLowerInvariant();
+        if (type.StartsWith("text/", StringComparison.Ordinal))
+        {
+            // Each open event stream would hold a compressor of several hundred kilobytes.
+            return type != "text/event-stream";
+        }
+
+        return _otherTexts.Contains(type) || type.Split('+') is [_, "json" or "xml"];
+    }
+
+    private static ResponseCompressionOptions CreateOptions() => new()
+    {
+        Providers =
+        {
+            new Coding("br", output => new BrotliStream(output, new BrotliCompressionOptions { Quality = BrotliQuality }, true)),
+            new Coding("gzip", output => new GZipStream(output, new ZLibCompressionOptions { CompressionLevel = GzipLevel }, true)),
+        },
+    };
+
+    private sealed record Coding(string EncodingName, Func<Stream, Stream> Create) : ICompressionProvider
+    {
+        public bool SupportsFlush => true;
+
+        public Stream CreateStream(Stream outputStream) => Create(outputStream);
+    }
+}

@@ -1,0 +1,78 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.RegularExpressions;
+using Coreutil.Http;
+
+namespace Coreutil.Proxy.Sites;
+
+/// <summary>The secret of <c>RoutePassword=</c>: lines of <c>USER:PASSWORD</c>, where a password may be a bcrypt hash.</summary>
+public sealed partial class UserList
+{
+    private readonly Dictionary<string, string> _passwords = new(StringComparer.Ordinal);
+    private readonly string? _anyHash;
+
+    public UserList(string text)
+    {
+        foreach (var (index, line) in text.Split('\n', StringSplitOptions.TrimEntries).Index())
+        {
+            if (line.Length > 0 && line[0] != '#' && Add(line) is { } error)
+            {
+                Error = $"line {index + 1} {error}";
+                _passwords.Clear();
+                break;
+            }
+        }
+
+        _anyHash = _passwords.Values.FirstOrDefault(Bcrypt().IsMatch);
+    }
+
+    /// <summary>Describes the first invalid line without its content, or is null. Such a list is empty.</summary>
+    public string? Error { get; }
+
+    public bool IsEmpty => _passwords.Count == 0;
+
+    /// <param name="source">The client's address, by which its wrong guesses are counted.</param>
+    internal async ValueTask<bool> AcceptsAsync(string user, string password, string source, Passwords hashes, CancellationToken cancel)
+    {
+        if (_passwords.TryGetValue(user, out string? stored))
+        {
+            return Bcrypt().IsMatch(stored)
+                ? await hashes.VerifyAsync(password, stored, source, cancel)
+                : CryptographicOperations.FixedTimeEquals(DigestOf(password), DigestOf(stored));
+        }
+
+        // An unknown user costs a hash too, so that the time reveals no names.
+        if (_anyHash is not null)
+        {
+            await hashes.VerifyAsync($"{user}\n{password}", _anyHash, source, cancel);
+        }
+
+        return false;
+    }
+
+    private static byte[] DigestOf(string password) => SHA256.HashData(Encoding.UTF8.GetBytes(password));
+
+    /// <summary>The cost 14 is Caddy's, and takes a second. All routes share one queue, which a higher one would block.</summary>
+    [GeneratedRegex(@"\A\$2[aby]\$(0[4-9]|1[0-4])\$[./A-Za-z0-9]{53}\z")]
+    private static partial Regex Bcrypt();
+
+    [GeneratedRegex(@"\A(\$(2[a-z]?|apr1|[156y]|argon2[a-z]*)\$|\{S?SHA\})")]
+    private static partial Regex AnyHash();
+
+    /// <summary>Returns what is wrong with the line, or null.</summary>
+    private string? Add(string line)
+    {
+        if (line.Split(':', 2) is not [{ Length: > 0 } user, { Length: > 0 } password])
+        {
+            return "is not USER:PASSWORD";
+        }
+
+        // Such a hash would otherwise be the password itself.
+        if (AnyHash().IsMatch(password) && !Bcrypt().IsMatch(password))
+        {
+            return "has another hash than bcrypt with a cost from 4 to 14, which 'htpasswd -nB USER' makes";
+        }
+
+        return _passwords.TryAdd(user, password) ? null : "repeats a user";
+    }
+}
