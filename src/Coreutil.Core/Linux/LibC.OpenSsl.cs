@@ -18,6 +18,12 @@ public static unsafe partial class LibC
     internal static partial int AddOpenSslHook(
         int kind, nint number, nint pointer, delegate* unmanaged<nint, nint, nint, int, nint, nint, void> onNew, nint onCopy, nint onFree);
 
+    [LibraryImport(OpenSsl, EntryPoint = "SSL_CTX_set_ciphersuites", StringMarshalling = StringMarshalling.Utf8)]
+    internal static partial int SetTls13Ciphers(nint context, string names);
+
+    [LibraryImport(OpenSsl, EntryPoint = "SSL_set_num_tickets")]
+    internal static partial int SetTicketCount(nint connection, nuint count);
+
     [LibraryImport(OpenSsl, EntryPoint = "SSL_CTX_get_security_callback")]
     internal static partial delegate* unmanaged<nint, nint, int, int, int, nint, nint, int> GetSecurityCallback(nint context);
 

@@ -6,7 +6,6 @@ using Coreutil.Proxy.Control;
 using Coreutil.Proxy.Sites;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using Yarp.ReverseProxy.Forwarder;
 
 namespace Coreutil.Proxy.Ingress;
 

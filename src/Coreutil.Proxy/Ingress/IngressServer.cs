@@ -7,6 +7,7 @@ using Coreutil.Core.Tasks;
 using Coreutil.Http;
 using Coreutil.Proxy.Backends;
 using Coreutil.Proxy.Control;
+using Coreutil.Proxy.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -94,7 +95,9 @@ internal sealed class IngressServer(
         {
             listen.Protocols = HttpProtocols.Http1AndHttp2;
             listen.Use(next => connection => AdmitAsync(connection, next));
+            listen.Use(next => connection => ClientOutput.UseSocketAsync(connection, next));
             listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = ChooseCertificate, HandshakeTimeout = limits.ClientTimeout });
+            listen.Use(next => connection => ClientOutput.UseTlsAsync(connection, next));
         });
     }
 

@@ -16,7 +16,9 @@ internal sealed class SharedTransport(Socket[] sockets, TimeProvider time, Cance
 
     private sealed class Listener(Socket socket, TimeProvider time, CancellationToken stop) : IConnectionListener
     {
-        private readonly SocketConnectionContextFactory _contexts = new(new() { MaxReadBufferSize = 128 << 10 }, NullLogger.Instance);
+        // The thread of the pool that has received a request also serves it, which is safe because no handler blocks.
+        private readonly SocketConnectionContextFactory _contexts =
+            new(new() { MaxReadBufferSize = 128 << 10, UnsafePreferInlineScheduling = true }, NullLogger.Instance);
 
         public EndPoint EndPoint { get; } = socket.LocalEndPoint!;
 

@@ -2,6 +2,8 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Text;
 using System.Text.RegularExpressions;
 using Coreutil.Benchmarks.Report;
 using Coreutil.Benchmarks.Tools;
@@ -13,6 +15,8 @@ namespace Coreutil.Benchmarks.Groups;
 internal sealed class Ingress(Bench bench, Contender program)
 {
     private const int Connections = 64;
+    private const int LargeBytes = 1_000_000;
+    private const int PageBytes = 100_000;
 
     public static void Measure(Bench bench)
     {
@@ -25,10 +29,11 @@ internal sealed class Ingress(Bench bench, Contender program)
             new($"nginx {Regex.Match(bench.Run("nginx", "-v"), "[0-9.]+").Value}", Role.SecondPeer),
         ];
         int port = FreePorts.Next();
-        using var backend = ReverseProxy.StartNginx(bench, 1, $"server {{ listen 127.0.0.1:{port}; return 200 {new string('a', 100)}; }}");
+        using var backend = StartBackend(bench, port);
         foreach (var program in bench.Turns(programs))
         {
             new Ingress(bench, program).MeasureRequests(port);
+            new Ingress(bench, program).MeasureCompression(port);
         }
 
         foreach (var ingress in programs.Select(program => new Ingress(bench, program)))
@@ -36,6 +41,22 @@ internal sealed class Ingress(Bench bench, Contender program)
             ingress.MeasureWebSockets();
             ingress.MeasureUpload();
         }
+    }
+
+    /// <summary>The page is the start of the reference, because a repeated text would compress too easily.</summary>
+    private static Child StartBackend(Bench bench, int port)
+    {
+        string root = Directory.CreateDirectory(bench.NewPath("site")).FullName;
+        var lines = Directory.GetFiles("docs/reference", "*.md").Order(StringComparer.Ordinal).SelectMany(File.ReadLines);
+        string html = string.Concat(lines.Select(line => $"<p class=\"line\">{WebUtility.HtmlEncode(line)}</p>\n"));
+        File.WriteAllBytes($"{root}/page.html", Encoding.UTF8.GetBytes(html).AsSpan(0, PageBytes));
+        File.WriteAllBytes($"{root}/large", RandomNumberGenerator.GetBytes(LargeBytes));
+        string server = $$"""
+            server { listen 127.0.0.1:{{port}}; root {{root}}; sendfile on; location = / { return 200 {{new string('a', 100)}}; } }
+            """;
+
+        // A worker would run as nobody, who may not read these files.
+        return new(bench, [.. ProxyCommands.Nginx(root, workers: 1, server), "-g", "master_process off;"]);
     }
 
     /// <summary>The clients have many addresses, because an ingress limits the connections of one.</summary>
@@ -59,13 +80,20 @@ internal sealed class Ingress(Bench bench, Contender program)
     private void MeasureRequests(int backend)
     {
         using var proxy = new ReverseProxy(bench, program, backend);
-        Record("HTTP/2", Load(proxy, host: 0));
-        var one = Load(proxy, host: 0, "--h1");
+        Record("HTTP/2", Load(proxy.Url, host: 0));
+        var one = Load(proxy.Url, host: 0, "--h1");
         Record("HTTP/1.1", one);
+        bench.Record(program, "answers of 1 MB, HTTP/2", Load($"{proxy.Url}large", host: 0).Rate, "/s");
+        bench.Record(program, "answers of 1 MB, HTTP/1.1", Load($"{proxy.Url}large", host: 0, "--h1").Rate, "/s");
+
+        // With a duration, h2load does not end while it connects again.
+        string[] burst = ["h2load", "--h1", $"--clients={Connections}", $"--requests={1000 * bench.Scale.MemberSeconds}", proxy.Url];
+        double rate = H2Load.MeasureRate(bench, [.. burst, "-H:authority: h0.test", "-Hconnection: close"]);
+        bench.Record(program, "new connections", rate, "/s");
 
         int routes = bench.Scale.Routes;
         using var large = new ReverseProxy(bench, program, backend, routes);
-        bench.Record(program, $"rate with {routes:N0} routes, to that with one", Load(large, routes / 2, "--h1").Rate / one.Rate, "");
+        bench.Record(program, $"rate with {routes:N0} routes, to that with one", Load(large.Url, routes / 2, "--h1").Rate / one.Rate, "");
 
         void Record(string protocol, Load load)
         {
@@ -74,8 +102,20 @@ internal sealed class Ingress(Bench bench, Contender program)
         }
     }
 
-    private Load Load(ReverseProxy proxy, int host, params string[] flags) => H2Load.Measure(
-        bench, Connections, bench.Scale.MemberSeconds, [.. flags, "--warm-up-time=1", $"-H:authority: h{host}.test", proxy.Url]).Load;
+    private void MeasureCompression(int backend)
+    {
+        const string Gzip = "-Haccept-encoding: gzip";
+        using var proxy = new ReverseProxy(bench, program, backend, compresses: true);
+        string url = $"{proxy.Url}page.html";
+        string file = bench.NewPath("page");
+        double size = double.Parse(bench.Run([.. proxy.Curl[..^1], Gzip, "--compressed", "-o", file, "-w", "%{size_download}", url]));
+        Bench.Require(new FileInfo(file).Length == PageBytes && size < PageBytes / 2, $"{program.Name} has not compressed the page");
+        bench.Record(program, "100 kB of HTML with gzip", Load(url, host: 0, Gzip).Rate, "/s");
+        bench.Record(program, "100 kB of HTML with gzip, size", size / 1000, "kB");
+    }
+
+    private Load Load(string url, int host, params string[] flags) => H2Load.Measure(
+        bench, Connections, bench.Scale.MemberSeconds, [.. flags, "--warm-up-time=1", $"-H:authority: h{host}.test", url]).Load;
 
     private void MeasureWebSockets()
     {

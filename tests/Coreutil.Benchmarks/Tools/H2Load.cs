@@ -49,9 +49,13 @@ internal static partial class H2Load
     }
 
     /// <summary>Returns the rate of a fixed number of requests over HTTP/1.</summary>
-    public static double MeasureBurst(Bench bench, Sandbox sandbox, int connections, int requests, string url)
+    public static double MeasureBurst(Bench bench, Sandbox sandbox, int connections, int requests, string url) =>
+        MeasureRate(bench, sandbox.Inside("h2load", "--h1", $"--clients={connections}", $"--requests={requests}", url));
+
+    /// <param name="command">Runs h2load with a fixed number of requests.</param>
+    public static double MeasureRate(Bench bench, params string[] command)
     {
-        string output = bench.Run(sandbox.Inside("h2load", "--h1", $"--clients={connections}", $"--requests={requests}", url));
+        string output = bench.Run(command);
         Bench.Require(Summary().IsMatch(output), $"h2load had errors:\n{output}");
         return double.Parse(Rate().Match(output).Groups[1].Value);
     }

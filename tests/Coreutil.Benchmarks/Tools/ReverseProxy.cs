@@ -9,11 +9,14 @@ internal sealed class ReverseProxy : IDisposable
     private readonly ProxyCommands _commands;
     private readonly Child _process;
 
-    public ReverseProxy(Bench bench, Contender program, int backendPort, int routes = 1)
+    public ReverseProxy(Bench bench, Contender program, int backendPort, int routes = 1, bool compresses = false)
     {
         // The path of a socket must be short.
         string directory = Path.GetRelativePath(".", Directory.CreateDirectory(bench.NewPath("proxy")).FullName);
-        _commands = new(directory, backendPort, [.. Enumerable.Range(0, routes).Select(number => $"h{number}.test")]);
+        _commands = new(directory, backendPort, [.. Enumerable.Range(0, routes).Select(number => $"h{number}.test")])
+        {
+            Compresses = compresses,
+        };
         bench.Run(
             "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=localhost",
             "-addext", "subjectAltName=DNS:localhost", "-keyout", _commands.Pem, "-out", _commands.Pem);

@@ -1,3 +1,5 @@
+using System.Globalization;
+using System.Security.Cryptography;
 using Coreutil.Tests.Shared;
 using Microsoft.AspNetCore.Http;
 using static Coreutil.Tests.Proxy.ProxyBench;
@@ -13,6 +15,29 @@ public sealed class IngressStreamTests : IAsyncDisposable
     private readonly SemaphoreSlim _released = new(0);
 
     public ValueTask DisposeAsync() => _bench.DisposeAsync();
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task Large_responses_stay_whole_beside_clients_that_leave(int version)
+    {
+        byte[][] bodies = [.. Enumerable.Range(0, 12).Select(_ => RandomNumberGenerator.GetBytes(6_000_000))];
+        string instance = await _bench.ServeAsync(async http =>
+        {
+            int index = int.Parse($"{http.Request.Query["body"]}", CultureInfo.InvariantCulture);
+            await http.Response.Body.WriteAsync(bodies[index]);
+        });
+        await _bench.StartAsync(TableOf(instance));
+
+        await Task.WhenAll(bodies.Select(async (body, index) =>
+        {
+            using var client = _bench.NewClient(version);
+            await using var stream = await client.GetStreamAsync($"/?body={index}", Cancel);
+            byte[] received = new byte[index % 2 == 0 ? body.Length : index * 10_000];
+            await stream.ReadExactlyAsync(received, Cancel);
+            Assert.True(body.AsSpan().StartsWith(received));
+        }));
+    }
 
     [Theory]
     [InlineData(false)]

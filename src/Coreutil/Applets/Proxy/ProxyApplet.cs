@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Linux;
+using Coreutil.Core.Tls;
 using Coreutil.Proxy;
 
 namespace Coreutil.Applets.Proxy;
@@ -36,6 +37,7 @@ internal static class ProxyApplet
         var root = new Command(Declaration.Name, Declaration.Summary) { name, control, ports };
         root.SetAction((parsed, cancel) =>
         {
+            WebHandshakes.Prefer();
             var everywhere = Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
             var options = new ProxyOptions(parsed.GetRequiredValue(name), parsed.GetRequiredValue(control))
             {
