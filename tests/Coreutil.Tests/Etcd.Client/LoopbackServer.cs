@@ -2,6 +2,7 @@ using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace Coreutil.Tests.Etcd.Client;
 
@@ -14,14 +15,14 @@ internal sealed class LoopbackServer : IAsyncDisposable
 
     public Uri Url => new(_server.Urls.First());
 
-    public static async Task<LoopbackServer> StartAsync(RequestDelegate answer)
+    public static async Task<LoopbackServer> StartAsync(RequestDelegate answer, HttpProtocols protocols = HttpProtocols.Http1)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(options =>
         {
             // A member reads headers in the same encoding.
             options.RequestHeaderEncodingSelector = _ => System.Text.Encoding.Latin1;
-            options.Listen(IPAddress.Loopback, 0);
+            options.Listen(IPAddress.Loopback, 0, listener => listener.Protocols = protocols);
         });
         var server = builder.Build();
         server.Run(answer);

@@ -75,6 +75,22 @@ public sealed class UnattendedTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_wrong_or_revoked_token_is_refused_while_another_one_is_valid()
+    {
+        const string Refusal = "the token is unknown or has expired";
+        var first = await _nodes.StartAsync(_nodes.Request("a"));
+        var valid = TargetOf(await SucceedAsync(RunAsync(first, "token create")));
+        var created = JsonNode.Parse(await SucceedAsync(RunAsync(first, "token create -o json")))!;
+        var revoked = JoinTarget.Parse($"{created["join"]}", $"{created["token"]}")!;
+        var wrong = valid with { Token = valid.Token with { Secret = JoinToken.MakeSecret() } };
+        await SucceedAsync(RunAsync(first, $"token revoke {created["id"]}"));
+
+        await RefuseStartAsync(_nodes.Request("wrong") with { Join = wrong }, Refusal);
+        await RefuseStartAsync(_nodes.Request("revoked") with { Join = revoked }, Refusal);
+        await _nodes.StartAsync(_nodes.Request("valid") with { Join = valid });
+    }
+
+    [Fact]
     public async Task A_join_waits_for_a_member_that_restarts()
     {
         var first = await _nodes.StartAsync(_nodes.Request("a"));

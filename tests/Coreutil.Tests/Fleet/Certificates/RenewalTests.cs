@@ -17,6 +17,21 @@ public sealed class RenewalTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _bench.DisposeAsync();
 
     [Fact]
+    public async Task A_certificate_outlasts_its_route_until_it_expires()
+    {
+        await _bench.UntilIssuedAsync();
+        await _bench.Registry.DestroyJobAsync("web.service", TestContext.Current.CancellationToken);
+
+        await _bench.PassAsync(TimeSpan.FromDays(89));
+        await _bench.PassAsync(TimeSpan.FromSeconds(1));
+        Assert.NotNull(_bench.Registry.Snapshot.CurrentSecret(CertificateBench.Secret));
+
+        await _bench.PassAsync(TimeSpan.FromDays(2));
+        Assert.Null(_bench.Registry.Snapshot.CurrentSecret(CertificateBench.Secret));
+        Assert.Empty(_bench.Registry.Snapshot.Certificates);
+    }
+
+    [Fact]
     public async Task The_time_is_chosen_once_in_the_window_and_the_CA_is_asked_as_often_as_it_wants()
     {
         Suggest(70, 72);

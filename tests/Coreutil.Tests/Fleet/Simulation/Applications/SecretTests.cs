@@ -148,6 +148,36 @@ public sealed class SecretTests : IDisposable
     }
 
     [Fact]
+    public void An_old_value_stays_while_a_rollback_can_return_to_it()
+    {
+        StartInstances();
+        var first = _fleet.Registry.CurrentSecret("pw")!;
+        _fleet.SetSecret("pw", "two");
+        _fleet.Pass(601);
+
+        _fleet.SetSecret("pw", "three");
+
+        Assert.True(_fleet.Registry.Secrets["pw"].Times.ContainsKey(first.Id));
+    }
+
+    [Fact]
+    public void A_value_that_has_left_the_history_is_removed_only_after_ten_minutes()
+    {
+        _fleet.SetSecret("pw", "one");
+        var first = _fleet.Registry.CurrentSecret("pw")!;
+        for (int change = 0; change < 25; change++)
+        {
+            _fleet.SetSecret("pw", $"value-{change}");
+        }
+
+        Assert.True(_fleet.Registry.Secrets["pw"].Times.ContainsKey(first.Id));
+
+        _fleet.Pass(601);
+        _fleet.SetSecret("pw", "last");
+        Assert.False(_fleet.Registry.Secrets["pw"].Times.ContainsKey(first.Id));
+    }
+
+    [Fact]
     public void A_rollback_of_a_file_keeps_the_present_value()
     {
         _fleet.SetSecret("pw", "one");
