@@ -78,7 +78,7 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
         var needing = registry.Machines.Values.Where(machine => hasUnits || (machine.IsMember && registry.ClusterBackupSecret is not null));
         foreach (var machine in needing.Where(machine => !machine.HasRestic))
         {
-            yield return new("restic", Level.Warning, $"{machine.PublicIp} can make no backups: install restic and coreutil 0.5.0 there");
+            yield return new("restic", Level.Warning, $"{machine.PublicIp} cannot make backups: install restic and coreutil 0.5.0 there");
         }
     }
 

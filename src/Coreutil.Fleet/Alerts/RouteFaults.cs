@@ -59,14 +59,14 @@ internal static class RouteFaults
         {
             string? trouble = facts.Snapshot.StatesOf(unit.Name).FirstOrDefault()?.Trouble;
             bool isPlaced = unit.IsGlobal || facts.Snapshot.Machines.ContainsKey(unit.TargetMachine ?? "");
-            var (reason, verb) = isPlaced ? (trouble ?? "does not run", "logs") : ("is on no machine that answers", "why");
+            var (reason, verb) = isPlaced ? (trouble ?? "does not run", "logs") : ("is not on a reachable machine", "why");
             string cause = $"{route} has no healthy instance: {unit.Name} {reason}";
             return AlertKind.RouteDown.Of(route.Address, cause, $"fleetctl {verb} {unit.Name}");
         }
 
         if (!ingresses.Any(Reaches))
         {
-            return AlertKind.RouteDown.Of(route.Address, $"{route} has no ingress that runs and reaches an instance", "fleetctl status");
+            return AlertKind.RouteDown.Of(route.Address, $"{route} has no running ingress that can reach an instance", "fleetctl status");
         }
 
         if (Array.Find(ingresses, machine => machine.Vitals.FailingRoutes.Contains(route.Address)) is { } witness)

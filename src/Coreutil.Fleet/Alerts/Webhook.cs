@@ -43,11 +43,11 @@ internal sealed class Webhook(TimeProvider time)
     /// <summary>The runtime's own messages name the host, and the body of a refusal may quote the path.</summary>
     private static string Describe(Exception failure) => (failure as HttpRequestException)?.HttpRequestError switch
     {
-        HttpRequestError.NameResolutionError => "has a host that the DNS does not find",
+        HttpRequestError.NameResolutionError => "has a host name that does not resolve",
         HttpRequestError.ConnectionError => "accepts no connection",
         HttpRequestError.SecureConnectionError => "fails in the TLS handshake, or has an untrusted certificate",
         HttpRequestError.ProxyTunnelError => "is refused by the proxy",
-        _ => "gives no valid HTTP response",
+        _ => "does not return a valid HTTP response",
     };
 
     private async Task<string?> SendAsync(HttpRequestMessage request, string name, CancellationToken cancel)

@@ -68,7 +68,7 @@ internal sealed partial class RegistryData(
 
         if (gaps.Count > 0 && gaps.Count == views.Length)
         {
-            throw new FleetApiException($"{gaps[0]}: copy them there first, or begin anew with --empty");
+            throw new FleetApiException($"{gaps[0]}: copy them there first, or start empty with --empty");
         }
 
         return [.. gaps];

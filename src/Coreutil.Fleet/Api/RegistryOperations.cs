@@ -112,11 +112,11 @@ internal sealed partial class RegistryOperations(
     {
         var state = ClusterState.Of(await read(cancel));
         var job = state.Jobs.GetValueOrDefault(unit) ?? throw new FleetApiException($"{unit} does not exist");
-        string hash = job.Application.OnceHash ?? throw new FleetApiException($"{unit} is no job, which is a service with Once=true");
+        string hash = job.Application.OnceHash ?? throw new FleetApiException($"{unit} is not a job: it needs Once=true");
         var run = job.OnlyRun ?? throw new FleetApiException($"{unit} has not run with this file, so there is no run to mark");
         if (state.AsSeen(job, run)?.Result == RunResult.Running)
         {
-            throw new FleetApiException($"{unit} is running: wait for its end, or stop it");
+            throw new FleetApiException($"{unit} is running: wait for it to finish, or stop it");
         }
 
         var done = run.Result == RunResult.Succeeded ? run : run.MarkDone(time.GetUtcNow());

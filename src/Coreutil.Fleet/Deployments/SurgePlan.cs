@@ -134,7 +134,7 @@ internal static class SurgePlan
             return "its new file names data on another machine";
         }
 
-        return ChangesOwner(old, changed) ? "its directories get another owner" : null;
+        return ChangesOwner(old, changed) ? "the owner of its directories changes" : null;
     }
 
     /// <summary>True if the start of the new version would take the directories away from the old one.</summary>

@@ -37,7 +37,7 @@ internal static class DataTexts
         choice = job.Application.Backup is null ? choice : $"get its backup with 'fleetctl data restore {job.Name}', {choice}";
         return view.Unchosen.Length > 0
             ? $"{wait}; {choice}"
-            : $"{wait}; let that machine take it, {choice}, or begin anew with 'fleetctl data use --empty {unit}'";
+            : $"{wait}; let that machine take it, {choice}, or start empty with 'fleetctl data use --empty {unit}'";
     }
 
     /// <summary>Returns null unless the job is strict, and its machine does not answer.</summary>

@@ -86,7 +86,7 @@ public sealed record IngressConfig
         string[] labels = domain.Split('.');
         bool isName = labels.Length > 1 && !labels.Contains("") && Uri.CheckHostName(domain) == UriHostNameType.Dns;
         bool isPrivate = labels[^1] is "example" or "test" or "invalid" or "localhost" or "local" or "localdomain" or "internal" or "lan";
-        return isName && !isPrivate ? null : $"{domain} is no public domain";
+        return isName && !isPrivate ? null : $"{domain} is not a public domain";
     }
 
     private static (int Http, int Https) ReadPorts(Setting setting)

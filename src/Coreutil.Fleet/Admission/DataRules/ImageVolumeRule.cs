@@ -73,7 +73,7 @@ internal sealed class ImageVolumeRule : IAdmissionRule
             return null;
         }
 
-        return (", because another image gets another one: to keep the data, roll back and add ImageVolumes=keep", Weight.Warning);
+        return (", because a new image gets a new volume: to keep the data, roll back and add ImageVolumes=keep", Weight.Warning);
     }
 
     private static bool IsCovered(ContainerSection container, ImageVolumes volumes, string volume) =>

@@ -51,7 +51,7 @@ internal sealed partial class SurgeRule : IAdmissionRule
 
         var file = new UnitFile(UnitText.Read(extra.Unit.Text));
         bool changesOwner = StandIn.IsWanted(job) && StandIn.HasUnnamedUser(file) && StandIn.OwnsDirectories(file);
-        return changesOwner ? "a second dynamic user would take its directories away: name the user with User=" : null;
+        return changesOwner ? "a second dynamic user would take over its directories: name the user with User=" : null;
     }
 
     /// <summary>Returns what only one unit of a machine can have, each with the way out.</summary>

@@ -22,7 +22,7 @@ internal sealed class FileTools(TimeProvider time, CancellationToken cancel)
     {
         var points = MountEntry.Read().Select(entry => entry.Point);
         return points.FirstOrDefault(point => $"{point}/".StartsWith($"{path}/", StringComparison.Ordinal)) is { } mount
-            ? $"{mount} is a mount point, which no restore can set aside: mount the disk above the data"
+            ? $"{mount} is a mount point, so a restore cannot replace it: mount the disk above the data"
             : null;
     }
 
@@ -44,7 +44,7 @@ internal sealed class FileTools(TimeProvider time, CancellationToken cancel)
         await RequireOwnAsync(whole);
         return links < MostLinks
             ? await ResolveAsync(Path.TrimEndingDirectorySeparator(Path.GetFullPath(target, directory)), links + 1)
-            : throw new IOException($"the link {whole} leads in a circle");
+            : throw new IOException($"the link {whole} is part of a loop");
     }
 
     /// <summary>Creates <see cref="SideOf"/>. Only its owner can enter it, because the IDs of dynamic users are reused.</summary>

@@ -79,7 +79,7 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
             throw;
         }
 
-        var saved = planned with { Id = SnapshotList.Shorten(id ?? throw new IOException("restic has not named its snapshot")) };
+        var saved = planned with { Id = SnapshotList.Shorten(id ?? throw new IOException("restic did not report a snapshot ID")) };
         Snapshots = [saved, .. Snapshots!];
         return saved;
     }

@@ -58,7 +58,7 @@ public sealed partial class ResticAccess
 
     /// <summary>Null unless the repository would be lost with this machine.</summary>
     public string? Warning => Directory is { } path && Room.DriveOf(path).DriveType != DriveType.Network
-        ? $"the repository {path} lies on the same machine as the data, so one loss takes both: choose a store elsewhere"
+        ? $"the repository {path} is on the same machine as the data, so you could lose both at once: choose a store elsewhere"
         : null;
 
     /// <summary>Returns why no backup could work with a value, or null.</summary>

@@ -27,7 +27,7 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
     {
         if (Array.Find(order.Paths, path => $"{restic.Access.Directory}/".StartsWith($"{path}/", StringComparison.Ordinal)) is { } outer)
         {
-            throw new IOException($"the repository lies in {outer}, which it would have to hold: choose another one");
+            throw new IOException($"the repository lies in {outer}, so it would back up itself: choose another one");
         }
 
         // The store is asked first, so that no unit pauses in vain.

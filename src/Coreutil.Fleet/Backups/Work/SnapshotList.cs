@@ -29,7 +29,7 @@ internal static class SnapshotList
         }
         catch (Exception failure) when (failure is JsonException or InvalidOperationException)
         {
-            throw new IOException("restic has printed no list of snapshots: install version 0.14 or later", failure);
+            throw new IOException("restic did not list the snapshots: install version 0.14 or later", failure);
         }
     }
 

@@ -109,7 +109,7 @@ internal sealed class DataStages(DataRun run, ClusterState state)
 
         if (Array.Find(record.Chores, chore => state.HasAgent(chore.Machine)) is { } open)
         {
-            return $"{_rules.Label(open.Machine)} tidies up after an earlier run";
+            return $"{_rules.Label(open.Machine)} is cleaning up after an earlier run";
         }
 
         return _rules.FindRival(run) is { } rival && GoesFirst(rival) ? $"{rival.Title} is under way" : null;

@@ -28,7 +28,7 @@ internal static partial class CertificateLog
     [LoggerMessage(181, LogLevel.Warning, "No renewal information for {Host}, so its time of renewal stays: {Reason}")]
     public static partial void NoRenewalWindow(ILogger log, string host, string reason);
 
-    [LoggerMessage(182, LogLevel.Warning, "The earlier order for {Host} gives no certificate, so a new one begins: {Reason}")]
+    [LoggerMessage(182, LogLevel.Warning, "The earlier order for {Host} did not yield a certificate, so fleet orders again: {Reason}")]
     public static partial void OrderGivenUp(ILogger log, string host, string reason);
 
     [LoggerMessage(183, LogLevel.Warning, "{Warning}")]

@@ -44,7 +44,7 @@ public static class BackupTimes
         }
 
         var grace = AwaitsFirstFile(record) ? _firstFileGrace : _grace;
-        return now - due > grace ? $"lacks the backup that was due at {TimeText.Timestamp(due)}" : null;
+        return now - due > grace ? $"missed the backup that was due at {TimeText.Timestamp(due)}" : null;
     }
 
     private static bool AwaitsFirstFile(BackupRecord record) => record is { Fault: DataFault.NoFiles, Snapshots: [] };

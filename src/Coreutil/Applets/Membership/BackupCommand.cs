@@ -53,7 +53,7 @@ internal static class BackupCommand
     {
         Tell("saved the backup of the cluster as the snapshot", result.Snapshot);
         Tell("warning:", result.Warning);
-        Tell("the backup has not left this machine:", result.UploadError);
+        Tell("the backup could not be uploaded:", result.UploadError);
 
         void Tell(string beginning, string? text)
         {

@@ -38,11 +38,11 @@ internal sealed class MemberOptions(string applet)
     public Option<bool> EnableV3 { get; } = new("--enable-v3") { Description = "switch etcd's v3 API on for the whole cluster, for good" };
 
     public Option<bool> ClosePorts { get; } =
-        new("--private-ports") { Description = "close each Port= of the cluster to all but its machines; =false opens them again" };
+        new("--private-ports") { Description = "block outside access to every Port= in the cluster; =false allows it again" };
 
     public Option<string> AllowPorts { get; } = new("--private-ports-allow")
     {
-        Description = "further addresses or networks that reach the private ports, separated by commas",
+        Description = "other addresses or networks that may reach the private ports, comma-separated",
         HelpName = "ADDRESSES",
     };
 

@@ -28,7 +28,7 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
         var machine = new Argument<string>("MACHINE") { Description = "the address, host name or ID of the machine" };
         var (force, yes) = (CreateForce(), CreateYes());
         var now = new Option<bool>("--now") { Description = "revoke the machine without a drain, as after a break-in" };
-        var data = new Option<bool>("--with-data") { Description = "first move the units with Backup= and their data to other machines" };
+        var data = new Option<bool>("--with-data") { Description = "also move units that have Backup=, together with their data" };
         var command = new Command("remove", "drain a machine, remove it, and revoke its machine key") { machine, force, now, yes, data };
         command.SetAction((parsed, cancel) => ClusterCommand.TryAsync(context, applet, () => RunAsync(parsed, cancel), cancel));
         return command;
@@ -48,7 +48,7 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
     }
 
     public static Option<bool> CreateForce() =>
-        new("--force") { Description = "go on although sticky units or their data are there, or the drain fails" };
+        new("--force") { Description = "continue even if the machine has sticky units or data, or the drain fails" };
 
     public static Option<bool> CreateYes() => new("--yes", "-y") { Description = "do not ask, even on a terminal" };
 

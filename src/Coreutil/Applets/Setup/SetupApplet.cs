@@ -35,7 +35,7 @@ internal static class SetupApplet
         };
         var backup = new Option<string?>("--backup")
         {
-            Description = "secret with a repository of restic, to which all members send their daily backups",
+            Description = "send the cluster's daily backups to the restic repository in this secret",
             HelpName = "SECRET",
         };
         var root = new Command(Declaration.Name, Declaration.Summary)

@@ -8,9 +8,9 @@ public sealed class ContactTests
 {
     [Theory]
     [InlineData("admin@Example.COM", "example.com is reserved")]
-    [InlineData("root@host", "no public domain")]
-    [InlineData("me@shop.local", "no public domain")]
-    [InlineData("me@10.0.0.1", "no public domain")]
+    [InlineData("root@host", "not a public domain")]
+    [InlineData("me@shop.local", "not a public domain")]
+    [InlineData("me@10.0.0.1", "not a public domain")]
     [InlineData("mü@shop.org", "outside ASCII")]
     [InlineData("me@myexample.com", "^$")]
     public void A_contact_that_Lets_Encrypt_refuses_is_accepted_with_a_warning(string email, string warning) =>

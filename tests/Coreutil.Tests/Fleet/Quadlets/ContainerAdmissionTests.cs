@@ -50,7 +50,7 @@ public sealed class ContainerAdmissionTests
 
     [Theory]
     [InlineData("Exec=new", "^$")]
-    [InlineData("Image=web:2", @"^warned: web.service leaves the volume fleet-volume_web-data_\w+ on Machine\(front\), because another")]
+    [InlineData("Image=web:2", @"^warned: web.service leaves the volume fleet-volume_web-data_\w+ on Machine\(front\), because a new")]
     [InlineData("Image=web:2\n[X-Fleet]\nImageVolumes=keep", "^$")]
     [InlineData("Volume=own:/data", "^warned: .* does not use it")]
     [InlineData("[X-Fleet]\nImageVolumes=discard", "^warned: .* does not use it")]

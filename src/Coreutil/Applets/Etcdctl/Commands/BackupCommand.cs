@@ -88,7 +88,7 @@ internal static class BackupCommand
             {
                 session.Context.Error.WriteLine(
                     "etcdctl: warning: this backup lacks the passwords of the users, because keys are protected: "
-                    + "for a whole one, give --from the socket of --root-socket");
+                    + "for a complete backup, give --from the socket of --root-socket");
             }
         }
     }

@@ -15,7 +15,7 @@ internal static class AlertsCommand
 {
     public static Command Create(FleetctlSession session)
     {
-        var command = new Command("alerts", "List what is wrong, or send that to a webhook")
+        var command = new Command("alerts", "List current alerts, or have them sent to a webhook")
         {
             CreateEnable(session),
             CreateDisable(session),
@@ -61,7 +61,7 @@ internal static class AlertsCommand
     private static Command CreateEnable(FleetctlSession session)
     {
         var words = new Argument<string[]>("SECRET") { Arity = ArgumentArity.ZeroOrMore };
-        var command = new Command("enable", "Test and use the ALERT_URL and HEARTBEAT_URL in a secret") { words };
+        var command = new Command("enable", "Send alerts to a secret's ALERT_URL, and a heartbeat to its HEARTBEAT_URL") { words };
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed, api => RunAsync(api, parsed, cancel), why => $"Error enabling alerts: {why}", cancel));
         return command;
@@ -85,7 +85,7 @@ internal static class AlertsCommand
 
     private static Command CreateDisable(FleetctlSession session)
     {
-        var command = new Command("disable", "Stop the messages and the heartbeat");
+        var command = new Command("disable", "Stop sending alerts and the heartbeat");
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed, api => RunAsync(api, cancel), why => $"Error disabling alerts: {why}", cancel));
         return command;
@@ -93,7 +93,7 @@ internal static class AlertsCommand
         async Task<int> RunAsync(IFleetApi api, CancellationToken cancel)
         {
             await (await DemandAsync(api, cancel)).DisableAlertsAsync(cancel);
-            await session.Context.Out.WriteLineAsync("Disabled the messages and the heartbeat.");
+            await session.Context.Out.WriteLineAsync("Alerts and the heartbeat are no longer sent.");
             return ExitCode.Success;
         }
     }

@@ -12,7 +12,7 @@ internal static class MarkDoneCommand
     public static Command Create(FleetctlSession session)
     {
         var jobs = new Argument<string[]>("UNIT") { Arity = ArgumentArity.ZeroOrMore };
-        var command = new Command("mark-done", "Count the failed or unknown run of a job as a success") { jobs };
+        var command = new Command("mark-done", "Mark a failed or interrupted job as done, without running it again") { jobs };
         var app = new AppOption();
         app.AddTo(command);
         command.SetAction((parsed, cancel) => session.RunAsync(

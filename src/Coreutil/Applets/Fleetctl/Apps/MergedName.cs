@@ -45,7 +45,7 @@ internal sealed class MergedName
     public override string ToString()
     {
         string lines = string.Join(" and ", _users.Select(users => $"{_use.Setting}={users.Key} of {users.First().Unit}"));
-        return $"{lines} get the same name {_use.Name}: rename one, or write it alike if they should share it";
+        return $"{lines} get the same name {_use.Name}: rename one, or spell both the same if they should share it";
     }
 
     private static IEnumerable<Use> UsesOf(string unit, UnitFile file)

@@ -15,7 +15,7 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
         var (words, isDryRun, limits) = (MachineArgument(), DryRunOption(), new StopOptions());
         var isSurge = new Option<bool>("--surge") { Description = "Start an extra instance of a template before one moves" };
         var command = new Command("drain", "Move all units away from machines, and keep new ones away") { words, isDryRun, isSurge };
-        var withData = new Option<bool>("--with-data") { Description = "First move the units with Backup= and their data" };
+        var withData = new Option<bool>("--with-data") { Description = "Also move units that have Backup=, together with their data" };
         command.Add(withData);
         limits.AddTo(command);
         return Bind(

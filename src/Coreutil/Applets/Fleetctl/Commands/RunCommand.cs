@@ -21,7 +21,7 @@ internal static class RunCommand
     public static Command Create(FleetctlSession session)
     {
         var paths = new Argument<string[]>("FILE") { Arity = ArgumentArity.ZeroOrMore };
-        var other = new Option<string?>("--command") { Description = "Run this in a new container of the service, in place of Exec=" };
+        var other = new Option<string?>("--command") { Description = "Run this instead of Exec=, in a new container of the service" };
         var command = new Command("run", "Run a service once, print its output, and exit with its exit code") { paths, other };
         var app = new AppOption();
         app.AddTo(command);

@@ -13,7 +13,7 @@ internal static class SecretDeployCommand
     {
         var name = new Argument<string>("NAME");
         var options = new DeployOptions();
-        var command = new Command("deploy", "Bring the current value of a secret to the units that have another one") { name };
+        var command = new Command("deploy", "Update the units that still use an old value of a secret") { name };
         options.AddTo(command);
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed,

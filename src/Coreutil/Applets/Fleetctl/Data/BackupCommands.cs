@@ -12,8 +12,8 @@ internal static class BackupCommands
 {
     public static Command CreateBackup(FleetctlSession session)
     {
-        var isForced = new Option<bool>("--force") { Description = "Accept files that are empty, or do not continue the newest snapshot" };
-        var command = new Command("backup", "Back up the data of a unit with Backup= now") { isForced };
+        var isForced = new Option<bool>("--force") { Description = "Back up even if the data is empty or has been replaced" };
+        var command = new Command("backup", "Take a snapshot of a unit's data now (needs Backup=)") { isForced };
         return Bind(session, command, "backing up", call => call.RunAsync(call.Request(DataRunKind.Backup) with
         {
             IsForced = call.Parsed.GetValue(isForced),
@@ -23,7 +23,7 @@ internal static class BackupCommands
     public static Command CreateVerify(FleetctlSession session)
     {
         var snapshot = SnapshotOption();
-        var command = new Command("verify", "Restore a snapshot into a scratch directory, and compare it with its manifest") { snapshot };
+        var command = new Command("verify", "Check that a snapshot can be restored, without touching the unit") { snapshot };
         return Bind(session, command, "verifying", call => call.RunAsync(call.Request(DataRunKind.Verify) with
         {
             Snapshot = call.ReadSnapshot(snapshot),
@@ -34,9 +34,9 @@ internal static class BackupCommands
     {
         var snapshot = SnapshotOption();
         var to = new Option<string?>("--to") { Description = "Restore on this machine, and move the unit there" };
-        var from = new Option<string?>("--from") { Description = "Take the snapshot of this other unit, by its whole name" };
-        var isForced = new Option<bool>("--force") { Description = "Go on although the unit may still run on a silent machine" };
-        var command = new Command("restore", "Set a unit's files aside, and give it those of a snapshot") { snapshot, to, from, isForced };
+        var from = new Option<string?>("--from") { Description = "Restore a snapshot of this other unit (give its full name)" };
+        var isForced = new Option<bool>("--force") { Description = "Restore even if the old machine is unreachable: switch it off" };
+        var command = new Command("restore", "Restore a snapshot, and set the current files aside") { snapshot, to, from, isForced };
         return Bind(session, command, "restoring", call => call.RunAsync(call.Request(DataRunKind.Restore) with
         {
             Snapshot = call.ReadSnapshot(snapshot),
@@ -48,7 +48,7 @@ internal static class BackupCommands
 
     public static Command CreateMove(FleetctlSession session)
     {
-        var command = new Command("move", "Move a unit with Backup= and its data to another machine");
+        var command = new Command("move", "Move a unit and its data to another machine (needs Backup=)");
         return Bind(session, command, "moving", MoveAsync, usage: "UNIT MACHINE");
 
         static Task MoveAsync(Call call) =>
@@ -56,7 +56,7 @@ internal static class BackupCommands
     }
 
     public static Command CreateAbort(FleetctlSession session) =>
-        Bind(session, new("abort", "End a backup, restore or move"), "ending the work on", call => call.Runs.AbortAsync(call.Unit));
+        Bind(session, new("abort", "Cancel a backup, restore or move"), "ending the work on", call => call.Runs.AbortAsync(call.Unit));
 
     private static Option<string?> SnapshotOption() =>
         new("--snapshot") { Description = "The ID from 'fleetctl data list UNIT' (default: the newest snapshot)" };

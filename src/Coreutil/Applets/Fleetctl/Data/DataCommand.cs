@@ -27,10 +27,10 @@ internal static class DataCommand
     private static Command CreateUse(FleetctlSession session)
     {
         var words = new Argument<string[]>("UNIT [MACHINE]") { Arity = ArgumentArity.ZeroOrMore };
-        var isEmpty = new Option<bool>("--empty") { Description = "Begin anew, on a machine without a copy" };
+        var isEmpty = new Option<bool>("--empty") { Description = "Start with empty data, on a machine that has no copy" };
         var isForced = new Option<bool>("--force") { Description = "Accept a machine to which you have copied the files yourself" };
         var (app, wait) = (new AppOption(), new WaitOptions("their move"));
-        var command = new Command("use", "Choose the copy that a unit uses, and move the unit there") { words, isEmpty, isForced };
+        var command = new Command("use", "Choose which copy of its data a unit uses, and move the unit there") { words, isEmpty, isForced };
         app.AddTo(command);
         wait.AddTo(command);
         command.SetAction((parsed, cancel) => session.RunAsync(
@@ -65,7 +65,7 @@ internal static class DataCommand
     {
         var words = new Argument<string[]>("UNIT|DATA [MACHINE]") { Arity = ArgumentArity.ZeroOrMore };
         var app = new AppOption();
-        var command = new Command("forget", "Drop the record of data, or of one copy, and keep the files") { words };
+        var command = new Command("forget", "Stop tracking a unit's data, or one copy of it, without deleting files") { words };
         app.AddTo(command);
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed, api => RunAsync(api, parsed, cancel), message => $"Error forgetting data: {message}", cancel));

@@ -15,9 +15,9 @@ internal static class DataListCommand
     public static Command Create(FleetctlSession session)
     {
         var app = new AppOption();
-        var snapshots = new Option<bool>("--snapshots") { Description = "List only the snapshots, and all of them" };
+        var snapshots = new Option<bool>("--snapshots") { Description = "List the snapshots instead of the copies" };
         var command = ListCommand.CreateChoosing(
-            session, "list", "List the copies of volumes and state directories", "data,machine,state,size,used,units", fieldOfAll: null,
+            session, "list", "Show where the units keep their data", "data,machine,state,size,used,units", fieldOfAll: null,
             message => $"Error listing data: {message}",
             parsed => (api, context, request, cancel) =>
                 ListAsync(api, context, request, app.Read(parsed), parsed.GetValue(snapshots), cancel));

@@ -16,7 +16,7 @@ internal static class ExecCommand
         var words = new Argument<string[]>("UNIT COMMAND [ARGUMENT...]") { Arity = ArgumentArity.ZeroOrMore };
         var machine = new Option<string?>("--machine") { Description = "The machine, for a global unit or a template" };
         var tty = new Option<bool>("--tty", "-t") { Description = "Give the command a terminal (default: if stdin and stdout are one)" };
-        var user = new Option<string?>("--user", "-u") { Description = "The user in a container, as NAME or UID[:GID]" };
+        var user = new Option<string?>("--user", "-u") { Description = "Run as this user in a container: NAME or UID[:GID]" };
         var command = new Command("exec", "Run a command in a unit or its container") { words, machine, tty, user };
         var app = new AppOption("The application of the unit, which may then have its short name");
         app.AddTo(command);

@@ -48,7 +48,7 @@ internal sealed class Parcel(string label, FileStream content) : IDisposable
         if (SourceTree.IsOwnerOnly(File.GetUnixFileMode(file.SafeFileHandle)))
         {
             context.Error.WriteLine($"WARNING: only its owner may read {label}, but {Exposed}. "
-                + $"Remove its line, and {AsSecret}. If it is no secret, run 'chmod +r' on it.");
+                + $"Remove its line, and {AsSecret}. If it is not secret, run 'chmod +r' on it.");
         }
 
         Span<byte> header = stackalloc byte[MacFiles.HeaderBytes];

@@ -65,7 +65,7 @@ internal sealed class ShippedPrograms(ShippedFiles files, string project)
 
         if (found is not { Entry.Type: TarEntryType.RegularFile })
         {
-            return new($"is no file of the upload: check its path, the build and {IgnoreRule.FileName}", IsRefusal: true);
+            return new($"is not in the upload: check its path, the build and {IgnoreRule.FileName}", IsRefusal: true);
         }
 
         if (!found.Entry.IsExecutable)
@@ -80,7 +80,7 @@ internal sealed class ShippedPrograms(ShippedFiles files, string project)
             ['\uFEFF', '#', '!', ..] => new("has a byte order mark before its #! line: save the file without one", IsRefusal: true),
 
             // A machine may know further formats through binfmt_misc.
-            _ => new("has neither a #! line nor the format of Linux: begin a script with #!, or build for Linux", IsRefusal: false),
+            _ => new("has no #! line and is not a Linux binary: begin a script with #!, or build for Linux", IsRefusal: false),
         };
     }
 

@@ -230,7 +230,7 @@ public sealed class StandInTests : IDisposable
     {
         _fleet.Type(Deploy("v1"));
 
-        _fleet.Type(Deploy("v2", Surging + "[Service]\nUser=other")).Says("its directories get another owner");
+        _fleet.Type(Deploy("v2", Surging + "[Service]\nUser=other")).Says("the owner of its directories changes");
         Assert.Empty(_fleet.RunsOf("web@surge"));
     }
 

@@ -75,7 +75,7 @@ public sealed class UnfinishedJobTests : IDisposable
         _fleet.Type(deploy);
 
         Assert.Single(_fleet.RunsOf("a-job"));
-        _fleet.Expect(1, "mark-done a-web").Says("is no job");
+        _fleet.Expect(1, "mark-done a-web").Says("is not a job");
         _fleet.Expect(1, "mark-done nothing").Says("does not exist");
     }
 }
