@@ -51,4 +51,15 @@ internal static class GuideSite
         await host.ShellAsync($"{UseStandIns}\n{BackupSite.WriteLogins}");
         return host;
     }
+
+    /// <summary>Boots a host whose user ann has a copy of a directory of n1. n1 gets her public key, and starts sshd.</summary>
+    public static async Task BootLaptopAsync(HostNetwork network, string project)
+    {
+        var server = network["n1"];
+        var laptop = await network.BootAsync(7, "laptop", $"{Published.Binary}:/usr/bin/fleetctl");
+        await laptop.ShellAsync("useradd -m ann && runuser -u ann -- ssh-keygen -q -t ed25519 -N '' -f /home/ann/.ssh/id_ed25519");
+        await Published.ShellAsync($"cp -a {server.Inside(project)} {laptop.Inside("/home/ann")}");
+        File.Copy(laptop.Inside("/home/ann/.ssh/id_ed25519.pub"), server.Inside("/root/id_ed25519.pub"));
+        await server.ShellAsync("systemctl start ssh");
+    }
 }

@@ -28,11 +28,12 @@ public sealed class GuideTests
             echo 'require("http").createServer((_, to) => to.end("Welcome")).listen(process.env.PORT)' >/root/shop/app/server.js
             """);
 
-        await FollowAsync(network, "README.md");
+        await FollowAsync(network, "README.md", "docs/guides/applications.md");
+        await GuideSite.BootLaptopAsync(network, "/root/blog");
         await host.ShellAsync(BackupSite.SetVault);
         await FollowAsync(
             network,
-            "docs/guides/applications.md",
+            "docs/guides/remote.md",
             "docs/guides/routes.md",
             "docs/guides/secrets.md",
             "docs/guides/jobs.md",
