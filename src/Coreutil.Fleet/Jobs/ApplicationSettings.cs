@@ -269,7 +269,7 @@ public sealed record ApplicationSettings
         var redirected = section.All(XFleetTable.RouteRedirect);
         if (routes.FirstOrDefault(route => redirected.Contains(route.Host)) is { } own)
         {
-            return $"RouteRedirect={own.Host} is also the host of Route={own}: name the host that visitors should leave";
+            return $"RouteRedirect={own.Host} is also the host of Route={own}: name the host to redirect from";
         }
 
         // A template's routes with %i are not known yet.

@@ -30,7 +30,7 @@ internal sealed class PasswordGate(TimeProvider time)
         }
         catch (OperationCanceledException)
         {
-            return (StatusCodes.Status429TooManyRequests, "Too many passwords wait for their check. Try again later.\n");
+            return (StatusCodes.Status429TooManyRequests, "Too many login attempts. Try again later.\n");
         }
 
         http.Response.Headers.WWWAuthenticate = "Basic realm=\"restricted\", charset=\"UTF-8\"";

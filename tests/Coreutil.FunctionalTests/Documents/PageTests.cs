@@ -23,7 +23,8 @@ public sealed class PageTests
         Assert.All(
             lines.Where(line => line.Language is not ("console" or "ini" or "yaml" or "mermaid")),
             line => Assert.Matches(@"^\./build\.sh (run|test|package|package --arch arm64) +#", line.Text));
-        Assert.True(Page.Steps(Page.Read(path)).IsEmpty || tests.Contains($"\"{path}\"", StringComparison.Ordinal), $"no test follows {path}");
+        bool isFollowed = tests.Contains($"\"{path}\"", StringComparison.Ordinal);
+        Assert.True(isFollowed || Page.Steps(Page.Read(path)).IsEmpty, $"no test follows {path}");
     }
 
     [Fact]

@@ -36,7 +36,7 @@ internal sealed class NspawnHost : IAsyncDisposable
     /// <summary>Debian 12 below a layer with Node.js, Express, gunicorn, Django, uvicorn, Apache and PHP.</summary>
     public static string WebRoot => $"{CacheDirectory.Of("bookworm-frameworks")}:{NetworkRoot}";
 
-    /// <summary><see cref="WebRoot"/> with PostgreSQL. A directory that both layers have created shows only the upper one's files.</summary>
+    /// <summary><see cref="WebRoot"/> with PostgreSQL. Where both layers have created a directory, the upper one wins.</summary>
     public static string GuideRoot => $"{CacheDirectory.Of("bookworm-frameworks")}:{ShopRoot}";
 
     public static bool IsPossible => Environment.UserName == "root" && Directory.Exists(Root) && File.Exists("/usr/bin/systemd-nspawn");

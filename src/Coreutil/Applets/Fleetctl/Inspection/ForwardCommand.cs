@@ -17,8 +17,8 @@ internal static class ForwardCommand
     {
         var words = new Argument<string[]>("SERVICE [LOCAL-PORT]") { Arity = ArgumentArity.ZeroOrMore };
         var machine = new Option<string?>("--machine") { Description = "The machine, for a global unit or a template" };
-        var command = new Command("forward", "Open the port of a service on this computer's loopback") { words, machine };
-        var app = new AppOption("The application of the service, which may then have its short name");
+        var command = new Command("forward", "Forward a local port to a service in the cluster") { words, machine };
+        var app = new AppOption("The service's application, so that you can use its short name");
         app.AddTo(command);
         command.SetAction(async (parsed, cancel) =>
         {
