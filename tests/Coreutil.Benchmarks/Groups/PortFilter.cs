@@ -12,6 +12,7 @@ internal sealed class PortFilter(Bench bench, Sandbox sandbox, Sandbox visitor, 
     private const int Backend = 8080;
     private const string Address = "10.0.0.1";
     private const string Url = $"http://{Address}/";
+    private readonly Random _random = new(Seed: 1);
 
     public static void Measure(Bench bench)
     {
@@ -48,16 +49,17 @@ internal sealed class PortFilter(Bench bench, Sandbox sandbox, Sandbox visitor, 
         var program = Contender.Ours("node");
         for (int round = 0; round < bench.Scale.Rounds; round++)
         {
-            var pairs = Enumerable.Range(0, bench.Scale.FilterPairs).Select(MeasurePair).ToList();
+            var pairs = Enumerable.Range(0, bench.Scale.FilterPairs).Select(_ => MeasurePair()).ToList();
             double open = pairs.Average(rates => rates[false]);
             bench.Record(program, "small answers with open ports", open, "/s");
             bench.Record(program, "rate with private ports, to that with open ones", pairs.Average(rates => rates[true]) / open, "");
         }
     }
 
-    private Dictionary<bool, double> MeasurePair(int number)
+    /// <summary>The order is random, because a fixed one can fall into step with a timer or the garbage collector.</summary>
+    private Dictionary<bool, double> MeasurePair()
     {
-        bool[] order = number % 2 == 0 ? [true, false] : [false, true];
+        bool[] order = _random.Next(2) == 0 ? [true, false] : [false, true];
         return order.ToDictionary(isOn => isOn, MeasureRate);
     }
 
