@@ -24,7 +24,7 @@ internal sealed class ResultCheck
         from old in release.Before.Units
         where release.Exit == 0 && rollback.Exit == 0 && release.Output.Has(" is done.") && release.Order.Arguments.Has("--app")
         where old.Owner == release.Order.App && old.Tag.IsService && release.Before.Runs(old)
-        where rollback.After.Find(old.Name) is not { IsLaunched: true } unit || unit.Tag != old.Tag
+        where rollback.After.Find(old.Name) is not { IsLaunched: true } unit || unit.Tag != TagAfterRollback(old, release)
         select $"back: {old.Name} is not as before the release";
 
     /// <summary>Returns what the machines have yet to do.</summary>
@@ -45,6 +45,13 @@ internal sealed class ResultCheck
                 yield return $"settle: {start} still runs";
             }
         }
+    }
+
+    /// <summary>An instance follows its template, also if a failed deployment had given it the release's file before.</summary>
+    private static Tag TagAfterRollback(ListedUnit old, Step release)
+    {
+        var template = release.Before.Units.FirstOrDefault(unit => unit.IsTemplate && old.IsInstanceOf(unit));
+        return template is not null && release.After.Find(template.Name)?.Tag == old.Tag ? template.Tag : old.Tag;
     }
 
     private static bool IsMissing(ListedUnit unit, Sight sight) => unit is { IsLaunched: true, Tag: { IsService: true, IsFaulty: false } }
