@@ -107,6 +107,14 @@ public sealed class GuideTests
     }, "docs/guides/from-etcd2.md", "docs/guides/from-fleet.md", "docs/guides/from-confd.md", "docs/guides/from-supervisord.md");
 
     [Fact]
+    public Task The_keys_of_etcd_3_migrate() => FollowAsync(1, async network =>
+    {
+        await StartDebianEtcdAsync(network, EtcdVersion.V35, "");
+        await network["n1"].ShellAsync("/root/release/install.sh /root/release");
+        await network["n1"].ShellAsync("etcdctl3 --endpoints 10.0.0.9:2379 put /app/database 10.0.0.7:5432");
+    }, "docs/guides/from-etcd3.md");
+
+    [Fact]
     public Task A_fleet_moves_to_etcd_3() => FollowAsync(1, async network =>
     {
         await network["n1"].ShellAsync($@"{SetUp} && cd && printf '[Service]\nExecStart=/bin/sleep 1000\n' >web.service && fleetctl start web");
