@@ -107,6 +107,26 @@ public sealed class SetupTests
     }
 
     [Fact]
+    public async Task A_second_setup_after_a_failed_start_of_etcd_accepts_its_own_ingress_and_no_other_unit()
+    {
+        await using var network = await HostNetwork.StartAsync();
+        var host = await network.BootAsync(1, binds: $"{Published.Binary}:/usr/bin/coreutil");
+        await host.ShellAsync("""
+            mkdir -p /run/systemd/system/etcd.service.d
+            printf '[Service]\nExecStartPre=/bin/false\n' >/run/systemd/system/etcd.service.d/broken.conf
+            """);
+        await RefuseAsync(host, "coreutil setup --ingress", "not all steps succeeded");
+        await host.UntilAsync("systemctl is-active 'fleet-ingress-*' | grep -x active");
+
+        await host.ShellAsync("systemd-run -u old sleep 1000 && touch /run/fleet/units/old.service");
+        await RefuseAsync(host, "coreutil setup --ingress", "run 'systemctl stop old.service'");
+
+        await host.ShellAsync("systemctl stop old etcd && rm /run/fleet/units/old.service /run/systemd/system/etcd.service.d/broken.conf");
+        await host.ShellAsync("systemctl daemon-reload && coreutil setup --ingress");
+        await host.UntilAsync("curl -s -m 5 --noproxy '*' 10.0.0.1 | grep 'No route'");
+    }
+
+    [Fact]
     public async Task A_machine_that_cannot_be_set_up_says_why_and_stays_as_it_was()
     {
         await using var network = await HostNetwork.StartAsync();

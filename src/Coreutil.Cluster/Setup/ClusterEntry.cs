@@ -2,9 +2,11 @@ using System.Net;
 using Coreutil.CloudInit;
 using Coreutil.Cluster.Entry;
 using Coreutil.Cluster.Join;
+using Coreutil.Core.Linux;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Server;
 using Coreutil.Etcd.Server.Settings;
+using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Cluster.Setup;
@@ -106,6 +108,10 @@ internal sealed class ClusterEntry(
         .Select(path => Path.GetFileName(path))
         .Where(name => !name.Contains("@.", StringComparison.Ordinal));
 
+    /// <summary>A proxy belongs to no cluster: fleetd starts it even without etcd, and the next fleetd takes it over.</summary>
+    private static bool IsProxy(FleetConfig fleet, string unit) =>
+        SmallFile.TryReadText(Path.Combine(fleet.UnitsDirectory, unit)) is { } text && ProxyUnit.Is(text);
+
     /// <summary>The machine gets a new address, or its first certificate.</summary>
     private async Task MoveAsync(CancellationToken cancel)
     {
@@ -160,7 +166,7 @@ internal sealed class ClusterEntry(
     /// <param name="services">Further units that must not run.</param>
     private static async Task CheckStoppedAsync(FleetConfig fleet, string[] services, CancellationToken cancel)
     {
-        string[] units = [.. services, .. UnitsOf(fleet)];
+        string[] units = [.. services, .. UnitsOf(fleet).Where(name => !IsProxy(fleet, name))];
         string[] states = units.Length == 0 ? [] : await HostPrograms.ReadWordsAsync("systemctl", ["is-active", "--", .. units], cancel);
         if (states.Length != units.Length)
         {

@@ -1,7 +1,7 @@
 namespace Coreutil.Fleet.Jobs.Routes;
 
 /// <summary>Marks the files of fleetd's own proxies, which lie among those of the fleet's units. A stored unit has no comments.</summary>
-internal static class ProxyUnit
+public static class ProxyUnit
 {
     public const string Heading = "# fleetd runs this unit for Route= or Connect=.\n";
 
