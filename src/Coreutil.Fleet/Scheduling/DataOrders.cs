@@ -34,6 +34,11 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
             return refusal;
         }
 
+        if (machineId is not null && !isForced && WhySuperseded(views, machineId) is { } superseded)
+        {
+            return superseded;
+        }
+
         Chosen = machineId ?? FindEmptyStart(unit, views);
         if (WhyStranded(unit, views, Chosen, strays) is { } stranded)
         {
@@ -147,6 +152,22 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
             ? "add --force if you have put the files there"
             : DataTexts.WhyAbsent(machineId);
         return $"no copy of {lacking.Place} on {Label(machineId)} is on record: {advice}";
+    }
+
+    /// <summary>The machine would refuse such a copy too, but only after the unit has stopped.</summary>
+    private string? WhySuperseded(DataView[] views, string machineId)
+    {
+        var left = views.SelectMany(view => view.Uses).Where(use => use.Machine == machineId && use.IsSuperseded && !IsCurrent(use));
+        if (left.FirstOrDefault(HasBackup) is not { Unit: var unit })
+        {
+            return null;
+        }
+
+        return $"a move or restore has superseded the copy on {Label(machineId)}: "
+            + $"to take the current data there, run 'fleetctl data move {unit} MACHINE'; "
+            + $"to go back to the old files, add --force --no-block, and then run 'fleetctl data backup --force {unit}'";
+
+        bool HasBackup(DataUse use) => state.Jobs.GetValueOrDefault(use.Unit)?.Application.Backup is not null;
     }
 
     /// <summary>A unit must not lose its machine for a copy that it cannot reach.</summary>

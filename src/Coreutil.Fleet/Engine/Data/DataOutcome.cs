@@ -101,10 +101,15 @@ internal sealed class DataOutcome(BackupRecord record, ClusterState state, Func<
             bool isOfRun = _run.Units.Contains(use.Unit);
             if (use.Machine == _run.To)
             {
-                return isOfRun || use.Role != DataRole.Owner ? use with { Standing = DataStanding.Current } : use;
+                return isOfRun || use.Role != DataRole.Owner ? use with { Standing = DataStanding.Current, IsSuperseded = false } : use;
             }
 
-            return isOfRun || use.Machine == _run.From ? use with { Standing = DataStanding.Older } : use;
+            if (use.Machine == _run.From)
+            {
+                return use with { Standing = DataStanding.Older, IsSuperseded = true };
+            }
+
+            return isOfRun ? use with { Standing = DataStanding.Older } : use;
         }
     }
 }

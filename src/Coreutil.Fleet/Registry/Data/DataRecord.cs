@@ -30,6 +30,10 @@ public sealed record DataUse(
     string Machine, string Unit, DataStanding Standing, DataRole Role, DateTimeOffset Time,
     bool IsPlaced = false, bool IsStrict = false, string? App = null, string? Peers = null, bool HasReturned = false, string? Disk = null)
 {
+    /// <summary>A move or restore has left this copy behind, so its machine starts no unit with <c>Backup=</c> on it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsSuperseded { get; init; }
+
     /// <summary>The unit started here although its data was elsewhere, and no user has chosen between the copies since.</summary>
     [JsonIgnore]
     public bool IsUnchosen => Standing is DataStanding.BegunEmpty or DataStanding.BegunOlder;

@@ -28,7 +28,7 @@ internal static class DataCommand
     {
         var words = new Argument<string[]>("UNIT [MACHINE]") { Arity = ArgumentArity.ZeroOrMore };
         var isEmpty = new Option<bool>("--empty") { Description = "Start with empty data, on a machine that has no copy" };
-        var isForced = new Option<bool>("--force") { Description = "Accept a machine to which you have copied the files yourself" };
+        var isForced = new Option<bool>("--force") { Description = "Accept files that you have copied yourself, or a superseded copy" };
         var (app, wait) = (new AppOption(), new WaitOptions("their move"));
         var command = new Command("use", "Choose which copy of its data a unit uses, and move the unit there") { words, isEmpty, isForced };
         app.AddTo(command);

@@ -126,9 +126,24 @@ public sealed class DataMoveTests : IDisposable
     }
 
     [Fact]
+    public void The_choice_of_a_superseded_copy_is_refused_before_any_stop()
+    {
+        _fleet.Start(Service(""), "reader");
+        _fleet.Type("data move db m3");
+        _fleet.Stops.Clear();
+        _fleet.Fails("data use --no-block db m2", "superseded the copy on m2");
+        _fleet.Fails("data use --no-block reader m2", "fleetctl data move db.service MACHINE");
+        _fleet.Pass(30);
+        Assert.Empty(_fleet.Stops);
+
+        _fleet.Type("data move db m2", "data use --force --no-block db m3", "data use db m2");
+        _fleet.Until(() => _fleet.Running == "db/m2/db reader/m2/db");
+    }
+
+    [Fact]
     public void A_superseded_copy_starts_only_when_a_user_accepts_it()
     {
-        _fleet.Type("data move db m3", "data use --no-block db m2");
+        _fleet.Type("data move db m3", "data use --force --no-block db m2");
         _fleet.Pass(30);
         Assert.Equal("", _fleet.Running);
         _fleet.Fails("data backup db", "superseded: choose the later copy with 'fleetctl data use db.service MACHINE'");
