@@ -47,6 +47,17 @@ public sealed class HelpTests
     }
 
     [Theory]
+    [InlineData("deploy", "--wait duration .*default 3s")]
+    [InlineData("deploy", "--timeout duration .*default 5m")]
+    [InlineData("restart", "--timeout duration .*default 5m")]
+    public async Task The_help_of_fleetctl_in_a_pipe_has_the_defaults_of_durations(string command, string pattern)
+    {
+        var run = await ProgramRun.OfAsync($"fleetctl {command} --help");
+
+        Assert.Matches(pattern, run.Output + run.Error);
+    }
+
+    [Theory]
     [InlineData("etcdctl gte /x", 0, "etcdctl: unknown command 'gte', did you mean 'get'?\nRun 'etcdctl --help' for usage.\n")]
     [InlineData("confd -onetim", 2, "confd: flag provided but not defined: -onetim, did you mean\n  'onetime'?\nRun 'confd --help' for usage.\n")]
     [InlineData("fleetctl rm", 2, "Error: unknown command \"rm\" for \"fleetctl\", did you mean\n  \"destroy\"?\nRun 'fleetctl --help' for usage.\n")]

@@ -79,6 +79,12 @@ internal static class UnitFaults
     {
         string place = row.Machine.Length > 0 ? $" on {facts.NameOf(row.Machine)}" : "";
         string detail = row.Detail is "" or "failed (failed)" ? "" : $": {row.Detail}";
+        if (row.Detail.StartsWith($"{what} ", StringComparison.Ordinal))
+        {
+            // The detail of a job is "has failed with exit code 1".
+            detail = row.Detail[what.Length..];
+        }
+
         string verb = facts.Snapshot.Machines.ContainsKey(row.Machine) ? "logs" : "why";
         return kind.Of(row.Name, $"{row.Name} {what}{place}{detail}", $"fleetctl {verb} {row.Name}");
     }

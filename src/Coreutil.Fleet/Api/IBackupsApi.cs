@@ -23,6 +23,9 @@ public sealed record BackupReport(string Unit, DataSnapshot[] Snapshots, DataRun
     /// <summary>Why the last backup has failed, or null.</summary>
     public string? Error { get; init; }
 
+    /// <summary>There is no snapshot yet, because the last attempt found no files.</summary>
+    public bool AwaitsFirstFile { get; init; }
+
     /// <summary>What the run under way waits for, or null.</summary>
     public string? Waiting { get; init; }
 }

@@ -72,8 +72,14 @@ internal sealed partial class RegistryData
         var wait = record.Run is null ? null : new DataStages(record.Run, state).Judge(record) as DataVerdict.Wait;
 
         // No later backup would end the error of a unit that has none any more.
-        string? error = state.Jobs.GetValueOrDefault(record.Unit)?.Application.Backup is null ? null : record.Error;
-        return new(record.Unit, record.Snapshots, [.. record.Runs], record.Warnings) { Error = error, Waiting = wait?.Reason };
+        bool hasBackup = state.Jobs.GetValueOrDefault(record.Unit)?.Application.Backup is not null;
+        bool awaitsFirstFile = hasBackup && BackupTimes.AwaitsFirstFile(record);
+        return new(record.Unit, record.Snapshots, [.. record.Runs], record.Warnings)
+        {
+            Error = hasBackup && !awaitsFirstFile ? record.Error : null,
+            AwaitsFirstFile = awaitsFirstFile,
+            Waiting = wait?.Reason,
+        };
     }
 
     private static string? WhyMalformed(DataRequest request) => request switch

@@ -300,7 +300,8 @@ public sealed record ApplicationSettings
 
         if (settings.KeepsImageVolumes)
         {
-            return "Backup= does not cover the volumes of ImageVolumes=keep: name them in Volume=, and remove that line";
+            return "Backup= does not cover the volumes of ImageVolumes=keep: "
+                + "make sure that each VOLUME of the image has a Volume= line, and remove ImageVolumes=keep";
         }
 
         bool hasWatchdog = TimeSpanText.TryParse(section.File.Value("Service", "WatchdogSec") ?? "0", out var span) && span > TimeSpan.Zero;

@@ -47,5 +47,6 @@ public static class BackupTimes
         return now - due > grace ? $"missed the backup that was due at {TimeText.Timestamp(due)}" : null;
     }
 
-    private static bool AwaitsFirstFile(BackupRecord record) => record is { Fault: DataFault.NoFiles, Snapshots: [] };
+    /// <summary>True if the unit has had nothing to back up so far, which is no failure.</summary>
+    public static bool AwaitsFirstFile(BackupRecord record) => record is { Fault: DataFault.NoFiles, Snapshots: [] };
 }

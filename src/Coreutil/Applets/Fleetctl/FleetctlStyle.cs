@@ -265,7 +265,7 @@ internal sealed class FleetctlStyle(string program, string version) : CommandLin
     private static string TypeOf(Option option) => GoFlags.IsBoolean(option) ? ""
         : option.ValueType == typeof(int) ? " int"
         : option.ValueType == typeof(double) ? " float"
-        : option.ValueType == typeof(TimeSpan?) ? " duration"
+        : option.ValueType == typeof(TimeSpan) || option.ValueType == typeof(TimeSpan?) ? " duration"
         : " string";
 
     private static string DefaultSuffix(Option option) => !option.HasDefaultValue ? "" : option.GetDefaultValue() switch
@@ -273,6 +273,7 @@ internal sealed class FleetctlStyle(string program, string version) : CommandLin
         string { Length: > 0 } text => $" (default {GoQuote.Quote(text)})",
         int number and not 0 => string.Create(CultureInfo.InvariantCulture, $" (default {number})"),
         double number and not 0 => string.Create(CultureInfo.InvariantCulture, $" (default {number})"),
+        TimeSpan => $" (default {option.HelpName})",
         true => " (default true)",
         _ => "",
     };

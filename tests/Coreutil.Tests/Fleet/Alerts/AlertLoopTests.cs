@@ -68,6 +68,15 @@ public sealed class AlertLoopTests : IDisposable
     }
 
     [Fact]
+    public void The_alert_of_a_job_says_once_that_it_has_failed()
+    {
+        Run($"start --no-block {_fleet.Write("job.service", ScriptedFleet.Text("false", "Once=true", "Type=oneshot\n"))}");
+        _fleet.Pass(120);
+
+        Assert.Matches(@"job.service has failed on m\d with exit code", _fleet.Fleetctl("alerts").Text);
+    }
+
+    [Fact]
     public void Good_deployments_a_drain_and_a_stop_send_and_write_nothing()
     {
         AddIngress();

@@ -70,6 +70,19 @@ public sealed class ContainerFilesTests : IDisposable
         Assert.Equal(isNoted, told.Contains("line 2 of shop.env names another variable", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData("DB_PASSWORD=hunter2", false)]
+    [InlineData("hunter2", true)]
+    [InlineData("QQ==", true)]
+    [InlineData("QUI=", true)]
+    [InlineData("postgres://db?sslmode=disable", true)]
+    public void The_line_break_of_a_secret_gets_a_note_except_in_a_file_of_variables(string line, bool isNoted)
+    {
+        string told = _fleet.Type($"secret set login {_fleet.Write("login", $"{line}\n")}");
+
+        Assert.Equal(isNoted, told.Contains("line break", StringComparison.Ordinal));
+    }
+
     [Fact]
     public void A_setting_that_no_engine_has_is_refused_until_it_is_removed()
     {

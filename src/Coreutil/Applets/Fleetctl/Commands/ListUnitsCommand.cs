@@ -39,8 +39,8 @@ internal static class ListUnitsCommand
         var ids = known.Select(machine => machine.Id).ToHashSet(StringComparer.Ordinal);
         var rows = Rows([.. states.Where(state => reported is null || ids.Contains(state.MachineId))], machines, absences)
             .RemoveAll(row => request.App?.Contains(row.State.Name) == false);
-        string hidden = Count(rows);
-        if (!request.IsAll && hidden.Length > 0)
+        string hidden = request.IsAll ? "" : Count(await WithoutReplacedAsync(api, rows, cancel));
+        if (hidden.Length > 0)
         {
             await context.Error.WriteLineAsync($"{hidden}: see 'fleetctl list-units --all'".AsMemory(), cancel);
         }
@@ -86,6 +86,20 @@ internal static class ListUnitsCommand
         ["restarts"] = row => row.State.Restarts,
         ["reason"] = row => ListCommand.OrNull(row.Reason),
     };
+
+    /// <summary>Drops the units that have failed over. No other machine replaces the lost copy of a global unit.</summary>
+    private static async Task<ImmutableArray<Row>> WithoutReplacedAsync(IFleetApi api, ImmutableArray<Row> rows, CancellationToken cancel)
+    {
+        if (!rows.Any(row => row.State.ActiveState == Lost))
+        {
+            return rows;
+        }
+
+        var shown = rows.Where(row => row.Reason.Length == 0).Select(row => (row.State.Name, row.State.MachineId)).ToHashSet();
+        var units = await api.ListUnitsAsync(cancel);
+        var present = units.Where(unit => shown.Contains((unit.Name, unit.MachineId ?? ""))).Select(unit => unit.Name).ToHashSet();
+        return rows.RemoveAll(row => row.State.ActiveState == Lost && present.Contains(row.State.Name));
+    }
 
     /// <summary>Formats the numbers: <c>1 unit is lost, 2 units are pending</c>.</summary>
     private static string Count(ImmutableArray<Row> rows) => string.Join(

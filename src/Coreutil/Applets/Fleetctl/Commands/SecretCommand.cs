@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Coreutil.Applets.Fleetctl.Loading;
@@ -12,6 +13,8 @@ namespace Coreutil.Applets.Fleetctl.Commands;
 /// <summary>Sets, lists and removes the secrets that units name in <c>Credential=</c>. This command is an addition of coreutil.</summary>
 internal static class SecretCommand
 {
+    private static readonly SearchValues<byte> _nameLetters = SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"u8);
+
     public static Command Create(FleetctlSession session) => new("secret", "Set, list and remove secrets and config files for units")
     {
         CreateSet(session),
@@ -63,7 +66,7 @@ internal static class SecretCommand
         {
             string place = values.Count == 0 ? "the second argument" : $"argument {2 * (values.Count + 1)}";
             values[pair[0]] = await ReadValueAsync(context, pair[1], place, cancel);
-            if (values[pair[0]] is [.. var line, (byte)'\n'] && !line.Contains((byte)'\n'))
+            if (values[pair[0]] is [.. var line, (byte)'\n'] && !line.Contains((byte)'\n') && !IsAssignment(line))
             {
                 await context.Error.WriteLineAsync(
                     $"Note: the line break at the end is a part of the value of {pair[0]}, except in a variable. 'printf %s' writes none.");
@@ -218,5 +221,12 @@ internal static class SecretCommand
         }
 
         return ExitCode.Success;
+    }
+
+    /// <summary>True for NAME=VALUE, whose line break is harmless. A password in Base64 has "=" only at its end.</summary>
+    private static bool IsAssignment(ReadOnlySpan<byte> line)
+    {
+        int nameLength = line.IndexOfAnyExcept(_nameLetters);
+        return nameLength > 0 && line[nameLength..] is [(byte)'=', not (byte)'=', ..];
     }
 }

@@ -115,7 +115,8 @@ internal sealed class DataRuns(IFleetApi api, AppletContext context, DataNames n
             DataAction.Install => (step.Result?.SetAside ?? []).Select(path => $"Set the earlier files aside in {path} on {machine}"),
             DataAction.Start when run.Request.Kind == DataRunKind.Move =>
                 [$"Moved {string.Join(", ", run.Units)} to {machine}. The older copy stays on {Legend(run.From!)}."],
-            DataAction.Start => [$"Restored {step.Unit} on {machine}."],
+            DataAction.Start => run.Steps.Where(one => one.Action == DataAction.Install)
+                .Select(install => $"Restored {install.Unit} on {machine}."),
             _ => [],
         };
     }

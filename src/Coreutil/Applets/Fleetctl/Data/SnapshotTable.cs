@@ -37,6 +37,11 @@ internal static class SnapshotTable
 
     public static async Task WarnAsync(AppletContext context, BackupReport report)
     {
+        if (report.AwaitsFirstFile)
+        {
+            await context.Error.WriteLineAsync($"Note: {report.Unit} has no files to back up yet. fleet checks again within an hour.");
+        }
+
         foreach (string warning in report.Error is { } error ? [$"its last backup has failed: {error}"] : report.Warnings)
         {
             await context.Error.WriteLineAsync($"WARNING: {report.Unit}: {warning}");

@@ -18,6 +18,12 @@ internal static class ImportReport
             yield return $"Wrote {Show(path, home)}";
         }
 
+        bool hasWrittenSecrets = plan.Secrets.Values.Any(plan.Files.ContainsKey);
+        if (hasWrittenSecrets && plan.BuiltImages.Count > 0)
+        {
+            yield return "Add the line **/fleet-secrets to .dockerignore, so that no build copies your passwords into an image.";
+        }
+
         yield return "Read the files, and then run:";
         foreach (var (name, path) in plan.Secrets)
         {

@@ -42,6 +42,8 @@ public sealed class ImportTests : IDisposable
 
         Assert.EndsWith(
             """
+            Add the line **/fleet-secrets to .dockerignore, so that no build copies your passwords into an image.
+            Read the files, and then run:
               fleetctl secret set shop-key 'my key'
               fleetctl secret set shop-db.env out/fleet-secrets/db.env
               docker compose build

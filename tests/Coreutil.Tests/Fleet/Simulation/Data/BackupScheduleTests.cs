@@ -28,6 +28,19 @@ public sealed class BackupScheduleTests
     }
 
     [Fact]
+    public void An_empty_directory_is_a_failure_only_after_the_first_snapshot()
+    {
+        using var fleet = BackupFleet.Start();
+        fleet.Vault.Failures[DataAction.Backup] = new("it is empty") { Fault = DataFault.NoFiles };
+        string told = fleet.Type($"deploy {fleet.Write("album.service", Service("Backup=vault", "album"))}");
+        Says("Note: album.service has no files to back up yet", told);
+        Assert.DoesNotContain("failed", told, StringComparison.Ordinal);
+
+        fleet.Fails("data backup db", "it is empty");
+        Says("db.service: its last backup has failed: on m2: it is empty", fleet.Type("data list"));
+    }
+
+    [Fact]
     public void A_failed_backup_is_reported_and_repeated_and_blocks_no_release()
     {
         using var fleet = BackupFleet.Start();

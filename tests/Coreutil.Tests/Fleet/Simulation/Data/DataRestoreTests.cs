@@ -25,6 +25,19 @@ public sealed class DataRestoreTests
     }
 
     [Fact]
+    public void A_restore_names_the_tied_unit_that_it_has_restored_too()
+    {
+        using var fleet = BackupFleet.Start();
+        fleet.Start(Service("Backup=vault\nMachineOf=db.service", "album"), "album");
+        fleet.Type("data backup album");
+        fleet.LoseSecond();
+
+        string told = fleet.Type("data restore db --force");
+        Says("Restored db.service on m1", told);
+        Says("Restored album.service on m1", told);
+    }
+
+    [Fact]
     public void The_name_of_an_adopted_unit_does_not_also_mean_its_destroyed_namesake()
     {
         using var fleet = BackupFleet.Start();
