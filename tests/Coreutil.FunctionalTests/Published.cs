@@ -41,7 +41,8 @@ internal static class Published
         process.StandardInput.Close();
         var output = process.StandardOutput.ReadToEndAsync();
         var error = process.StandardError.ReadToEndAsync();
-        using var late = new CancellationTokenSource(limit ?? TimeSpan.FromSeconds(60));
+        limit ??= TimeSpan.FromSeconds(60);
+        using var late = new CancellationTokenSource(limit.Value);
         try
         {
             await process.WaitForExitAsync(late.Token);

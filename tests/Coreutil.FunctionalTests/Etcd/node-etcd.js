@@ -43,8 +43,11 @@ async function directories() {
 
 async function watches() {
   const once = call('watch', '/n/w');
-  await new Promise(resolve => setTimeout(resolve, 200));
-  const { body: { node: { modifiedIndex } } } = await call('set', '/n/w', '1');
+  // A watch without an index misses a change that overtakes it, so the change is repeated.
+  let modifiedIndex;
+  do {
+    modifiedIndex = (await call('set', '/n/w', '1')).body.node.modifiedIndex;
+  } while (!await Promise.race([once, new Promise(resolve => setTimeout(resolve, 200))]));
   assert.strictEqual((await once).body.node.value, '1');
   assert.strictEqual((await call('watchIndex', '/n/w', modifiedIndex)).body.node.value, '1');
 
