@@ -15,10 +15,15 @@ public static class Page
         parts["plots"] = string.Join('\n', plots.Select(plot => $"![{plot.Title}, by the number of {plot.Noun}s]({plot.FileName})"));
 
         var files = plots.ToDictionary(plot => plot.FileName, plot => plot.Draw([.. rows.Where(plot.Shows)]));
-        string summarized = Regex.Replace(
-            template, @"(?<=\| )\{(.+)\}", match => Tables.SummaryOf(rows.FirstOrDefault(row => row.Name == match.Groups[1].Value)));
+        string summarized = Regex.Replace(template, @"(?<=\| )\{(?<second>second peer: )?(?<row>.+)\}", Summarize);
         files["performance.md"] = Regex.Replace(
             summarized, @"(?m)^\{(.+)\}$", match => parts.GetValueOrDefault(match.Groups[1].Value, "This group was not measured."));
         return files;
+
+        string Summarize(Match cell)
+        {
+            var row = rows.FirstOrDefault(one => one.Name == cell.Groups["row"].Value);
+            return Tables.SummaryOf(cell.Groups["second"].Success ? row?.BesideSecondPeer() : row);
+        }
     }
 }

@@ -24,5 +24,12 @@ public sealed class Row(Sample[] samples)
     /// <summary>The ratios of the single rounds. A row without a ratio has its own values here.</summary>
     public double[] Rounds => Ratio is null ? Ours.Values : [.. Ours.Values.Zip(Peer!.Values, (ours, peer) => ours / peer)];
 
+    /// <summary>Returns the same measurement with the second peer in place of the first.</summary>
+    public Row BesideSecondPeer()
+    {
+        var kept = samples.Where(sample => sample.Role != Role.Peer);
+        return new([.. kept.Select(sample => sample.Role == Role.SecondPeer ? sample with { Role = Role.Peer } : sample)]);
+    }
+
     private static Series? SeriesOf(Sample[] own) => own is [var first, ..] ? new(first.Program, first.Role, [.. own.Select(sample => sample.Value)]) : null;
 }

@@ -55,6 +55,17 @@ public sealed class ReportTests
     }
 
     [Fact]
+    public void The_summary_can_compare_with_the_second_peer()
+    {
+        Sample[] samples = [.. Round(Rate, 300, 100), new(Rate, "other", Role.SecondPeer, 600, "")];
+        var result = new Result("etcd", new("machine", default, "hash"), samples);
+
+        string page = Page.Files($"| writes | {{second peer: {Rate}}} |", [result])["performance.md"];
+
+        Assert.Equal("| writes | other | 600 | 300 | 0.5 |", page);
+    }
+
+    [Fact]
     public void A_group_of_one_round_has_no_range()
     {
         var result = new Result("etcd", new("machine", default, "hash"), Round(Rate, 300, 100));
