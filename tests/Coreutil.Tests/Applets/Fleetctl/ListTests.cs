@@ -47,6 +47,21 @@ public sealed class ListTests : IDisposable
         Assert.Equal((output, error), (_output.ToString(), _error.ToString()));
     }
 
+    [Theory]
+    [InlineData("moved.service", "")]
+    [InlineData("global.service", "1 unit is lost: see 'fleetctl list-units --all'\n")]
+    public async Task A_unit_that_has_failed_over_does_not_count_as_lost(string unit, string error)
+    {
+        // A global unit has states, but is assigned to no machine.
+        _api.Add("moved.service", "launched", Service);
+        _api.Lost.Add(new("global.service", FakeFleetApi.MachineId, "00", "loaded", "active", "running"));
+        _api.Lost.Add(new(unit, "m9", "00", "loaded", "active", "running"));
+        _api.Absences = new([new("m9", "192.0.2.9", _seen)], []);
+
+        Assert.Equal(0, await ListUnitsCommand.RunAsync(_api, _context, new("unit", false, true), Cancel));
+        Assert.Equal(("global.service\nmoved.service\n", error), (_output.ToString(), _error.ToString()));
+    }
+
     [Fact]
     public async Task Without_absences_nothing_is_reported()
     {
