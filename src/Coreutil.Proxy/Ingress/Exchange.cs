@@ -1,4 +1,5 @@
 using System.Net;
+using Coreutil.Proxy.Sites;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Net.Http.Headers;
@@ -60,6 +61,10 @@ internal sealed class Exchange(HttpContext http, ServedRoute route, Delivery del
         }
 
         route.SetHeaders(response);
+        if (route.Rule.Compresses && response.StatusCode == StatusCodes.Status304NotModified)
+        {
+            TextCompression.AdjustNotModified(http);
+        }
 
         // Kestrel would turn this common mistake into the status 500.
         if (response.StatusCode is StatusCodes.Status204NoContent or StatusCodes.Status205ResetContent)

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.ResponseCompression;
 using Microsoft.Extensions.Options;
+using Microsoft.Net.Http.Headers;
 
 namespace Coreutil.Proxy.Sites;
 
@@ -32,6 +33,24 @@ internal sealed class TextCompression(IServiceProvider services) : IResponseComp
         {
             wrapped.Features.GetRequiredFeature<IHttpResponseBodyFeature>().DisableBuffering();
             return respond();
+        }
+    }
+
+    /// <summary>A cache copies the headers of a 304 into its response, which may be a compressed one (RFC 9111, 4.3.4).</summary>
+    public static void AdjustNotModified(HttpContext http)
+    {
+        var headers = http.Response.Headers;
+
+        // Without any Vary the cache keeps its own, which may name further headers.
+        string[] varying = headers.GetCommaSeparatedValues(HeaderNames.Vary);
+        if (varying.Length > 0 && !varying.Contains(HeaderNames.AcceptEncoding, StringComparer.OrdinalIgnoreCase))
+        {
+            headers.Append(HeaderNames.Vary, HeaderNames.AcceptEncoding);
+        }
+
+        if (headers.ETag is [['"', ..] tag] && http.Request.Headers.IfNoneMatch.ToString().Contains($"W/{tag}", StringComparison.Ordinal))
+        {
+            headers.ETag = $"W/{tag}";
         }
     }
 

@@ -76,6 +76,25 @@ public sealed class IngressCompressionTests : IAsyncDisposable
         await Assert.ThrowsAnyAsync<IOException>(() => body.ReadAsync(first, ProxyBench.Cancel).AsTask());
     }
 
+    [Theory]
+    [InlineData("W/\"1\"", "Origin")]
+    [InlineData("\"1\"", "Origin, Accept-Encoding")]
+    public async Task A_304_keeps_the_tag_and_the_vary_of_the_cached_response(string tag, string vary)
+    {
+        using var client = await StartAsync(version: 2, "gzip", response =>
+        {
+            response.StatusCode = StatusCodes.Status304NotModified;
+            response.Headers.Vary = vary;
+            return Task.CompletedTask;
+        });
+        client.DefaultRequestHeaders.Add("If-None-Match", tag);
+
+        using var answer = await client.GetAsync("/", ProxyBench.Cancel);
+
+        Assert.Equal(tag, $"{answer.Headers.ETag}");
+        Assert.Equal(["Origin", "Accept-Encoding"], answer.Headers.Vary);
+    }
+
     private static async Task<Stream> DecodeAsync(HttpResponseMessage answer, string? encoding)
     {
         var body = await answer.Content.ReadAsStreamAsync(ProxyBench.Cancel);
