@@ -69,6 +69,15 @@ internal static class RouteFaults
             return AlertKind.RouteDown.Of(route.Address, $"{route} has no running ingress that can reach an instance", "fleetctl status");
         }
 
+        foreach (var machine in ingresses)
+        {
+            if (machine.Ingress!.Report?.Closed.FirstOrDefault(one => one.Address == route.Address) is { } closed)
+            {
+                string cause = $"{route} is closed at the ingress on {facts.NameOf(machine.Id)}: {closed.Reason}";
+                return AlertKind.RouteDown.Of(route.Address, cause, "fleetctl status");
+            }
+        }
+
         if (Array.Find(ingresses, machine => machine.Vitals.FailingRoutes.Contains(route.Address)) is { } witness)
         {
             string cause = $"{route} returns mostly 5xx at the ingress on {facts.NameOf(witness.Id)}";
@@ -78,6 +87,7 @@ internal static class RouteFaults
         return null;
 
         bool Reaches(MachineState machine) => machine.Ingress is { Error: null } ingress
+            && machine.Revision >= unit.Application.Site.RevisionOfIngress
             && healthy.Select(state => state.Endpoint).Except(ingress.Report?.Unreachable ?? []).Any();
     }
 

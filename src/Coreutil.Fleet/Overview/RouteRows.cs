@@ -11,6 +11,9 @@ namespace Coreutil.Fleet.Overview;
 /// <param name="Error">Why there is no certificate, or no new one.</param>
 public sealed record RouteRow(string Url, string Service, int Healthy, DateTimeOffset? Expires, string? Error)
 {
+    /// <summary>Begins the warning of a route whose password admits nobody.</summary>
+    public const string ClosedPrefix = "it is closed: ";
+
     /// <summary>The machines whose ingress runs, reaches a healthy instance and has loaded the certificate. Null before 0.5.0.</summary>
     public IReadOnlyList<string>? ServedBy { get; init; }
 
@@ -42,7 +45,7 @@ internal static class RouteRows
         var ingresses = snapshot.Machines.Values.Where(machine => machine.Ingress is not null).ToList();
         bool hasAcme = ingresses.Exists(machine => machine.Ingress?.HasAcme == true);
         var closed = ingresses.SelectMany(machine => machine.Ingress!.Report?.Closed ?? [])
-            .ToLookup(one => one.Address, one => $"it is closed: {one.Reason}");
+            .ToLookup(one => one.Address, one => RouteRow.ClosedPrefix + one.Reason);
         return [.. table.Addresses.OrderBy(one => one.Route.Address, StringComparer.Ordinal).Select(RowOf)];
 
         RouteRow RowOf(RoutedService routed)

@@ -52,6 +52,21 @@ public sealed partial class AlertRulesTests
         Assert.Equal("", Find());
     }
 
+    [Fact]
+    public void A_route_is_down_if_it_is_closed_or_its_only_ingress_is_too_old()
+    {
+        Put(Fleets.Job("web.service", "m1", demands: ["Port=80", "Route=http://a.test", "RoutePassword=team"]), _running, "10.0.0.1:80");
+        Assert.Equal("", Find());
+
+        var report = IngressReport.Empty with { Closed = [new("a.test", "no users")] };
+        Put(_machine with { Ingress = _machine.Ingress! with { Report = report } });
+        Assert.Equal("RouteIsDown a.test", Find());
+        Assert.EndsWith("no users", _known[0].Cause, StringComparison.Ordinal);
+
+        Put(_machine with { Revision = Revisions.Release04 });
+        Assert.Equal("RouteIsDown a.test", Find());
+    }
+
     [Theory]
     [InlineData(8, null, "")]
     [InlineData(6, null, "CertificateExpires a.test")]

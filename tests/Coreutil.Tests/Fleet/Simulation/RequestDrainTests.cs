@@ -167,6 +167,17 @@ public sealed class RequestDrainTests : IDisposable
         Assert.DoesNotContain("is served by", deployed, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_closed_route_is_reported_as_neither_served_nor_late()
+    {
+        Start(IngressReport.Empty with { Closed = [new("a.test", "no users")] });
+
+        string deployed = Run("deploy FILE");
+
+        Assert.Contains("WARNING: http://a.test: it is closed: no users", deployed, StringComparison.Ordinal);
+        Assert.DoesNotContain("serve", deployed, StringComparison.Ordinal);
+    }
+
     private void Start(IngressReport report, string settings = "")
     {
         _fleet.StartOn("m1", Text("v1", Routed + settings), "w@1");

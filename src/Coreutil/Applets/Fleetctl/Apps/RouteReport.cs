@@ -51,13 +51,14 @@ internal static class RouteReport
     public static IEnumerable<string> ProblemsOf(RouteRow route, IReadOnlyList<IngressRow> ingresses, DateTimeOffset now)
     {
         string late = string.Join(", ", FindLate(route, ingresses, now).Select(ingress => ingress.Ip));
+        bool isClosed = route.Warnings?.Any(warning => warning.StartsWith(RouteRow.ClosedPrefix, StringComparison.Ordinal)) == true;
         string?[] problems =
         [
             ingresses.Count == 0 ? NoIngress : CertificateProblemOf(route),
             route.Expires <= now ? "its certificate has expired" : null,
             route.Healthy == 0 ? $"no instance of {route.Service} is healthy: 'fleetctl why UNIT' has the reason" : null,
             .. route.Warnings ?? [],
-            late.Length > 0 ? $"the ingress on {late} does not serve it yet" : null,
+            late.Length > 0 && !isClosed ? $"the ingress on {late} does not serve it yet" : null,
         ];
         return problems.OfType<string>();
     }
