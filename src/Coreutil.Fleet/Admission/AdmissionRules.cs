@@ -29,6 +29,7 @@ public static class AdmissionRules
         new ContainerEngineRule(),
         new MissingSecretRule(),
         new LostPasswordRule(),
+        new ProtectedPrefixRule(),
         new ConnectRule(),
         new ContainerNameRule(),
         new SurgeRule(),

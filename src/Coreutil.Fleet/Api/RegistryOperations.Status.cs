@@ -4,6 +4,7 @@ using Coreutil.Fleet.Engine.Moves;
 using Coreutil.Fleet.Engine.Runners;
 using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Ingress.Routing;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
@@ -191,11 +192,13 @@ internal sealed partial class RegistryOperations
         bool hasBegun = reason is { Code: ReasonCode.NotHealthy, Unit: { } unit } && state.Jobs.TryGetValue(unit, out var job)
             && !job.Requirements.IsOneTime && state.StateOf(job, reason.Machine) is not null;
         var status = DeploymentStatus.Of(deployment, reason?.Text, snapshot.Jobs);
+        bool hasFailed = status.Phase is OperationPhase.Restored or OperationPhase.Halted;
         return status with
         {
             Steps = [.. status.Steps.Select(step => HasFinished(step) ? step with { Note = "it has ended with success" } : step)],
             Unhealthy = hasBegun && !deployment.IsRestoring ? reason : null,
             DownRoutes = FindDownRoutes(deployment.Plan, snapshot),
+            OpenRoutes = hasFailed ? FindOpenRoutes(deployment.Plan, snapshot) : null,
         };
 
         bool HasFinished(OperationStep step) => step.Note is null && state.Jobs.TryGetValue(step.Unit, out var ended)
@@ -211,6 +214,18 @@ internal sealed partial class RegistryOperations
         var concerned = table.Routes.Where(one => one.Units.Any(job => units.Contains(job.Name) && !job.IsStopped));
         string[] down = [.. concerned.Where(one => table.EndpointsOf(one.Units).Length == 0).Select(one => $"{one.Route}")];
         return down.Length == 0 ? null : down;
+    }
+
+    private static string[]? FindOpenRoutes(DeployPlan plan, RegistrySnapshot snapshot)
+    {
+        var state = ClusterState.Of(snapshot);
+        var planned =
+            from step in plan.Steps
+            let unit = state.FindFile(step.To)
+            where unit is not null
+            select Job.Planned(step.Unit, unit, TargetState.Launched);
+        string[] open = [.. LostPasswords.FindStillOpen(planned, new(snapshot)).Select(route => $"{route}")];
+        return open.Length == 0 ? null : open;
     }
 
     private static OperationStatus StatusOf(Operation operation, RegistrySnapshot snapshot)

@@ -269,7 +269,9 @@ internal static class XFleetTable
         Explain = _ => $"is neither {SiteSettings.NoPassword} nor {SecretVersion.FormOfName}",
         RefusesEmpty = true,
         Needs = Route,
-        Revision = line => line.Trim('"') == SiteSettings.NoPassword ? XFleetSetting.AnyRevision : SiteSettings.Revision,
+
+        // Also for none, which thereby hides the route around a protected prefix from an older ingress.
+        Revision = _ => SiteSettings.Revision,
     });
 
     public static XFleetSetting<string> RouteRedirect { get; } = Add<string>(new("RouteRedirect", Routes.Route.ParseHost)

@@ -13,7 +13,7 @@ public sealed partial class UserList
 
     public UserList(string text)
     {
-        foreach (var (index, line) in text.Split('\n', StringSplitOptions.TrimEntries).Index())
+        foreach (var (index, line) in text.Split(["\r\n", "\n", "\r"], StringSplitOptions.TrimEntries).Index())
         {
             if (line.Length > 0 && line[0] != '#' && Add(line) is { } error)
             {
@@ -67,7 +67,17 @@ public sealed partial class UserList
             return "is not USER:PASSWORD";
         }
 
-        // Such a hash would otherwise be the password itself.
+        if (line.Contains('\uFFFD', StringComparison.Ordinal))
+        {
+            return "is not UTF-8";
+        }
+
+        // The following hashes would otherwise be the password itself.
+        if (password is ['$', '$', ..] && AnyHash().IsMatch(password.AsSpan(1)))
+        {
+            return "has a hash with $$ for each $, as in a Compose file";
+        }
+
         if (AnyHash().IsMatch(password) && !Bcrypt().IsMatch(password))
         {
             return "has another hash than bcrypt with a cost from 4 to 14, which 'htpasswd -nB USER' makes";

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using System.Text;
+using Coreutil.Core.Files;
 using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Routes;
@@ -24,7 +24,7 @@ internal sealed class RoutePasswords(ISecretSource secrets)
 
     public async Task OpenAsync(RoutingTable table, CancellationToken cancel)
     {
-        var names = table.Routes.Select(routed => RouteAccess.Of(routed, table).Secret).OfType<string>();
+        var names = table.Addresses.Select(routed => RouteAccess.Of(routed, table).Secret).OfType<string>();
         var wanted = names.Select(table.Snapshot.CurrentSecret).OfType<SecretVersion>().ToHashSet();
         Opened = Opened.RemoveRange(Opened.Keys.Except(wanted));
         foreach (var version in wanted.Except(Opened.Keys))
@@ -58,5 +58,5 @@ internal sealed class RoutePasswords(ISecretSource secrets)
         return (text, users.IsEmpty ? error : null);
     }
 
-    private static string Decode(byte[] value) => Encoding.UTF8.GetString(value).TrimStart('\uFEFF');
+    private static string Decode(byte[] value) => TextFile.Decode(value, "the secret").Text;
 }

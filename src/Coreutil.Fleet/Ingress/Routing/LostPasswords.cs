@@ -17,4 +17,19 @@ internal static class LostPasswords
             where guarded.Value.Contains(route.Address)
             select (job, route);
     }
+
+    /// <summary>Returns the routes to which a plan gives a password, and whose requests now go to units without one.</summary>
+    public static IEnumerable<Route> FindStillOpen(IEnumerable<Job> planned, RoutingTable table)
+    {
+        var present = table.Addresses.ToDictionary(one => one.Route.Address);
+        var routes = planned.Where(job => job.Application.Site.Password is not null).SelectMany(job => job.Application.Routes);
+        foreach (var route in routes.DistinctBy(one => one.Address))
+        {
+            var serving = route.ListCoveringAddresses().Select(present.GetValueOrDefault).FirstOrDefault(one => one is not null);
+            if (serving is { RedirectsTo: null } && serving.Units.All(job => job.Application.Site.Password is null))
+            {
+                yield return route;
+            }
+        }
+    }
 }

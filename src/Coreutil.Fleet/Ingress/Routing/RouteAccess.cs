@@ -25,7 +25,7 @@ internal sealed record RouteAccess(string? Secret, string[] Endpoints)
         return new(secret, [.. instances.Where(one => one.Secret is null || one.Secret == secret).Select(one => one.Endpoint)]);
     }
 
-    /// <summary>Returns the job with the file that the instance runs. Null if that is gone, so that nobody knows its password.</summary>
+    /// <summary>Returns the job with the file that the instance runs. Null if that is gone, and may have had a password.</summary>
     private static Job? FindRunning(PublishedState state, RegistrySnapshot snapshot)
     {
         var job = snapshot.Jobs[state.UnitName];
@@ -35,6 +35,12 @@ internal sealed record RouteAccess(string? Secret, string[] Endpoints)
         }
 
         string? text = snapshot.UnitFiles.TryGetValue(state.UnitHash, out string? stored) ? RegistryJson.ReadUnit(stored) : null;
-        return text is null ? null : job.With(new(state.UnitHash, text));
+        if (text is not null)
+        {
+            return job.With(new(state.UnitHash, text));
+        }
+
+        // A leader of 0.4.0 removes files that still run. The successor of a file with a password names one too, or says none.
+        return job.Application.Site is { Password: null, IsOpenOnPurpose: false } ? job : null;
     }
 }

@@ -22,13 +22,15 @@ internal sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering 
     public RegistrySnapshot Snapshot => snapshot;
 
     /// <summary>If two services name one address despite the rules of admission, the older one keeps it.</summary>
-    public IEnumerable<RoutedService> Routes => FindOwners(job => job.Application.Routes);
+    public IEnumerable<RoutedService> Routes => FindOwners(Loaded, job => job.Application.Routes);
 
-    /// <summary>The routes and the redirected hosts. A route prevails while a deployment turns one into the other.</summary>
-    public IEnumerable<RoutedService> Addresses => Routes.UnionBy(Redirects, one => one.Route.Address);
+    /// <summary>All that an ingress answers for. A route prevails while a deployment turns it into a redirect, or back.</summary>
+    public IEnumerable<RoutedService> Addresses => Routes.UnionBy(Redirects.Concat(FindReserved()), one => one.Route.Address);
 
-    private IEnumerable<RoutedService> Redirects =>
-        FindOwners(job => job.Application.Site.Redirects).Select(one => one with { RedirectsTo = one.Units[0].Application.Site.MainHost });
+    private IEnumerable<Job> Loaded => snapshot.Jobs.Values.Where(job => job.TargetState != TargetState.Inactive);
+
+    private IEnumerable<RoutedService> Redirects => FindOwners(Loaded, job => job.Application.Site.Redirects)
+        .Select(one => one with { RedirectsTo = one.Units[0].Application.Site.MainHost });
 
     /// <summary>Returns each host with https, and the secret of its <c>RouteCertificate=</c> or null.</summary>
     public Dictionary<string, string?> FindSecureHosts() => Addresses.Where(one => one.Route.IsSecure).GroupBy(one => one.Route.Host)
@@ -79,9 +81,8 @@ internal sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering 
     private static bool IsAddress(string? endpoint) =>
         Uri.TryCreate($"tcp://{endpoint}", UriKind.Absolute, out var url) && url is { Port: > 0, PathAndQuery: "/", Fragment: "" };
 
-    private IEnumerable<RoutedService> FindOwners(Func<Job, ImmutableArray<Route>> routesOf) =>
-        from job in snapshot.Jobs.Values
-        where job.TargetState != TargetState.Inactive
+    private static IEnumerable<RoutedService> FindOwners(IEnumerable<Job> jobs, Func<Job, ImmutableArray<Route>> routesOf) =>
+        from job in jobs
         from route in routesOf(job)
         group (Job: job, Route: route) by route.Address into claims
         let owner = FindOwner([.. claims.Select(claim => claim.Job)])
@@ -90,6 +91,14 @@ internal sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering 
             own.MaxBy(claim => claim.Route.IsSecure).Route,
             AllowsHttp: own.Exists(claim => !claim.Route.IsSecure),
             [.. own.Select(claim => claim.Job).DistinctBy(job => job.Name)]);
+
+    /// <summary>Returns the protected routes of unloaded units whose requests a wider route would get without the password.</summary>
+    private IEnumerable<RoutedService> FindReserved()
+    {
+        var unloaded = snapshot.Jobs.Values.Where(job => job is { TargetState: TargetState.Inactive, Application.Site.Password: not null });
+        var served = new Lazy<HashSet<string>>(() => [.. Loaded.SelectMany(job => job.Application.Routes).Select(route => route.Address)]);
+        return FindOwners(unloaded, job => job.Application.Routes).Where(one => served.Value.Overlaps(one.Route.ListCoveringAddresses()));
+    }
 
     /// <summary>A copy that the engine has replaced never counts, so no clients write to two databases.</summary>
     private IEnumerable<PublishedState> StatesOf(Job[] units) =>

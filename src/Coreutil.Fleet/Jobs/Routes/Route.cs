@@ -39,6 +39,20 @@ public sealed partial record Route(bool IsSecure, string Host, string Prefix)
         return isDomain ? parent! with { Host = Wildcard + parent.Host } : null;
     }
 
+    /// <summary>Returns the addresses whose routes can get this route's requests, from its own to the widest.</summary>
+    public IEnumerable<string> ListCoveringAddresses()
+    {
+        string[] hosts = !IsWildcard && Host.Split('.', 2) is [_, var domain] ? [Host, Wildcard + domain] : [Host];
+        string[] segments = Prefix.Split('/');
+        foreach (string host in hosts)
+        {
+            for (int count = segments.Length; count > 0; count--)
+            {
+                yield return host + string.Join('/', segments[..count]);
+            }
+        }
+    }
+
     public override string ToString() => $"{(IsSecure ? "https" : "http")}://{Address}";
 
     private static Route? ParseExact(string text)

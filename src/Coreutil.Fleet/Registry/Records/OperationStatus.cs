@@ -21,6 +21,9 @@ public sealed record OperationStatus(
     /// <summary>The routes of a deployment's present units that have no instance for their requests, or null.</summary>
     public string[]? DownRoutes { get; init; }
 
+    /// <summary>The routes that a failed deployment has left without the password of its files, or null.</summary>
+    public string[]? OpenRoutes { get; init; }
+
     /// <summary>In the answer to a request: the warnings of the rules of admission.</summary>
     public string[]? Warnings { get; init; }
 

@@ -248,6 +248,11 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
             ? $"The old version is restored.{logs}"
             : $"Deployment {deployment.Number} is halted: {end.Reason?.Text}.\n"
                 + $"The units may have different versions. Remove the cause, then deploy again or run {RollbackOf(deployment.Plan)}.");
+        foreach (string route in end.OpenRoutes ?? [])
+        {
+            await context.Error.WriteLineAsync($"WARNING: {route} is open to everyone until a deployment with its password succeeds.");
+        }
+
         foreach (var step in deployment.Plan.Steps.Where(step => step is { RunsOnce: true, IsCheck: false, Machine: null }))
         {
             await context.Error.WriteLineAsync($"{step.Unit} is a oneshot command. If it has begun with its new file, it keeps it.");

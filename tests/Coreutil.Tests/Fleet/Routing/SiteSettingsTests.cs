@@ -44,11 +44,13 @@ public sealed class SiteSettingsTests
         Assert.Equal(host, JobOf($"Check=/\nRoute=\n{routes}").Requirements.Service.CheckRoute?.Host);
 
     [Theory]
-    [InlineData(true, "users", 1)]
-    [InlineData(false, null, 0)]
-    public void An_instance_keeps_the_password_of_the_file_that_it_still_runs(bool isFileStored, string? secret, int endpoints)
+    [InlineData("RoutePassword=none", true, "users", 1)]
+    [InlineData("RoutePassword=none", false, null, 0)]
+    [InlineData("RoutePassword=other", false, "other", 0)]
+    [InlineData("", false, null, 1)]
+    public void An_instance_keeps_the_password_of_the_file_that_it_still_runs(string next, bool isFileStored, string? secret, int endpoints)
     {
-        var (old, job) = (JobOf("RoutePassword=users").Unit, JobOf("RoutePassword=none") with { TargetMachine = "m" });
+        var (old, job) = (JobOf("RoutePassword=users").Unit, JobOf(next) with { TargetMachine = "m" });
         var state = new PublishedState(job.Name, "m", default, old.Hash) { Endpoint = "m:1" };
         var empty = RegistrySnapshot.Empty;
         var table = new RoutingTable(empty with

@@ -81,7 +81,7 @@ public sealed class RevisionTests
     [InlineData(OfMachine, 1)]
     [InlineData(OfIngress, 0)]
     [InlineData(Routed + "RoutePassword=users", 0)]
-    [InlineData(Routed + "RoutePassword=none", 1)]
+    [InlineData(Routed + "RoutePassword=none", 0)]
     [InlineData("Port=auto\nRoute=http://*.a.test", 0)]
     public void An_older_ingress_sees_no_route_whose_settings_it_would_ignore(string settings, int routes)
     {

@@ -1,3 +1,4 @@
+using System.Text;
 using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
@@ -94,6 +95,75 @@ public sealed class RoutePasswordTests : IDisposable
 
         Assert.NotEqual(first, _fleet.Registry.CurrentSecret("one"));
         Assert.Empty(_fleet.Stops);
+    }
+
+    [Theory]
+    [InlineData("a.test", "a.test/x/admin", true)]
+    [InlineData("*.a.test", "admin.a.test", true)]
+    [InlineData("a.test/ad", "a.test/admin", false)]
+    public void An_unloaded_unit_leaves_its_protected_address_to_no_other_route(string wide, string address, bool isKept)
+    {
+        _fleet.Type($"deploy {Site("web", wide, "none")} {Site("admin", address, "one")}");
+
+        _fleet.Type("unload admin");
+
+        var table = new RoutingTable(_fleet.Registry);
+        var kept = table.Addresses.SingleOrDefault(one => one.Route.Address == address);
+        Assert.Equal(isKept ? "one" : null, kept is null ? null : RouteAccess.Of(kept, table).Secret);
+
+        _fleet.Type("destroy admin");
+        Assert.Equal(wide, Assert.Single(new RoutingTable(_fleet.Registry).Addresses).Route.Address);
+    }
+
+    [Fact]
+    public void The_route_around_a_protected_prefix_must_be_hidden_from_an_older_ingress()
+    {
+        const string Advice = "add RoutePassword=none to web.service";
+        string admin = Site("admin", "a.test/admin", "one");
+        _fleet.Type($"deploy {Site("web", "a.test")} {Site("api", "a.test/api")}");
+
+        _fleet.Expect(1, $"deploy {admin}").Says(Advice);
+        _fleet.Expect(1, $"start {admin}").Says(Advice);
+        _fleet.Type($"deploy {admin} {Site("web", "a.test", "none")}");
+
+        _fleet.Expect(1, "rollback").Says(Advice);
+        _fleet.Expect(1, $"deploy {Site("web", "a.test")}").Says(Advice);
+    }
+
+    [Theory]
+    [InlineData("none", "web", "a.test", true)]
+    [InlineData("none", "admin", "a.test/admin", true)]
+    [InlineData("none", "other", "b.test", false)]
+    [InlineData("two", "web", "a.test", false)]
+    public void A_failed_deployment_names_the_route_that_stays_open(string before, string unit, string address, bool isOpen)
+    {
+        _fleet.Type($"deploy {Site("web", "a.test", before)}");
+
+        string output = _fleet.Expect(1, $"deploy {Site(unit, address, "one", program: "false")}");
+
+        output.Says("The old version is restored");
+        Assert.Equal(isOpen, output.Contains($"WARNING: http://{address} is open", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("utf-16", "ann:é\r\nbob:2\r\n", null)]
+    [InlineData("utf-8", "# team\nann:é", null)]
+    [InlineData("latin1", "ann:é", "line 1 is not UTF-8")]
+    [InlineData("utf-8", "ann:1\rann:2", "line 2 repeats a user")]
+    [InlineData("utf-8", "ann:$$2y$$05$$hash", "line 1 has a hash with $$")]
+    public void A_list_is_read_as_it_was_meant_or_refused(string encodingName, string text, string? error)
+    {
+        _fleet.Type(Deploy("v1", "RoutePassword=one"));
+        string path = _fleet.Write("users", "");
+        File.WriteAllText(path, text, Encoding.GetEncoding(encodingName));
+
+        _fleet.Expect(error is null ? 0 : 1, $"secret set one {path}").Says(error ?? "is set");
+    }
+
+    private string Site(string unit, string address, string? password = null, string program = "v1")
+    {
+        string setting = password is null ? "" : $"RoutePassword={password}";
+        return _fleet.Files((unit, Text(program, $"Port=auto\nRoute=http://{address}\n{setting}")));
     }
 
     private string Deploy(string program, string setting, string option = "")
