@@ -23,7 +23,7 @@ public sealed partial class FleetApiClient : IFilesApi, IImagesApi
 
     public async Task<bool> ReplicateAsync(string sum, CancellationToken cancel)
     {
-        using var reply = await SendAsync(HttpMethod.Post, $"x-files/{sum}/replicate", null, cancel);
+        using var reply = await SendAsync(HttpMethod.Post, $"x-files/{sum}/replicate", null, cancel, mayRepeat: true);
         return await FileRequests.IsFoundAsync(reply, cancel);
     }
 
@@ -33,7 +33,7 @@ public sealed partial class FleetApiClient : IFilesApi, IImagesApi
     /// <inheritdoc cref="IFileHolder.KeepAsync"/>
     public async Task KeepFileAsync(string sum, CancellationToken cancel)
     {
-        using var reply = await SendAsync(HttpMethod.Post, $"x-files/{sum}/keep", null, cancel);
+        using var reply = await SendAsync(HttpMethod.Post, $"x-files/{sum}/keep", null, cancel, mayRepeat: true);
         await FileRequests.EnsureSuccessAsync(reply, cancel);
     }
 }

@@ -32,7 +32,8 @@ public sealed partial class FleetApiClient : IInspectionApi
 
     private async Task<ExecChannel> UpgradeAsync(string path, string protocol, CancellationToken cancel)
     {
-        var reply = await SendAsync(HttpMethod.Post, path, null, cancel, protocol);
+        // Nothing runs before the first message on the channel.
+        var reply = await SendAsync(HttpMethod.Post, path, null, cancel, protocol, mayRepeat: true);
         if (reply.StatusCode == HttpStatusCode.SwitchingProtocols)
         {
             return new(await reply.Content.ReadAsStreamAsync(cancel));

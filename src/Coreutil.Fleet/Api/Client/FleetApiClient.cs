@@ -35,9 +35,10 @@ public sealed record FleetApiConnection
 public sealed partial class FleetApiClient : IFleetApi, IDisposable
 {
     private const string UnknownResult =
-        "The tunnel broke, so the result is unknown: see 'fleetctl history --changes' before you repeat it.";
+        "The connection broke, so the result is unknown: see 'fleetctl history --changes' before you repeat it.";
 
     private readonly HttpClient _http;
+    private readonly ChangeSender _changes;
     private readonly Uri _base;
     private readonly Uri _endpoint;
     private readonly bool _hasTunnel;
@@ -65,6 +66,7 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
         // Upstream fleet uses this host name for unix sockets, and its error messages contain it.
         _base = socket is null ? endpoint : new Uri("http://domain-sock");
         handler.Expect100ContinueTimeout = FileRequests.ConsentPatience;
+        _changes = new(handler);
         _http = new HttpClient(handler, disposeHandler: true) { Timeout = Timeout.InfiniteTimeSpan };
     }
 
@@ -226,7 +228,11 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
         return await IsOfferedAsync(reply, cancel);
     }
 
-    public void Dispose() => _http.Dispose();
+    public void Dispose()
+    {
+        _http.Dispose();
+        _changes.Dispose();
+    }
 
     /// <summary>Returns how to open a connection, or null for the default.</summary>
     private static Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>>? Opening(FleetApiConnection connection, string? socket) => connection.Open is { } open
@@ -286,16 +292,17 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
     private static string PathOnMachine(string unit, string action, string machineId) =>
         $"x-units/{Uri.EscapeDataString(unit)}/{action}?machineID={Uri.EscapeDataString(machineId)}";
 
+    /// <param name="mayRepeat">The request does no harm if it arrives twice.</param>
     private async Task<HttpResponseMessage> SendAsync(
-        HttpMethod method, string path, HttpContent? content, CancellationToken cancel, string? upgrade = null)
+        HttpMethod method, string path, HttpContent? content, CancellationToken cancel, string? upgrade = null, bool mayRepeat = false)
     {
         var address = new Uri(_base, $"/fleet/v1/{path}");
         using var request = new HttpRequestMessage(method, address) { Content = content };
-        bool isTunnelledChange = _hasTunnel && method != HttpMethod.Get;
-        if (isTunnelledChange)
+        bool isChange = method != HttpMethod.Get && !mayRepeat;
+        if (isChange && content is null && _hasTunnel)
         {
-            // .NET repeats a request without content if the connection ends before the answer, although fleetd may have carried it out.
-            request.Content ??= new ByteArrayContent([]);
+            // The tunnel keeps its connection, because another one is another login.
+            ChangeSender.PreventRepeat(request);
         }
 
         if (upgrade is not null)
@@ -306,6 +313,11 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
 
         try
         {
+            if (isChange && request.Content is null)
+            {
+                return await _changes.SendAsync(request, cancel);
+            }
+
             return await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel);
         }
         catch (HttpRequestException unreachable)
@@ -314,9 +326,21 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
             string query = path.Contains('?', StringComparison.Ordinal) ? "&alt=json" : "?alt=json";
             throw new FleetApiException($"{verb} \"{address}{query}\": {GoNetError.Describe(unreachable, _endpoint)}", unreachable)
             {
-                Advice = isTunnelledChange ? UnknownResult : Advise(unreachable),
+                Advice = isChange ? AdviseOnChange(unreachable) : Advise(unreachable),
             };
         }
+    }
+
+    private string AdviseOnChange(HttpRequestException failure)
+    {
+        bool hadNoConnection = failure.HttpRequestError
+            is HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError;
+        if (hadNoConnection)
+        {
+            return Advise(failure);
+        }
+
+        return _hasTunnel ? UnknownResult : $"{Advise(failure)}\n{UnknownResult}";
     }
 
     private string Advise(HttpRequestException failure) => failure.GetBaseException() is SocketException { SocketErrorCode: SocketError.AccessDenied }

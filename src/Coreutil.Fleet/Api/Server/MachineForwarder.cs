@@ -18,6 +18,7 @@ internal sealed class MachineForwarder : IDisposable
     private const int LargestBody = 4 << 20;
 
     private readonly HttpClient _http;
+    private readonly ChangeSender _changes;
 
     /// <param name="tls">The certificate of this machine.</param>
     public MachineForwarder(EtcdClientOptions tls)
@@ -26,6 +27,7 @@ internal sealed class MachineForwarder : IDisposable
         var handler = EtcdTls.CreateHandler(tls);
         handler.AllowAutoRedirect = false;
         handler.ConnectTimeout = TimeSpan.FromSeconds(3);
+        _changes = new(handler);
         _http = new(handler) { Timeout = Timeout.InfiniteTimeSpan };
     }
 
@@ -120,7 +122,11 @@ internal sealed class MachineForwarder : IDisposable
         }
     }
 
-    public void Dispose() => _http.Dispose();
+    public void Dispose()
+    {
+        _http.Dispose();
+        _changes.Dispose();
+    }
 
     /// <exception cref="HttpRequestException">The message continues a sentence that begins with the machine.</exception>
     private async Task<HttpResponseMessage> SendAsync(
@@ -136,6 +142,11 @@ internal sealed class MachineForwarder : IDisposable
         request.Headers.Add(ForwardedHeader, "1");
         try
         {
+            if (request.Method != HttpMethod.Get && request.Content is null)
+            {
+                return await _changes.SendAsync(request, cancel);
+            }
+
             return await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel);
         }
         catch (Exception unreachable) when (unreachable is HttpRequestException or OperationCanceledException

@@ -22,13 +22,14 @@ public sealed class MachineForwarderTests
 
     [Theory]
     [InlineData("307 Temporary Redirect\r\nLocation: http://127.0.0.1:1/", 307, null)]
+    [InlineData("307 Temporary Redirect\r\nLocation: http://127.0.0.1:1/", 307, null, "POST")]
     [InlineData("200 OK\r\nContent-Type: text/html", 200, "text/plain; charset=utf-8")]
-    public async Task An_answer_neither_redirects_nor_becomes_a_page(string head, int status, string? type)
+    public async Task An_answer_neither_redirects_nor_becomes_a_page(string head, int status, string? type, string method = "GET")
     {
         using var machine = new TcpListener(IPAddress.Loopback, 0);
         machine.Start();
 
-        var forwarding = ForwardAsync($"http://{machine.LocalEndpoint}");
+        var forwarding = ForwardAsync($"http://{machine.LocalEndpoint}", method);
         using var connection = await machine.AcceptSocketAsync(Cancel);
         await connection.SendAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 {head}\r\nContent-Length: 0\r\n\r\n"), Cancel);
 
@@ -36,10 +37,10 @@ public sealed class MachineForwarderTests
         Assert.Equal((status, type), (answer.StatusCode, answer.ContentType));
     }
 
-    private static async Task<HttpResponse> ForwardAsync(string address)
+    private static async Task<HttpResponse> ForwardAsync(string address, string method = "GET")
     {
         using var forwarder = new MachineForwarder(new() { Endpoints = [] });
-        var http = new DefaultHttpContext { Request = { Method = "GET", Path = "/a" } };
+        var http = new DefaultHttpContext { Request = { Method = method, Path = "/a" } };
         await forwarder.ForwardAsync(http, new() { Id = "m", ApiAddress = address }, "m");
         return http.Response;
     }
