@@ -59,6 +59,7 @@ public sealed class LaptopTests
         var direct = new InspectionChecks(script => host.RunAsync($"{Profile}; FLEETCTL_TUNNEL=deploy@10.0.0.1\n{script}"));
         await direct.CheckStreamsAsync("web");
         Assert.Equal("y\n141\n", await direct.ShellAsync("fleetctl exec web yes | head -n 1; echo $PIPESTATUS"));
+        await CheckSharedLoginAsync(laptop);
 
         async Task<string> ReadRunsAsync() =>
             await worker.ShellAsync("systemctl show -p MainPID web && cat /run/migrations") + await member.ShellAsync("docker ps -q");
@@ -78,6 +79,15 @@ public sealed class LaptopTests
         await member.ShellAsync($"echo '{await laptop.ShellAsync("cat /root/.ssh/*.pub")}' >~deploy/.ssh/authorized_keys");
         await laptop.UntilAsync("{ ssh-keyscan 10.0.0.1 && ssh-keyscan -p 2222 10.0.0.1; } >/root/.fleetctl/known_hosts");
         return (member, worker, laptop);
+    }
+
+    /// <summary>The first command starts the master of ssh, and the second one finds it. Neither leaves a port to etcd there.</summary>
+    private static async Task CheckSharedLoginAsync(InspectionChecks laptop)
+    {
+        const string List = "fleetctl --driver=etcd list-machines | grep role=worker";
+        await laptop.ShellAsync(@"printf '%s\n' 'ControlMaster auto' 'ControlPath ~/.ssh/%C' 'ControlPersist 5m' >~/.ssh/config");
+        await laptop.ShellAsync($"{List} && {List} && ssh -O check deploy@10.0.0.1");
+        Assert.DoesNotContain("\"ssh\"", await laptop.ShellAsync("ss -ltnp"), StringComparison.Ordinal);
     }
 
     private static async Task CheckForwardAsync(InspectionChecks laptop, NspawnHost member)

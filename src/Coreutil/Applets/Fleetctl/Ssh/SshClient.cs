@@ -27,8 +27,10 @@ internal sealed class SshClient(ImmutableArray<SshSettings> choices, AppletConte
     public const int OwnFailure = 255;
 
     private static readonly TimeSpan _poll = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan _cancelTimeout = TimeSpan.FromSeconds(5);
     private DirectoryInfo? _askDirectory;
     private TunnelProcess? _forward;
+    private ImmutableArray<string> _forwardArguments = [];
     private int _chosen;
 
     public ImmutableArray<SshSettings> Choices => choices;
@@ -71,11 +73,13 @@ internal sealed class SshClient(ImmutableArray<SshSettings> choices, AppletConte
             listener.Start();
             int port = ((IPEndPoint)listener.LocalEndpoint).Port;
             listener.Stop();
-            _forward?.Dispose();
-            _forward = StartTunnel(Settings, WithKnownHosts(Settings).PortThroughTunnel(port, target), target);
+            CloseForward();
+            _forwardArguments = WithKnownHosts(Settings).PortThroughTunnel(port, target);
+            _forward = StartTunnel(Settings, _forwardArguments, target);
             while (!await LoopbackPort.IsOpenAsync(port, cancel))
             {
-                if (_forward.HasEnded)
+                // ssh may have handed the port to a master just now.
+                if (_forward.HasEnded && !await LoopbackPort.IsOpenAsync(port, cancel))
                 {
                     throw await _forward.ReadFailureAsync(cancel);
                 }
@@ -89,7 +93,7 @@ internal sealed class SshClient(ImmutableArray<SshSettings> choices, AppletConte
 
     public void Dispose()
     {
-        _forward?.Dispose();
+        CloseForward();
         _askDirectory?.Delete(recursive: true);
     }
 
@@ -97,6 +101,26 @@ internal sealed class SshClient(ImmutableArray<SshSettings> choices, AppletConte
     private static SshSettings WithKnownHosts(SshSettings settings) => settings.IsStrict && File.Exists(settings.KnownHostsFile)
         ? settings with { KnownHosts = [.. File.ReadLines(settings.KnownHostsFile)] }
         : settings;
+
+    /// <summary>
+    /// With ControlMaster the port belongs to the master, which would keep etcd open to all local users after this command.
+    /// Without a master, the request to it fails at once and without a login.
+    /// </summary>
+    private void CloseForward()
+    {
+        if (_forward is null)
+        {
+            return;
+        }
+
+        _forward.Dispose();
+        _forward = null;
+        using var request = Start(["-O", "cancel", .. _forwardArguments], isPiped: true);
+        if (!request.WaitForExit(_cancelTimeout))
+        {
+            request.Kill();
+        }
+    }
 
     private TunnelProcess StartTunnel(SshSettings settings, ImmutableArray<string> arguments, string target) =>
         new(Start(arguments, isPiped: true), settings, target, context);
