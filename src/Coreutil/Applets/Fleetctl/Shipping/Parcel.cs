@@ -69,7 +69,8 @@ internal sealed class Parcel(string label, FileStream content) : IDisposable
         Tell(context, $"Absolute links in {label}", [.. absolute], "Their targets must exist on each machine.");
         const string Advice = $"To leave one out, name it in {IgnoreRule.FileName}, and {AsSecret}. !NAME there confirms the upload.";
         Tell(context, $"WARNING: only its owner may read this in {label}, but {Exposed}", tree.OwnerOnly, Advice, MostPrivateNamed);
-        const string Respell = "git composes such names, so another checkout may give another upload: deploy from a new clone.";
+        const string Respell = "git may have them composed, which gives another upload: deploy from a new clone on APFS. "
+            + $"If that has them too, confirm them with !NAME in {IgnoreRule.FileName}.";
         Tell(context, $"WARNING: decomposed names in {label}", tree.Decomposed, Respell);
 
         var packer = new Packer(tree, cancel);
