@@ -45,7 +45,8 @@ internal sealed class WithoutQuorum(LocalView view, FleetApiException refusal)
         bool isHere = machine is null || machine == view.Name || view.Machine.StartsWith(machine, StringComparison.Ordinal);
         var ofApp = view.Units.Where(unit => app is null || unit.Name.StartsWith($"{app}-", StringComparison.Ordinal));
         LocalUnitRow[] found = [.. ofApp.Where(unit => isHere && UnitPatterns.Means(word, unit.Name, app))];
-        return found is [] ? throw Fail($"{Notice} 'fleetctl status' lists them.") : found;
+        const string Advice = "'fleetctl status' lists them. For another unit, name only its machine with --tunnel.";
+        return found is [] ? throw Fail($"{Notice} {Advice}") : found;
     }
 
     public FleetApiException Fail(string advice) => new(refusal.Message, refusal) { Advice = advice };

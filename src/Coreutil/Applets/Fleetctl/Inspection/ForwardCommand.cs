@@ -45,7 +45,7 @@ internal static class ForwardCommand
                 await TryOutAsync(await OpenAsync(connection, locator, context.Time, cancel), context.Time, cancel);
                 await context.Out.WriteLineAsync($"Forwarding {local.Address} to {all[0]} until Ctrl-C".AsMemory(), cancel);
                 await local.ServeAsync(
-                    () => OpenAsync(connection, locator, context.Time, cancel),
+                    limit => OpenAsync(connection, locator, context.Time, limit),
                     reason => context.Error.WriteLine(Describe(reason)),
                     cancel);
                 return ExitCode.Interrupted;

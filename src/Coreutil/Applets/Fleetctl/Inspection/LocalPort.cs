@@ -11,6 +11,9 @@ namespace Coreutil.Applets.Fleetctl.Inspection;
 /// <summary>The port of <c>fleetctl forward</c>. Each connection gets its own channel to the unit, and fails alone.</summary>
 internal sealed class LocalPort(TcpListener listener, TimeProvider time) : IDisposable
 {
+    /// <summary>A tunnel can die silently, as while a laptop sleeps. This leaves time for a change to the next host.</summary>
+    private static readonly TimeSpan _openTimeout = TimeSpan.FromMinutes(1);
+
     /// <summary>A tunnel logs in for each channel, and sshd drops some logins when ten are under way (MaxStartups).</summary>
     private readonly SemaphoreSlim _openers = new(4);
 
@@ -41,7 +44,7 @@ internal sealed class LocalPort(TcpListener listener, TimeProvider time) : IDisp
 
     /// <summary>Runs until the cancellation, and then waits for the connections, so that no ssh stays behind.</summary>
     /// <param name="report">Gets the reason of each failed connection.</param>
-    public async Task ServeAsync(Func<Task<ExecChannel>> open, Action<string> report, CancellationToken cancel)
+    public async Task ServeAsync(Func<CancellationToken, Task<ExecChannel>> open, Action<string> report, CancellationToken cancel)
     {
         var connections = new List<Task>();
         try
@@ -65,15 +68,18 @@ internal sealed class LocalPort(TcpListener listener, TimeProvider time) : IDisp
         _openers.Dispose();
     }
 
-    private async Task ServeOneAsync(Socket client, Func<Task<ExecChannel>> open, Action<string> report, CancellationToken cancel)
+    private async Task ServeOneAsync(
+        Socket client, Func<CancellationToken, Task<ExecChannel>> open, Action<string> report, CancellationToken cancel)
     {
         using var closing = client;
         try
         {
             client.NoDelay = true;
             await using var channel = await OpenInTurnAsync(open, cancel);
+            var inputEnd = Waiting.NewSignal();
             await Waiting.UntilFirstEndAsync(
-                [stop => SendInputAsync(client, channel, stop), stop => PassOutputAsync(client, channel, stop)], cancel);
+                [stop => SendInputAsync(client, channel, inputEnd, stop), stop => PassOutputAsync(client, channel, inputEnd.Task, stop)],
+                cancel);
             cancel.ThrowIfCancellationRequested();
         }
         catch (Exception failure) when (failure is SocketException || Observation.Describe(failure) is not null)
@@ -88,12 +94,18 @@ internal sealed class LocalPort(TcpListener listener, TimeProvider time) : IDisp
         }
     }
 
-    private async Task<ExecChannel> OpenInTurnAsync(Func<Task<ExecChannel>> open, CancellationToken cancel)
+    private async Task<ExecChannel> OpenInTurnAsync(Func<CancellationToken, Task<ExecChannel>> open, CancellationToken cancel)
     {
         await _openers.WaitAsync(cancel);
         try
         {
-            return await open();
+            using var late = new CancellationTokenSource(_openTimeout, time);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+            return await open(either.Token);
+        }
+        catch (OperationCanceledException late) when (!cancel.IsCancellationRequested)
+        {
+            throw new FleetApiException("fleetd has not answered for a minute: connect again", late);
         }
         finally
         {
@@ -102,14 +114,15 @@ internal sealed class LocalPort(TcpListener listener, TimeProvider time) : IDisp
     }
 
     /// <summary>It ends only by a failure, because the answer may follow the end of the input.</summary>
-    private async Task SendInputAsync(Socket client, ExecChannel channel, CancellationToken cancel)
+    private async Task SendInputAsync(Socket client, ExecChannel channel, TaskCompletionSource inputEnd, CancellationToken cancel)
     {
         await channel.SendAllAsync(ExecMessage.Input, buffer => client.ReceiveAsync(buffer, cancel), cancel);
+        inputEnd.SetResult();
         await channel.SendAsync(ExecMessage.Input, ReadOnlyMemory<byte>.Empty, cancel);
         await Task.Delay(Timeout.InfiniteTimeSpan, time, cancel);
     }
 
-    private async Task PassOutputAsync(Socket client, ExecChannel channel, CancellationToken cancel)
+    private async Task PassOutputAsync(Socket client, ExecChannel channel, Task inputEnd, CancellationToken cancel)
     {
         for (; ; )
         {
@@ -124,6 +137,9 @@ internal sealed class LocalPort(TcpListener listener, TimeProvider time) : IDisp
                     break;
                 case ExecMessage.Exit:
                     return;
+                case ExecMessage.Failure when inputEnd.IsCompleted:
+                    // PostgreSQL resets each TLS session that its client has ended. So pass the reset on, but print no error.
+                    throw new SocketException((int)SocketError.ConnectionReset);
                 case ExecMessage.Failure:
                     throw new FleetApiException(Encoding.UTF8.GetString(content));
             }

@@ -1,7 +1,9 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using Coreutil.Applets.Fleetctl.Inspection;
+using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Health;
@@ -14,6 +16,7 @@ public sealed partial class FleetApiTests
 {
     private const string Database = "db.service";
 
+    private readonly ConcurrentQueue<string> _forwardErrors = new();
     private UnitEndpoint? _endpoint;
 
     [Theory]
@@ -57,7 +60,41 @@ public sealed partial class FleetApiTests
 
         var failure = await Assert.ThrowsAsync<SocketException>(async () => await other.ReceiveAsync(new byte[1], Cancel));
         Assert.Equal(SocketError.ConnectionReset, failure.SocketErrorCode);
+        Assert.Equal(isClientBroken, _forwardErrors.IsEmpty);
     });
+
+    // Each session of psql with TLS ends in this way (kubernetes/kubectl#1169).
+    [Fact]
+    public Task Forward_prints_no_error_for_a_reset_after_the_client_has_finished() => ForwardAsync(async (client, unit) =>
+    {
+        await AssertArrivesAsync(client, unit);
+        unit.Close(timeout: 0);
+
+        await Assert.ThrowsAsync<SocketException>(async () => await client.ReceiveAsync(new byte[1], Cancel));
+        Assert.Empty(_forwardErrors);
+    });
+
+    [Fact]
+    public async Task Forward_gives_up_a_connection_for_which_fleetd_stays_silent()
+    {
+        var time = new SteppedTime();
+        using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        using var local = await LocalPort.ListenAsync(port: 0, time, Cancel);
+        using var client = new TcpClient();
+        await client.ConnectAsync(local.Address, Cancel);
+        var serving = local.ServeAsync(StaySilentAsync, _forwardErrors.Enqueue, stop.Token);
+
+        await Assert.ThrowsAsync<SocketException>(async () => await client.Client.ReceiveAsync(new byte[1], Cancel));
+        Assert.StartsWith("fleetd has not answered", Assert.Single(_forwardErrors), StringComparison.Ordinal);
+        await stop.CancelAsync();
+        await serving;
+
+        Task<ExecChannel> StaySilentAsync(CancellationToken limit)
+        {
+            time.Advance(TimeSpan.FromMinutes(1));
+            return new TaskCompletionSource<ExecChannel>().Task.WaitAsync(limit);
+        }
+    }
 
     private static async Task AssertArrivesAsync(Socket from, Socket to)
     {
@@ -92,11 +129,12 @@ public sealed partial class FleetApiTests
         await CreateDatabaseAsync();
         using var stop = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         using var local = await LocalPort.ListenAsync(port: 0, TimeProvider.System, Cancel);
-        var reported = new TaskCompletionSource<string>();
         using var early = new TcpClient();
         await early.ConnectAsync(local.Address, Cancel);
-        var serving = local.ServeAsync(() => _client.OpenPortAsync(Database, "m1", Cancel), why => reported.TrySetResult(why), stop.Token);
-        Assert.StartsWith("it has no open Port=", await reported.Task.WaitAsync(stop.Token), StringComparison.Ordinal);
+        var serving = local.ServeAsync(limit => _client.OpenPortAsync(Database, "m1", limit), _forwardErrors.Enqueue, stop.Token);
+        await Eventually.IsTrueAsync(() => !_forwardErrors.IsEmpty, "no error is reported");
+        Assert.StartsWith("it has no open Port=", Assert.Single(_forwardErrors), StringComparison.Ordinal);
+        _forwardErrors.Clear();
         Assert.Equal(IPAddress.Loopback, local.Address.Address);
 
         using var service = new TcpListener(IPAddress.Loopback, 0);
