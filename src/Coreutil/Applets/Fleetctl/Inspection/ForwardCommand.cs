@@ -42,13 +42,12 @@ internal static class ForwardCommand
                 using var local = await LocalPort.ListenAsync(port, context.Time, cancel);
 
                 // A script must not get an address that cannot work.
-                await TryOutAsync(await OpenAsync(connection, locator, context.Time, cancel), context.Time, cancel);
+                await TryOutAsync(await local.OpenInTurnAsync(OpenChannelAsync, cancel), context.Time, cancel);
                 await context.Out.WriteLineAsync($"Forwarding {local.Address} to {all[0]} until Ctrl-C".AsMemory(), cancel);
-                await local.ServeAsync(
-                    limit => OpenAsync(connection, locator, context.Time, limit),
-                    reason => context.Error.WriteLine(Describe(reason)),
-                    cancel);
+                await local.ServeAsync(OpenChannelAsync, reason => context.Error.WriteLine(Describe(reason)), cancel);
                 return ExitCode.Interrupted;
+
+                Task<ExecChannel> OpenChannelAsync(CancellationToken limit) => OpenAsync(connection, locator, context.Time, limit);
             }
         });
         return command;

@@ -62,6 +62,26 @@ internal sealed class LocalPort(TcpListener listener, TimeProvider time) : IDisp
         }
     }
 
+    /// <exception cref="FleetApiException">The channel cannot be opened, or that takes too long.</exception>
+    public async Task<ExecChannel> OpenInTurnAsync(Func<CancellationToken, Task<ExecChannel>> open, CancellationToken cancel)
+    {
+        await _openers.WaitAsync(cancel);
+        try
+        {
+            using var late = new CancellationTokenSource(_openTimeout, time);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+            return await open(either.Token);
+        }
+        catch (OperationCanceledException late) when (!cancel.IsCancellationRequested)
+        {
+            throw new FleetApiException("fleetd has not answered for a minute: connect again", late);
+        }
+        finally
+        {
+            _openers.Release();
+        }
+    }
+
     public void Dispose()
     {
         listener.Dispose();
@@ -91,25 +111,6 @@ internal sealed class LocalPort(TcpListener listener, TimeProvider time) : IDisp
 
             // A reset keeps the client from taking a part of the answer for the whole.
             client.Close(timeout: 0);
-        }
-    }
-
-    private async Task<ExecChannel> OpenInTurnAsync(Func<CancellationToken, Task<ExecChannel>> open, CancellationToken cancel)
-    {
-        await _openers.WaitAsync(cancel);
-        try
-        {
-            using var late = new CancellationTokenSource(_openTimeout, time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
-            return await open(either.Token);
-        }
-        catch (OperationCanceledException late) when (!cancel.IsCancellationRequested)
-        {
-            throw new FleetApiException("fleetd has not answered for a minute: connect again", late);
-        }
-        finally
-        {
-            _openers.Release();
         }
     }
 
