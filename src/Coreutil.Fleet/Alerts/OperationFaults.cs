@@ -39,6 +39,12 @@ internal static class OperationFaults
     {
         var later = snapshot.Deployments.Values.Where(one => one.Number > halted.Number);
         var lasting = later.Where(one => one.Progress.Phase is OperationPhase.Done or OperationPhase.Halted);
+        if (halted.Plan.Steps is [])
+        {
+            // An unreadable plan names no units, so only a later deployment shows that somebody has looked after them.
+            return !lasting.Any();
+        }
+
         var takenOver = lasting.SelectMany(one => one.Plan.Steps).Select(step => step.Unit).ToHashSet();
         var left = halted.Plan.Steps.Where(step => !takenOver.Contains(step.Unit) && IsInUse(step.Unit, snapshot)).ToList();
         var replaced = left.FindAll(step => step is { From: not null, RunsOnce: false, IsCheck: false });

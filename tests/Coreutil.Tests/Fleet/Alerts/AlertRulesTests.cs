@@ -199,6 +199,17 @@ public sealed partial class AlertRulesTests
     }
 
     [Fact]
+    public void A_halted_deployment_with_unknown_units_counts_until_a_later_one_is_done()
+    {
+        var plan = new DeployPlan(_now, new(1, 1, default, default), []);
+        _snapshot = _snapshot with { Deployments = _snapshot.Deployments.Add(1, new(1, plan, new(OperationPhase.Halted, 0, 0))) };
+        Assert.Equal("FleetDeploymentHalted 1", Find());
+
+        _snapshot = _snapshot with { Deployments = _snapshot.Deployments.Add(2, new(2, plan, new(OperationPhase.Done, 0, 0))) };
+        Assert.Equal("", Find());
+    }
+
+    [Fact]
     public void Many_faults_of_one_kind_are_counted_and_displace_no_known_one()
     {
         foreach (int number in Enumerable.Range(100, 30).Reverse())
