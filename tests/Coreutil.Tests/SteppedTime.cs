@@ -82,6 +82,19 @@ internal sealed class SteppedTime : TimeProvider
     /// <summary>Moves the clock to the end of a pause of this length, whenever the pause began.</summary>
     public async Task PassRestAsync(TimeSpan pause) => Advance(await FindDueAsync(pause, hasJustBegun: false) - Now);
 
+    /// <summary>Moves the clock by a step whenever a timer is due within it, until the task has ended.</summary>
+    public async Task PassUntilAsync(Task task, TimeSpan step)
+    {
+        var limited = task.Soon();
+        while (!limited.IsCompleted)
+        {
+            Advance(Awaited.Any(pause => pause <= step) ? step : TimeSpan.Zero);
+            await Task.Delay(1, TestContext.Current.CancellationToken);
+        }
+
+        await limited;
+    }
+
     /// <summary>Returns when code begins to wait for exactly this pause.</summary>
     public Task UntilAwaitedAsync(TimeSpan pause) => FindDueAsync(pause, hasJustBegun: true);
 

@@ -184,4 +184,47 @@ public sealed class CopyTests : Etcdctl3Bench
 
         Task ImportAsync(ImportRequest request) => Client.CallAsync("coreutil.Copy/Import", request);
     }
+
+    [Theory]
+    [InlineData("del plain", "DELETE \"plain\"")]
+    [InlineData("lease revoke 7", "DELETE \"leased\"")]
+    [InlineData("role add late", "a change of")]
+    public async Task A_deletion_or_a_new_role_during_the_copy_is_reported(string command, string message)
+    {
+        await using var target = new LoneMember();
+        await Task.WhenAll(StartAsync(), target.StartAsync(target.Config with { EnablesV3 = true }));
+        await Client.GrantAsync(600, id: 7);
+        await CtlAsync(Own, "put plain v", "put leased v --lease 7");
+        Task? change = null;
+        string errors = "";
+
+        var run = await RunAsync(Own, $"etcdctl3 --debug copy {target.Url}", error: RelayWriter.To(ChangeAfterLeases));
+
+        AssertFails(run with { Error = run.Output + errors }, 6, message);
+
+        void ChangeAfterLeases(string text)
+        {
+            errors += text;
+            if (errors.Contains("LeaseTimeToLive", StringComparison.Ordinal) && text.Contains("Copy/Import", StringComparison.Ordinal))
+            {
+                change ??= Task.Run(() => CtlAsync(Own, command));
+                change.Wait();
+            }
+        }
+    }
+
+    [Fact]
+    public async Task Logins_replace_the_protected_keys_only_without_guests()
+    {
+        await using var target = new LoneMember();
+        await target.StartAsync(target.Config with { EnablesV3 = true });
+        await StartAsync();
+        await CtlAsync(Own, "user add root:secret", "role add guest", "auth enable");
+        await Member.StartAsync(Config with { ProtectedKeys = ["/fleet"] });
+        string copy = $"--user root:secret copy {target.Url}";
+
+        AssertFails(await RunAsync(Own, $"etcdctl3 {copy}"), 1, "only the source protects /fleet");
+
+        await CtlAsync(Own, "--user root:secret role delete guest", copy);
+    }
 }

@@ -141,6 +141,17 @@ public sealed class IngressPasswordTests : IAsyncDisposable
         Assert.Equal("503", await StatusAsync("/"));
     }
 
+    [Fact]
+    public async Task A_path_that_may_mean_two_routes_needs_a_user_of_both()
+    {
+        var route = await ServeAsync();
+        await StartAsync(route.GuardedBy("ann:1\nboth:3"), route.GuardedBy("bob:2\nboth:3") with { Prefix = "/admin" });
+
+        Assert.Equal("401", await StatusAsync("/ADMIN", "ann:1"));
+        Assert.Equal("401", await StatusAsync("/ADMIN", "bob:2"));
+        Assert.Equal("200", await StatusAsync("/ADMIN", "both:3"));
+    }
+
     private static string HeaderOf(string login) => $"Authorization: Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes(login))}\r\n";
 
     private async Task<string> StatusAsync(string target, string? login = null) =>

@@ -213,4 +213,20 @@ public sealed class UnattendedTests : IAsyncDisposable
 
         Task UntilPortIsAsync(PortState state) => UntilAsync(async () => await HostProbe.AskAsync(port, Cancel) == state);
     }
+
+    [Fact]
+    public async Task A_revocation_ends_only_the_token_that_it_names()
+    {
+        var first = await _nodes.StartAsync(_nodes.Request("a"));
+        string[] ids = [await CreateAsync("1h"), await CreateAsync("2h"), await CreateAsync("3h")];
+
+        await SucceedAsync(RunAsync(first, $"token revoke {ids[1]}"));
+
+        Assert.Equal(1, (await RunAsync(first, $"token revoke {ids[1]}")).Code);
+        var listed = JsonNode.Parse(await SucceedAsync(RunAsync(first, "token list -o json")))!.AsArray();
+        Assert.Equal([ids[0], ids[2]], listed.Select(token => $"{token!["id"]}"));
+
+        async Task<string> CreateAsync(string life) =>
+            WorkerToken.IdOf(TargetOf(await SucceedAsync(RunAsync(first, $"token create --ttl {life}"))).Token.Secret);
+    }
 }

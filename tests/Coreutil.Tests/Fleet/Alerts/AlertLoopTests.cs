@@ -337,6 +337,19 @@ public sealed class AlertLoopTests : IDisposable
         Assert.EndsWith("coreutil 0.4.0: upgrade it", Assert.Throws<InvalidDataException>(Enable).Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_long_timeout_excuses_no_outage_after_the_release_has_failed()
+    {
+        const string Patient = $"{Routed}\nDeployTimeoutSec=600";
+        AddIngress();
+        Run($"deploy {_fleet.Write("web.service", ScriptedFleet.Text("long", Patient))}");
+
+        _fleet.Begin($"deploy {_fleet.Write("web.service", ScriptedFleet.Text("false", Patient))}");
+        _fleet.Pass(90);
+
+        Assert.Contains(Outage, _receiver.Entries);
+    }
+
     private static bool IsLeader(SimulatedMachine machine) => machine.Fleetd?.Metrics.Current.LeaderSince > 0;
 
     private AlertGround GroundOf(SimulatedMachine machine)

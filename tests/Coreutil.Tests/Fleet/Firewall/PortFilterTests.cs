@@ -199,6 +199,16 @@ public sealed class PortFilterTests : IAsyncDisposable
         Assert.Equal([22, 2200, 2201, 2202], SshPorts.Read($"{_directory}/sshd").Order());
     }
 
+    [Fact]
+    public async Task No_unit_with_a_port_starts_before_the_setting_is_known()
+    {
+        var closing = CloseAsync(NewFilter(NewWatch()), 5432);
+
+        await _time.PassAsync(TimeSpan.FromSeconds(5));
+
+        Assert.Matches("has not read yet", (await Assert.ThrowsAsync<IOException>(() => closing)).Message);
+    }
+
     private static string TextOf(string command, int port) => $"[Service]\nExecStart={command}\n\n[X-Fleet]\nPort={port}\n";
 
     private static RosterWatch NewWatch() => new(new("/fleet/", _own, IsClosed: true, []));

@@ -104,4 +104,15 @@ public sealed class PruningTests : IDisposable
 
         Assert.Equal("a-db=d a-web=v1", _fleet.Programs());
     }
+
+    [Fact]
+    public void Outside_an_application_a_rollback_keeps_a_new_instance()
+    {
+        _fleet.Type($"deploy {_fleet.Files(("w@", Text("v1")), ("w@1", Text("v1")))}");
+        _fleet.Type($"deploy {_fleet.Files(("w@", Text("v2")), ("w@2", Text("v2")))}");
+
+        _fleet.Type("rollback").Says("created w@2.service. It stays");
+
+        Assert.Matches("^w@1=v1 w@2=", _fleet.Programs());
+    }
 }

@@ -1,7 +1,9 @@
 using Coreutil.Cluster.Removal;
 using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Scheduling;
+using Microsoft.Extensions.Logging.Abstractions;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
@@ -165,6 +167,23 @@ public sealed class DataRecordTests : IDisposable
         RebootSecondWith("first");
         Assert.Equal("state:db/m2/current state:db/second@m2/begun-empty", _fleet.Copies());
         _fleet.Type("data forget db second");
+        Assert.Equal("state:db/m2/current", _fleet.Copies());
+    }
+
+    [Theory]
+    [InlineData("m1", false)]
+    [InlineData("m2", true)]
+    public void No_machine_learns_of_a_placement_away_from_strict_data(string machineId, bool mayLearn)
+    {
+        _fleet.StartOn("m2", Service("Sticky=strict"), "db");
+        _fleet.Type("unload db");
+        var recorder = new DataRecorder(new(_fleet.User, _ => Task.CompletedTask, new(), NullLogger.Instance), _fleet.Time);
+        var snapshot = _fleet.Registry;
+        Decision[] placed = [new Decision.Schedule("db.service", machineId, "")];
+
+        _fleet.Do(async cancel =>
+            Assert.Equal(mayLearn, await recorder.RecordAsync(new(snapshot), ClusterState.Of(snapshot), placed, cancel)));
+
         Assert.Equal("state:db/m2/current", _fleet.Copies());
     }
 

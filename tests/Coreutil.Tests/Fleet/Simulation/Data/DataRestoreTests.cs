@@ -1,5 +1,8 @@
+using Coreutil.Fleet.Engine.Data;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Recovery;
+using Coreutil.Fleet.Registry.Data;
+using Coreutil.Fleet.Scheduling;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation.Data;
@@ -145,5 +148,17 @@ public sealed class DataRestoreTests
 
         fleet.Type(deploy, "data restore --app shop store --from db");
         Assert.Equal(1, fleet.Vault.Disks[("m2", BackupFleet.Directory)]);
+    }
+
+    [Fact]
+    public void A_fence_counts_only_for_the_machine_and_the_unit_that_had_it()
+    {
+        using var fleet = BackupFleet.Start(hasFence: true);
+        var rules = new DataRules(ClusterState.Of(fleet.Registry with { Machines = fleet.Registry.Machines.Clear() }));
+        var restore = new DataRequest("1", DataRunKind.Restore, "db.service");
+
+        Assert.Null(rules.WhyMayStillRun(restore, "m2"));
+        Assert.Matches("has no fence", rules.WhyMayStillRun(restore, "m3"));
+        Assert.Matches("has no fence", rules.WhyMayStillRun(restore with { Unit = "other.service" }, "m2"));
     }
 }
