@@ -1,3 +1,4 @@
+using Coreutil.Proxy.Backends;
 using Coreutil.Tests.Shared;
 using static Coreutil.Tests.Proxy.RawBench;
 
@@ -149,6 +150,27 @@ public sealed class IngressReuseTests : IAsyncDisposable
 
         Assert.True((await uploaded.Task).IsComplete);
         Assert.DoesNotContain(_bench.Requests, request => request.IsReused);
+    }
+
+    [Fact]
+    public async Task A_connection_that_is_too_young_for_one_sweep_is_closed_by_the_next()
+    {
+        var time = new SteppedTime();
+        var idle = new IdleClients(time);
+        using var response = new HttpResponseMessage();
+        using var request = new HttpRequestMessage();
+        using BackendClient old = new(null!, time), young = new(null!, time);
+        idle.Return(old);
+        time.Advance(BackendClient.IdleTimeout / 2);
+        young.OnResponse(response);
+        idle.Return(young);
+
+        await time.PassRestAsync(BackendClient.IdleTimeout);
+        await time.PassAsync(BackendClient.IdleTimeout);
+
+        await Eventually.IsTrueAsync(IsClosed, "the younger client stays open");
+
+        bool IsClosed() => Record.Exception(() => { _ = young.SendAsync(request, ProxyBench.Cancel); }) is ObjectDisposedException;
     }
 
     private static bool IsFirst(RawRequest request) => request.Head.FirstLine.Contains("/first", StringComparison.Ordinal);

@@ -1,7 +1,8 @@
+using System.Text;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using Coreutil.Tests.Fleet.Simulation.Apps;
-using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 using ScriptedFleet = Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
+using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Applets.Unitctl;
 
@@ -100,5 +101,20 @@ public sealed class VerifyDeploymentTests : IDisposable
 
         Assert.Equal(1, exit);
         _fleet.Type($"submit {file}").Says("a@.service:6: Instances=two is not a number");
+    }
+
+    [Theory]
+    [InlineData("", 1)]
+    [InlineData("--app shop ", 1)]
+    [InlineData("--app shop ", 0)]
+    public async Task A_file_that_is_cut_off_inside_a_character_is_an_error(string options, int lostBytes)
+    {
+        string file = _fleet.Write("a.service", "");
+        byte[] whole = Encoding.Unicode.GetBytes($"\uFEFF{Text("sh")}# more");
+        await File.WriteAllBytesAsync(file, whole[..^lostBytes], TestContext.Current.CancellationToken);
+
+        var (exit, _, _) = await ProgramRun.OfAsync($"unitctl verify {options}{file}");
+
+        Assert.Equal(lostBytes > 0 ? 1 : 0, exit);
     }
 }

@@ -51,6 +51,10 @@ public sealed class PortSwitchTests : IAsyncLifetime
         Assert.Matches("^warning: .*no nft", _reports[0]);
     }
 
+    [Fact]
+    public Task A_narrower_network_counts_only_when_the_machine_has_applied_it() =>
+        ExpectWaitAsync(_on with { Allowed = "10.0.0.0/8" }, _on with { Allowed = "10.1.0.0/16" });
+
     private async Task ExpectWaitAsync(PrivatePorts present, PrivatePorts wanted)
     {
         await Store.WriteAsync(present, Cancel);

@@ -97,4 +97,22 @@ public sealed class SetupRulesTests
         Assert.Empty(saved.VariablesFor(saved.Protection));
         Assert.Equal(["ETCD_QUOTA_BACKEND_BYTES", "FLEET_MEMORY", "FLEET_METADATA"], saved.FindMissingIn(here));
     }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Fleetd_falls_back_to_the_other_members_unless_etcd_is_external(bool isExternal)
+    {
+        await using var nodes = new TestNodes();
+        var node = nodes.Request("a");
+        await TestNodes.PrepareAsync(node);
+        var files = new ClusterDirectory(node.DataDirectory);
+        ExternalEtcd.Save(isExternal ? new($"http://127.0.0.1:{node.Member.Port}") : null, files.EtcdDirectory);
+
+        var options = new DaemonSettings(node.Member, files).OfFleet();
+
+        Assert.Equal(isExternal ? null : "true", options.GetValueOrDefault("etcd_peers"));
+        Assert.Equal(isExternal ? null : files.Tls.KeyFile, options.GetValueOrDefault("etcd_keyfile"));
+        Assert.Equal(files.Tls.TrustedCaFile, options["tls_client_ca_file"]);
+    }
 }

@@ -69,6 +69,21 @@ public sealed class AlertTrackerTests
         LedgerStore NewStore() => new(machine.Keys, machine.Layout, machine.Time);
     }
 
+    [Fact]
+    public void A_short_return_during_the_message_of_the_end_is_reported_too()
+    {
+        Deliver(Look(0, "a"));
+        Look(100);
+        var end = Look(15);
+        Look(2, "a");
+        var returned = _now;
+
+        Deliver(end);
+        Look(2);
+
+        Assert.Equal(returned, Assert.Single(Look(60)).Alert.Since);
+    }
+
     private FiredAlert[] Look(int seconds, params string[] subjects)
     {
         _now = _now.AddSeconds(seconds);

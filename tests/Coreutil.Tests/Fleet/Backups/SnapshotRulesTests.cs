@@ -68,6 +68,20 @@ public sealed class SnapshotRulesTests
         Assert.Throws<IOException>(() => manifest.Match(["x"]));
     }
 
+    [Theory]
+    [InlineData(2, "state:db", "same", "^$")]
+    [InlineData(3, "state:db", "same", "^$")]
+    [InlineData(1, "state:db", "same", "a later copy")]
+    [InlineData(2, "state:db", "earlier", "deleted or replaced")]
+    [InlineData(2, "state:other", "same", "other files")]
+    public void Only_the_latest_copy_continues_the_snapshots(int generation, string data, string identity, string reason)
+    {
+        var mark = new CopyMark(generation, new() { [data] = identity });
+        var present = new Dictionary<string, string> { ["state:db"] = "same", ["state:added"] = "any" };
+
+        Assert.Matches(reason, CopyMark.WhyForeign(mark, present, Snapshot(generation: 2, day: 1)) ?? "");
+    }
+
     private static ResticAccess Access(string text, string name = "db.service") => new("vault", Encoding.UTF8.GetBytes(text), name);
 
     private static DataSnapshot Snapshot(int generation, int day) =>

@@ -132,5 +132,20 @@ public sealed class RenewalTests : IAsyncLifetime
     public void The_pause_between_checks_is_a_minute_to_a_day(int asked, int minutes) =>
         Assert.Equal(_bench.Now.AddMinutes(minutes), RenewalRules.NextCheck(TimeSpan.FromMinutes(asked), _bench.Now));
 
+    [Theory]
+    [InlineData("directory", 1)]
+    [InlineData("directory/other", 2)]
+    public async Task A_valid_certificate_is_replaced_only_if_the_CA_has_changed(string path, int orders)
+    {
+        await _bench.UntilIssuedAsync();
+
+        await _bench.RestartAsync(path: path);
+        var end = _bench.Now.AddSeconds(30);
+        await _bench.UntilAsync(() => _bench.Now >= end);
+
+        Assert.Equal(orders, Ca.Count("finalize"));
+        Assert.EndsWith(path, _bench.Record.Issuer, StringComparison.Ordinal);
+    }
+
     private void Suggest(int startDay, int endDay) => Ca.Window = (_bench.Now.AddDays(startDay), _bench.Now.AddDays(endDay));
 }

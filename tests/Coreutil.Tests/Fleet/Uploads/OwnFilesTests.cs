@@ -119,6 +119,23 @@ public sealed class OwnFilesTests : IDisposable
         Assert.Equal(["v2", "v3"], Contents);
     }
 
+    [Fact]
+    public async Task A_slow_upload_may_take_longer_than_the_limit_of_a_standstill()
+    {
+        var pipe = new Pipe();
+        var storing = _first.StoreAsync(SumOf("slow"), pipe.Reader.AsStream(), 4, Cancel);
+
+        foreach (byte letter in "slow"u8.ToArray())
+        {
+            await _time.UntilAwaitedAsync(TimeSpan.FromSeconds(60));
+            _time.Advance(TimeSpan.FromSeconds(59));
+            await pipe.Writer.WriteAsync(new[] { letter }, Cancel);
+        }
+
+        await storing;
+        Assert.Equal(["slow"], Contents);
+    }
+
     private static string SumOf(string content) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(content)));
 
     private static MemoryStream StreamOf(string content) => new(Encoding.UTF8.GetBytes(content));

@@ -244,6 +244,18 @@ public sealed class AdmissionTests : IDisposable
         _fleet.Expect(1, "rollback --app shop").Says("cannot start shop-purge.service, which has Once=true by now");
     }
 
+    [Theory]
+    [InlineData("db", "db/wal", 1)]
+    [InlineData("db/wal", "db", 1)]
+    [InlineData("db/wal", "db/wal2", 0)]
+    public void A_directory_in_or_around_that_of_another_application_is_refused(string present, string wanted, int code)
+    {
+        _fleet.Release(("db", Text("db", "Sticky=true", $"StateDirectory={present}\n")));
+        string folder = _fleet.Folder(("db", Text("db", "Sticky=true", $"StateDirectory={wanted}\n")));
+
+        _fleet.Expect(code, $"deploy --app b {folder}").Says(code == 0 ? "is done" : "is in use by a-db.service");
+    }
+
     private Verdict JudgeStart(string unit, string text)
     {
         string name = $"{unit}.service";

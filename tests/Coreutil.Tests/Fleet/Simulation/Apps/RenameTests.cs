@@ -202,6 +202,20 @@ public sealed class RenameTests : IDisposable
         Assert.Throws<FleetApiException>(() => _fleet.Do(cancel => operations.DeployAsync(request, cancel))).Message.Says("too old");
     }
 
+    [Fact]
+    public void A_later_unit_with_the_old_name_is_no_leftover_of_the_rename()
+    {
+        var renamed = ("postgres", Database());
+        _fleet.Release(("db", Database()));
+        _fleet.Release(renamed);
+        _fleet.Release(renamed, ("db", Text("other", "Sticky=true", "StateDirectory=other\n")));
+        _fleet.Type("unload a-db");
+
+        _fleet.Release(renamed);
+
+        Assert.Contains("a-db.service", _fleet.Registry.Jobs.Keys);
+    }
+
     private static string Database(string program = "db", string more = "") =>
         Text(program, $"Sticky=true\n{Routed}{more}", "StateDirectory=db\n");
 

@@ -174,6 +174,22 @@ public sealed class RollbackTests : IDisposable
         _fleet.Type("rollback --app a").Says($"{Warning}, deployment 2");
     }
 
+    [Fact]
+    public void A_pruned_command_that_a_client_asks_for_comes_back_without_a_run()
+    {
+        _fleet.Release(("web", Text("v")), ("purge", Text("p", "", Oneshot)));
+        _fleet.Release(("web", Text("v")));
+        var undone = _fleet.Registry.Deployments.Values.Last();
+        var purge = Assert.Single(undone.Plan.Removals);
+        var request = new DeployRequest([new(purge.Unit, Hash: purge.From)], undone.Plan.Pace, Undoes: undone.Number) { App = "a" };
+
+        _fleet.Do(cancel => _fleet.Operations.DeployAsync(request, cancel));
+
+        Assert.Equal(OperationPhase.Done, _fleet.Finish());
+        Assert.Contains(purge.Unit, _fleet.Registry.Jobs.Keys);
+        Assert.Single(_fleet.RunsOf("a-purge"));
+    }
+
     private string RollBack(bool isOlderClient)
     {
         if (!isOlderClient)

@@ -1,4 +1,7 @@
+using Coreutil.Fleet.Engine.Data;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
+using Coreutil.Fleet.Scheduling;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation.Data;
@@ -149,5 +152,34 @@ public sealed class DataMoveTests : IDisposable
         _fleet.Fails("data backup db", "superseded: choose the later copy with 'fleetctl data use db.service MACHINE'");
         _fleet.Type("data backup --force db");
         _fleet.Until(() => _fleet.Running == "db/m2/db");
+    }
+
+    [Fact]
+    public void A_move_fails_if_the_unit_gets_another_directory_or_is_gone()
+    {
+        _fleet.Begin("data move db m3");
+        _fleet.UntilStep(DataAction.Check);
+        var (state, record) = (ClusterState.Of(_fleet.Registry), _fleet.Record());
+        var wider = state.Jobs["db.service"].With(new StoredUnit("00", Service("Backup=vault", "db wal")));
+
+        Assert.Null(FindError(state));
+        Assert.Matches("has changed meanwhile", FindError(state with { Jobs = state.Jobs.SetItem(wider.Name, wider) }));
+        Assert.Matches("has changed meanwhile", FindError(state with { Jobs = state.Jobs.Clear() }));
+
+        string? FindError(ClusterState changed) => (new DataStages(record.Run!, changed).Judge(record) as DataVerdict.End)?.Result.Error;
+    }
+
+    [Fact]
+    public void A_command_reports_its_own_run_although_the_next_one_has_begun()
+    {
+        var (exit, screen) = _fleet.Begin("data move db m3");
+        _fleet.UntilStep(DataAction.Check);
+        var record = _fleet.Record();
+        var next = record.Run! with { Request = record.Run!.Request with { Id = "next" } };
+
+        _fleet.Do(cancel => _fleet.User.ChangeBackupAsync(record.End("its own failure") with { Run = next }, cancel));
+        _fleet.Until(() => exit.IsCompleted);
+
+        Says("its own failure", screen.Error);
     }
 }

@@ -161,4 +161,20 @@ public sealed class DataRestoreTests
         Assert.Matches("has no fence", rules.WhyMayStillRun(restore, "m3"));
         Assert.Matches("has no fence", rules.WhyMayStillRun(restore with { Unit = "other.service" }, "m2"));
     }
+
+    [Theory]
+    [InlineData("m2")]
+    [InlineData("m3")]
+    public void A_tied_database_keeps_its_last_writes_while_its_machine_answers(string target)
+    {
+        using var fleet = BackupFleet.Start();
+        fleet.Start(Service("Backup=vault\nMachineOf=db.service", "album"), "album");
+        fleet.Type("data backup album");
+        fleet.Vault.Disks[("m2", BackupFleet.Directory)] = 7;
+        fleet.Vault.Disks[("m2", "/var/lib/album")] = 7;
+
+        fleet.Type($"data restore db --to {target}");
+
+        Assert.Equal((1, 7, target), (fleet.Content(), fleet.Content("album"), fleet.PlaceOf("album")));
+    }
 }

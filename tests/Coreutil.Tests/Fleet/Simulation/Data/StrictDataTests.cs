@@ -128,4 +128,20 @@ public sealed class StrictDataTests : IDisposable
         _fleet.Type("data use --empty db");
         _fleet.Until(() => _fleet.Running == "db/m1/db web/m1/db");
     }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("Once=true")]
+    public void A_dump_waits_for_the_drained_machine_of_an_unloaded_strict_unit(string demands)
+    {
+        _fleet.StartOn("m2", Service("Sticky=strict"), "db");
+        _fleet.Type("unload db", "drain m2");
+
+        _fleet.Start(Dump(demands), "dump");
+        Assert.Null(_fleet.PlaceOf("dump"));
+
+        _fleet.Type("undrain m2");
+        _fleet.Pass(15);
+        Assert.Equal("m2", Assert.Single(_fleet.Runs, run => run.Unit == "dump.service").Machine);
+    }
 }
