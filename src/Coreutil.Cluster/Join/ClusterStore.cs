@@ -14,7 +14,7 @@ public sealed class ClusterStore : IDisposable
     private const string Removed = "this machine was removed from the cluster: invite it again, and add --force to the printed command";
 
     /// <summary>No other endpoint could answer sooner, and the member itself gives up on a request before this time.</summary>
-    private static readonly TimeSpan _localTimeout = TimeSpan.FromSeconds(10);
+    internal static readonly TimeSpan LocalTimeout = TimeSpan.FromSeconds(10);
 
     private readonly ClusterDirectory _cluster;
     private readonly EtcdClientOptions _options;
@@ -27,7 +27,7 @@ public sealed class ClusterStore : IDisposable
         var file = cluster.Roster ?? throw new JoinException("this machine has not registered its key yet: run 'coreutil setup' first");
         var external = cluster.Etcd;
         (_cluster, _time, Own, Paths) = (cluster, time, file.Own, new(file.Prefix));
-        var options = external?.OptionsIn(cluster.EtcdDirectory) ?? new() { Endpoints = [rootSocket], EndpointTimeout = _localTimeout };
+        var options = external?.OptionsIn(cluster.EtcdDirectory) ?? new() { Endpoints = [rootSocket], EndpointTimeout = LocalTimeout };
         _options = options with { EndpointTimeout = timeout ?? options.EndpointTimeout };
         _api = external is null ? ApiVersion.Auto : ApiVersion.V3;
         Http = new(_options);

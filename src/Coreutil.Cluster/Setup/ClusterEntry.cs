@@ -136,7 +136,7 @@ internal sealed class ClusterEntry(
     {
         try
         {
-            using var http = new EtcdHttpClient(new EtcdClientOptions { Endpoints = [member.RootSocket] });
+            using var http = new EtcdHttpClient(new() { Endpoints = [member.RootSocket], EndpointTimeout = ClusterStore.LocalTimeout });
             return (await new MembersApi(http).ListAsync(cancel)).Length <= 1;
         }
         catch (EtcdUnavailableException silent)

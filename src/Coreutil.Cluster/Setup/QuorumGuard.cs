@@ -43,7 +43,7 @@ internal static class QuorumGuard
     {
         try
         {
-            using var http = new EtcdHttpClient(new() { Endpoints = [rootSocket] });
+            using var http = new EtcdHttpClient(new() { Endpoints = [rootSocket], EndpointTimeout = ClusterStore.LocalTimeout });
             var members = new MembersApi(http);
             var voters = (await members.ListVotersAsync(cancel)).Select(voter => voter.Id).ToHashSet();
             if (voters.Count == 2)
