@@ -57,7 +57,7 @@ public sealed class Restores(RestoreRequest request, Action<string> report, Prog
     /// <summary>A restore from the own data stops the services early. Without a plan it has changed none of their files.</summary>
     private async Task<RestorePlan> RunOrStartAgainAsync(RestoreSteps steps, ThisMachine machine, CancellationToken cancel)
     {
-        string[] running = await ServiceChanges.FindRunningAsync(ClusterEntry.OwnServices(), cancel);
+        string[] running = await SystemdHost.Local.FindRunningServicesAsync(cancel);
         try
         {
             return await steps.RunAsync(request, cancel);
@@ -73,7 +73,7 @@ public sealed class Restores(RestoreRequest request, Action<string> report, Prog
     private async Task StopServicesAsync(CancellationToken cancel)
     {
         using var step = progress?.Begin(() => "Stopping fleet and etcd");
-        foreach (string service in ClusterEntry.OwnServices().Where(name => Requirements.FindUnit(name) is not null))
+        foreach (string service in SystemdHost.Local.OwnServices().Where(name => Requirements.FindUnit(name) is not null))
         {
             // An ordinary stop would also stop each unit with Requires=etcd.service.
             if (await HostPrograms.RunAsync("systemctl", ["--quiet", "--job-mode=ignore-requirements", "stop", service], "", cancel) != 0)

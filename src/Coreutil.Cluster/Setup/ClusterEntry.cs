@@ -19,6 +19,8 @@ internal sealed class ClusterEntry(
     private readonly EtcdConfig _store = settings.Store;
     private readonly FleetConfig _fleet = settings.Fleet;
 
+    public SystemdHost Systemd { get; init; } = SystemdHost.Local;
+
     /// <exception cref="SetupException">The command is refused.</exception>
     public EntryWay Decide()
     {
@@ -34,12 +36,6 @@ internal sealed class ClusterEntry(
         cluster.Prepare(member, member.Name, _fleet.EtcdKeyPrefix);
         cluster.Publish(member.Address);
     }
-
-    /// <summary>An external etcd may run on this machine, under the same name as ours.</summary>
-    public static string[] OwnServices() =>
-        Requirements.FindUnit(DaemonUnits.Etcd) is { } path && !Requirements.IsOurs(path)
-            ? [DaemonUnits.Fleet]
-            : [DaemonUnits.Fleet, DaemonUnits.Etcd];
 
     private async Task StayAsync(EntryWay way, Action<Offer> checkRole, CancellationToken cancel)
     {
@@ -60,12 +56,12 @@ internal sealed class ClusterEntry(
     {
         if (!choices.IsForced)
         {
-            await CheckStoppedAsync(_fleet, OwnServices(), cancel);
+            await CheckStoppedAsync(_fleet, Systemd.OwnServices(), cancel);
         }
 
         var steps = new JoinSteps(cluster, member, member.Name, report, time)
         {
-            DaemonsRun = (await ServiceChanges.FindRunningAsync(OwnServices(), cancel)).Length > 0,
+            DaemonsRun = (await Systemd.FindRunningServicesAsync(cancel)).Length > 0,
             CheckOfferAsync = async offer =>
             {
                 checkRole(offer);
@@ -86,15 +82,16 @@ internal sealed class ClusterEntry(
     private async Task LeaveOldClusterAsync(CancellationToken cancel)
     {
         // The daemons stop first, because fleetd would start its units again. The check reports a unit that has not stopped.
-        string[][] groups = [[.. OwnServices().Where(name => Requirements.FindUnit(name) is not null)], [.. UnitsOf(_fleet)]];
+        var installed = Systemd.OwnServices().Where(name => Requirements.FindUnit(name, Systemd.Root) is not null);
+        string[][] groups = [[.. installed], [.. UnitsOf(_fleet)]];
         foreach (string[] group in groups.Where(group => group.Length > 0))
         {
-            await HostPrograms.RunAsync("systemctl", ["stop", "--", .. group], "", cancel);
+            await Systemd.StopAsync(group, cancel);
         }
 
-        await CheckStoppedAsync(_fleet, OwnServices(), cancel);
+        await CheckStoppedAsync(_fleet, Systemd.OwnServices(), cancel);
         report("stopped the services and units of the earlier cluster");
-        bool isStoreOurs = OwnServices().Contains(DaemonUnits.Etcd);
+        bool isStoreOurs = Systemd.OwnServices().Contains(DaemonUnits.Etcd);
         string[] directories = isStoreOurs ? [_store.WalDirectory, Path.Combine(_store.DataDirectory, "member")] : [];
         foreach (string aside in directories.Select(EarlierData.MoveAside).OfType<string>())
         {
@@ -164,10 +161,10 @@ internal sealed class ClusterEntry(
 
     /// <summary>Units of an earlier cluster could run twice. Those that are starting or stopping count too.</summary>
     /// <param name="services">Further units that must not run.</param>
-    private static async Task CheckStoppedAsync(FleetConfig fleet, string[] services, CancellationToken cancel)
+    private async Task CheckStoppedAsync(FleetConfig fleet, string[] services, CancellationToken cancel)
     {
         string[] units = [.. services, .. UnitsOf(fleet).Where(name => !IsProxy(fleet, name))];
-        string[] states = units.Length == 0 ? [] : await HostPrograms.ReadWordsAsync("systemctl", ["is-active", "--", .. units], cancel);
+        string[] states = units.Length == 0 ? [] : await Systemd.AskAsync(["is-active", "--", .. units], cancel);
         if (states.Length != units.Length)
         {
             throw new SetupException($"systemd does not say whether units of an earlier cluster still run: see 'systemctl is-active {string.Join(' ', units)}'");

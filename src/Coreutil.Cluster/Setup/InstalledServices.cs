@@ -39,20 +39,23 @@ internal static class InstalledServices
     /// <param name="cluster">Its certificates and its first members.</param>
     /// <param name="program">The path of the program, if the machine does not have the packaged units. Null: use these units.</param>
     /// <param name="startsConfd">False: the unit of confd is only installed.</param>
-    public static ImmutableArray<ConfigUnit> For(ClusterMember member, ClusterDirectory cluster, string? program, bool startsConfd)
+    /// <param name="root">See <see cref="SystemdHost.Root"/>.</param>
+    public static ImmutableArray<ConfigUnit> For(
+        ClusterMember member, ClusterDirectory cluster, string? program, bool startsConfd, string root = "")
     {
         var external = cluster.Etcd;
-        var fleet = new ConfigUnit { Name = DaemonUnits.Fleet, DropIns = [(DropIn, FleetSettings(member, cluster) + TunnelOrder(member))] };
+        string ofFleet = FleetSettings(member, cluster) + TunnelOrder(member, root);
+        var fleet = new ConfigUnit { Name = DaemonUnits.Fleet, DropIns = [(DropIn, ofFleet)] };
         var confd = new ConfigUnit { Name = Confd };
         if (external is not null)
         {
             confd = confd with { DropIns = [(DropIn, ConfdSettings(cluster, external, program ?? PackagedProgram))] };
         }
 
-        ConfigUnit[] units = external is null ? [Store(member, cluster), fleet, confd] : [fleet, confd];
+        ConfigUnit[] units = external is null ? [Store(member, cluster, root), fleet, confd] : [fleet, confd];
         return
         [
-            .. external is not null && HasOwnEtcd() ? [UnusedStore(cluster)] : (ConfigUnit[])[],
+            .. external is not null && HasOwnEtcd(root) ? [UnusedStore(cluster)] : (ConfigUnit[])[],
             .. units.Select(unit => unit with
             {
                 Content = program is null ? "" : PackagedUnit(unit.Name).Replace(PackagedProgram, program, StringComparison.Ordinal),
@@ -63,21 +66,21 @@ internal static class InstalledServices
     }
 
     /// <summary>Returns only the settings of etcd.</summary>
-    public static ConfigUnit Store(ClusterMember member, ClusterDirectory cluster)
+    public static ConfigUnit Store(ClusterMember member, ClusterDirectory cluster, string root = "")
     {
         string settings = StoreSettings(cluster) + (cluster.IsWorker ? "" : PeerSettings(member, cluster));
-        return new() { Name = DaemonUnits.Etcd, DropIns = [(DropIn, settings + TunnelOrder(member))] };
+        return new() { Name = DaemonUnits.Etcd, DropIns = [(DropIn, settings + TunnelOrder(member, root))] };
     }
 
     /// <summary>wg-quick starts after network-online.target, so a daemon would not find its address at a boot.</summary>
-    private static string TunnelOrder(ClusterMember member)
+    private static string TunnelOrder(ClusterMember member, string root)
     {
-        var tunnels = NetworkInterfaces.List().Where(one => File.Exists($"/etc/wireguard/{one.Name}.conf"));
+        var tunnels = NetworkInterfaces.List().Where(one => File.Exists($"{root}/etc/wireguard/{one.Name}.conf"));
         var own = tunnels.FirstOrDefault(one => one.GetIPProperties().UnicastAddresses.Any(ip => ip.Address.Equals(member.Address)));
         return own is null ? "" : $"[Unit]\nAfter=wg-quick@{own.Name}.service\n";
     }
 
-    private static bool HasOwnEtcd() => Requirements.FindUnit(DaemonUnits.Etcd) is { } path && Requirements.IsOurs(path);
+    private static bool HasOwnEtcd(string root) => Requirements.FindUnit(DaemonUnits.Etcd, root) is { } path && Requirements.IsOurs(path);
 
     /// <summary>fleet.service wants etcd.service, and a second store on this machine would only mislead its users.</summary>
     private static ConfigUnit UnusedStore(ClusterDirectory cluster) => new()

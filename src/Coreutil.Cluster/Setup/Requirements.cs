@@ -58,7 +58,8 @@ public static class Requirements
     internal static IEnumerable<string> PlacesOf(string unit) =>
         _unitDirectories.SelectMany(directory => (string[])[$"{directory}/{unit}", $"{directory}/{unit}.d"]);
 
-    public static string? FindUnit(string name) => _unitDirectories.Select(directory => Path.Combine(directory, name)).FirstOrDefault(File.Exists);
+    public static string? FindUnit(string name, string root = "") =>
+        _unitDirectories.Select(directory => Path.Combine(root + directory, name)).FirstOrDefault(File.Exists);
 
     public static bool IsOurs(string unitFile) => File.ReadAllText(unitFile).Contains("/coreutil ", StringComparison.Ordinal);
 
@@ -68,7 +69,7 @@ public static class Requirements
     public static bool HasPackagedUnits(bool needsEtcd)
     {
         var names = needsEtcd ? InstalledServices.Names : InstalledServices.Names.Remove(DaemonUnits.Etcd);
-        var found = names.Select(FindUnit).OfType<string>().ToArray();
+        var found = names.Select(name => FindUnit(name)).OfType<string>().ToArray();
         if (found.FirstOrDefault(path => !IsOurs(path)) is { } foreign)
         {
             throw new SetupException(

@@ -16,15 +16,11 @@ namespace Coreutil.Cluster.Setup;
 /// <param name="executable">The binary that the services should run.</param>
 internal sealed class ServiceChanges(ClusterDirectory cluster, string executable)
 {
-    private const string UnitDirectory = "/etc/systemd/system";
-
     private readonly Lazy<string> _program = new(() => SumOf(executable));
 
-    public static async Task<string[]> FindRunningAsync(string[] units, CancellationToken cancel)
-    {
-        string[] states = await HostPrograms.ReadWordsAsync("systemctl", ["is-active", "--", .. units], cancel);
-        return [.. units.Zip(states).Where(unit => unit.Second is not ("inactive" or "failed")).Select(unit => unit.First)];
-    }
+    public SystemdHost Systemd { get; init; } = SystemdHost.Local;
+
+    private string UnitDirectory => $"{Systemd.Root}/etc/systemd/system";
 
     /// <summary>Returns the unit with only the command that it needs, or null if it is as it should be.</summary>
     /// <param name="isCurrent">The service runs with the present program and settings.</param>
@@ -70,17 +66,17 @@ internal sealed class ServiceChanges(ClusterDirectory cluster, string executable
         bool isRunning = state["ActiveState"].FirstOrDefault() is not ("inactive" or "failed");
         bool isCurrent = state["ActiveState"].Contains("active")
             && SmallFile.TryReadText(RecordOf(unit.Name)) == SumOfSettings(unit.Name, process)
-            && IsProgram($"/proc/{process}/exe");
+            && IsProgram($"{Systemd.Root}/proc/{process}/exe");
         return Reduce(unit, IsWritten(unit), state["UnitFileState"].Contains("enabled"), isRunning, isCurrent);
     }
 
-    private static async Task<ILookup<string, string>> ShowAsync(string unit, CancellationToken cancel)
+    private async Task<ILookup<string, string>> ShowAsync(string unit, CancellationToken cancel)
     {
-        string[] lines = await HostPrograms.ReadWordsAsync("systemctl", ["show", "-p", "MainPID,ActiveState,UnitFileState", unit], cancel);
+        string[] lines = await Systemd.AskAsync(["show", "-p", "MainPID,ActiveState,UnitFileState", unit], cancel);
         return lines.Select(line => line.Split('=')).ToLookup(halves => halves[0], halves => halves[^1]);
     }
 
-    private static bool IsWritten(ConfigUnit unit) =>
+    private bool IsWritten(ConfigUnit unit) =>
         (unit.Content.Length == 0 || SmallFile.TryReadText($"{UnitDirectory}/{unit.Name}") == unit.Content)
         && unit.DropIns.All(file => SmallFile.TryReadText($"{UnitDirectory}/{unit.Name}.d/{file.Name}") == file.Content);
 
@@ -89,19 +85,20 @@ internal sealed class ServiceChanges(ClusterDirectory cluster, string executable
     /// <summary>The variables of the process count too, because it may have been restarted with an edit that was undone since.</summary>
     private string SumOfSettings(string service, string? process)
     {
+        string root = Systemd.Root;
         string[] keys = [cluster.Tls.CertificateFile, cluster.Tls.TrustedCaFile, cluster.RosterPath];
         string[] places = service switch
         {
-            DaemonUnits.Etcd => [InstalledServices.StoreVariables, .. keys],
-            DaemonUnits.Fleet => [InstalledServices.FleetVariables, FleetConfig.DefaultFile, cluster.EtcdDirectory, .. keys],
-            _ => ["/etc/confd/confd.toml", "/etc/confd/conf.d", cluster.EtcdDirectory],
+            DaemonUnits.Etcd => [root + InstalledServices.StoreVariables, .. keys],
+            DaemonUnits.Fleet => [root + InstalledServices.FleetVariables, root + FleetConfig.DefaultFile, cluster.EtcdDirectory, .. keys],
+            _ => [$"{root}/etc/confd/confd.toml", $"{root}/etc/confd/conf.d", cluster.EtcdDirectory],
         };
-        var files = places.Concat(Requirements.PlacesOf(service))
+        var files = places.Concat(Requirements.PlacesOf(service).Select(place => root + place))
             .SelectMany(place => PrivateFiles.List(place).Select(name => $"{place}/{name}").Append(place))
             .Where(File.Exists);
 
         // The first member gets ETCD_INITIAL_CLUSTER with its next start, and needs it only after a loss of its data.
-        var variables = (SmallFile.TryReadText($"/proc/{process}/environ") ?? "").Split('\0')
+        var variables = (SmallFile.TryReadText($"{root}/proc/{process}/environ") ?? "").Split('\0')
             .Where(variable => variable.Split('_')[0] is "ETCD" or "FLEET" or "CONFD")
             .Where(variable => !variable.StartsWith("ETCD_INITIAL_CLUSTER", StringComparison.Ordinal));
         var lines = files.Select(file => $"{file} {SumOf(file)}").Concat(variables).Order(StringComparer.Ordinal);
