@@ -38,10 +38,12 @@ public sealed class AddressTests : IAsyncDisposable
 
             await _nodes.UntilActiveAsync(node, "a.service");
             Assert.Equal(before with { Address = "127.0.0.2" }, (await store.Roster.ReadAsync(Cancel)).Hosts[IdOf(node)]);
-            await UntilAsync(async () => await Record.ExceptionAsync(() => api.RestartOnAsync("a.service", IdOf(node), Cancel)) is null);
+            await UntilAsync(async () => await Record.ExceptionAsync(() => RestartAsync(node)) is null);
         }
 
         Assert.Equal("127.0.0.2", (await store.Members!.ListAsync(Cancel)).Single(member => member.Name == "c").PeerHost);
+
+        async Task RestartAsync(NodeRequest node) => Assert.True(await api.RestartOnAsync("a.service", IdOf(node), Cancel));
     }
 
     [Fact]
@@ -99,6 +101,7 @@ public sealed class AddressTests : IAsyncDisposable
     [InlineData("10.0.0.4", "10.0.0.9", 3000, "address of the running machine other")]
     [InlineData("10.0.0.4", "::ffff:10.0.0.4", 3000, null)]
     [InlineData("127.0.0.1", "10.0.0.9", 0, "cannot reach this one")]
+    [InlineData("::", "10.0.0.9", 0, "cannot reach this one")]
     [InlineData("0.0.0.0", "10.0.0.9", 0, "cannot reach this one")]
     public void An_address_must_lead_to_no_other_machine(string wanted, string caller, int portOfOther, string? refusal)
     {
