@@ -2,6 +2,12 @@ using System.Net;
 using Coreutil.Cluster.Checks;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Node;
+using Coreutil.Cluster.Removal;
+using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Registry;
+using Coreutil.Tests.Fleet;
 using static Coreutil.Tests.Cluster.TestNodes;
 
 namespace Coreutil.Tests.Cluster.Checks;
@@ -77,6 +83,60 @@ public sealed class CheckTests : IAsyncDisposable
         Assert.Equal(Level.Warning, CheckRules.OfVersion("n2", "").Level);
         Assert.Equal(Level.Warning, CheckRules.OfProtection(guarded, Protection.None, hasMember: true).Level);
         Assert.Equal(Level.Ok, CheckRules.OfProtection(guarded, Protection.None, hasMember: false).Level);
+    }
+
+    [Theory]
+    [InlineData("", null, "")]
+    [InlineData("", "vault", "member")]
+    [InlineData("Backup=vault", null, "member worker")]
+    public void Restic_is_missed_only_where_a_backup_needs_it(string setting, string? clusterSecret, string warned)
+    {
+        var unit = UnitText.Read($"[Service]\nExecStart=/a\nStateDirectory=db\n[X-Fleet]\nSticky=true\n{setting}\n");
+        var job = Fleets.Job("db.service") with { Requirements = UnitText.ReadRequirements("db.service", unit) };
+        MachineState[] machines =
+        [
+            new() { Id = "a", PublicIp = "member", IsMember = true },
+            new() { Id = "b", PublicIp = "ready", IsMember = true, HasRestic = true },
+            new() { Id = "c", PublicIp = "worker" },
+        ];
+        var cluster = Fleets.ClusterOf(machines, job);
+
+        var results = MachineChecks.OfRestic(
+            new() { Machines = cluster.Machines, Jobs = cluster.Jobs, ClusterBackupSecret = clusterSecret });
+
+        Assert.Equal(warned, string.Join(' ', results.Select(result => result.Text.Split(' ')[0])));
+    }
+
+    [Theory]
+    [InlineData("late", "^Warning .*has not applied")]
+    [InlineData("broken", "^Warning .*cannot filter")]
+    [InlineData("outside the roster", "^Warning .*has not applied")]
+    [InlineData("removed", "^Ok")]
+    [InlineData("ending", "^Ok")]
+    public void Private_ports_are_a_warning_while_a_running_machine_has_them_open(string kind, string expected)
+    {
+        var machine = Fleets.Machine("a") with
+        {
+            PortFilter = new(Error: kind == "broken" ? "no nft" : null),
+            LeavesWith = kind == "ending" ? [] : null,
+        };
+        var host = View().Member with { State = kind == "removed" ? HostState.Removed : HostState.Present };
+        var roster = new Roster(kind == "outside the roster" ? [] : [host], isClosed: true) { PrivatePorts = new(IsOn: true, "") };
+        var facts = new ClusterFacts(roster, new RegistrySnapshot { Machines = Fleets.ClusterOf([machine]).Machines }, Members: []);
+
+        var result = Assert.Single(PortRules.Check(facts, [host.Address], "setup"));
+
+        Assert.Matches(expected, $"{result.Level} {result.Text}");
+        Assert.False(result.IsAdvice);
+    }
+
+    [Fact]
+    public void A_machine_without_the_fence_of_the_others_is_warned()
+    {
+        var fenced = View() with { Protection = new([], TimeSpan.FromSeconds(10)) };
+
+        Assert.Matches("lacks fencing", CheckRules.OfProtection(fenced, Protection.None, hasMember: false).Text);
+        Assert.Equal(Level.Ok, CheckRules.OfProtection(fenced, fenced.Protection, hasMember: false).Level);
     }
 
     private static MemberView View() => new(new("a", "10.0.0.1", 2379, ""), default, "", Protection.None, []);

@@ -1,5 +1,6 @@
 using Coreutil.Cluster.Entry;
 using Coreutil.Cluster.Join;
+using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
@@ -11,8 +12,10 @@ namespace Coreutil.Tests.Cluster.Entry;
 public sealed class PortSwitchTests : IAsyncLifetime
 {
     private static readonly PrivatePorts _on = new(IsOn: true, "");
+    private static readonly TimeSpan _retry = TimeSpan.FromSeconds(5);
 
     private readonly LoneMember _etcd = new();
+    private readonly SteppedTime _time = new();
     private readonly RegistryKeys _paths = new("/fleet/");
     private readonly List<string> _reports = [];
 
@@ -55,6 +58,51 @@ public sealed class PortSwitchTests : IAsyncLifetime
     public Task A_narrower_network_counts_only_when_the_machine_has_applied_it() =>
         ExpectWaitAsync(_on with { Allowed = "10.0.0.0/8" }, _on with { Allowed = "10.1.0.0/16" });
 
+    [Theory]
+    [InlineData(true, null, true, "10.0.0.0/8", true)]
+    [InlineData(false, null, false, "10.0.0.0/8", false)]
+    [InlineData(null, "fd00::1", false, "fd00::1", true)]
+    public async Task One_option_keeps_the_value_of_the_other(bool? isOn, string? allowed, bool endsOn, string networks, bool isChange)
+    {
+        var wanted = new PrivatePorts(endsOn, networks);
+        await Store.WriteAsync(new PrivatePorts(IsOn: false, "10.0.0.0/8"), Cancel);
+        await PublishAsync(new(Applied: wanted.Mark));
+
+        Assert.Equal(isChange, await CommandOf(new(isOn, allowed)).ApplyAsync(Cancel).Soon());
+
+        Assert.Equal(wanted, (await Store.ReadAsync(Cancel)).PrivatePorts);
+        Assert.Equal(isOn is null, _reports[0].Contains("closes nothing", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task The_early_check_minds_other_machines_but_not_the_own_daemons()
+    {
+        await CheckAsync();
+
+        await Store.WriteAsync(new Host("b", "127.0.0.2", _etcd.Url.Port, "Yg=="), Cancel);
+        Assert.Matches("127.0.0.2 does not answer", (await Assert.ThrowsAsync<JoinException>(CheckAsync)).Message);
+
+        await _etcd.StopAsync();
+        await CheckAsync();
+
+        Task CheckAsync() => _time.PassUntilAsync(CommandOf(new(IsOn: true, null)).CheckOthersAsync(Cancel), _retry);
+    }
+
+    [Fact]
+    public async Task A_node_tries_again_until_all_machines_can_filter_and_does_not_end_then()
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
+        var running = CommandOf(new(IsOn: true, null)).RunAsync(stop.Token);
+        await _time.PassUntilAsync(Eventually.IsTrueAsync(() => _reports.Count > 0, "no warning"), _retry);
+
+        await PublishAsync(new(Applied: _on.Mark));
+        await _time.PassUntilAsync(Eventually.IsTrueAsync(() => _reports.Count > 1, "no result"), _retry);
+
+        await stop.CancelAsync();
+        await running.EndAsync();
+        Assert.Equal((true, $"{_on}"), (running.IsCanceled, _reports[1]));
+    }
+
     private async Task ExpectWaitAsync(PrivatePorts present, PrivatePorts wanted)
     {
         await Store.WriteAsync(present, Cancel);
@@ -69,10 +117,8 @@ public sealed class PortSwitchTests : IAsyncLifetime
     private Task PublishAsync(PortFilterState filter) =>
         _etcd.SetAsync(_paths.MachineObject("a"), RegistryJson.WriteMachine(new() { Id = "a", IsNative = true, PortFilter = filter }));
 
-    private Task ApplyAsync(PrivatePorts wanted)
-    {
-        var time = new SteppedTime();
-        var command = new PortSwitch(new(Files, _etcd.Url, _etcd.Url, "setup"), new(wanted.IsOn, wanted.Allowed), _reports.Add, time);
-        return time.PassUntilAsync(command.ApplyAsync(Cancel), TimeSpan.FromSeconds(5));
-    }
+    private Task ApplyAsync(PrivatePorts wanted) =>
+        _time.PassUntilAsync(CommandOf(new(wanted.IsOn, wanted.Allowed)).ApplyAsync(Cancel), _retry);
+
+    private PortSwitch CommandOf(PortChoices choices) => new(new(Files, _etcd.Url, _etcd.Url, "setup"), choices, _reports.Add, _time);
 }

@@ -73,5 +73,14 @@ public sealed class InvitationsTests
         Assert.False(areLeft);
     }
 
+    [Fact]
+    public void A_trial_whose_answer_has_credentials_uses_the_token_up()
+    {
+        string secret = _invitations.Add(new(Etcd: new("urls", Password: "hush")));
+
+        Assert.Null(_invitations.Refuse(Request(secret, "first") with { IsTrial = true }));
+        Assert.NotNull(_invitations.Refuse(Request(secret, "second") with { IsTrial = true }));
+    }
+
     private static JoinRequest Request(string secret, string claim, string peerUrl = "https://10.0.0.2:2380") => new(secret, claim, "b", peerUrl);
 }

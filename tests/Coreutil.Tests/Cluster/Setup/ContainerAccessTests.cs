@@ -19,4 +19,11 @@ public sealed class ContainerAccessTests
 
         Assert.Contains(reason, refusal.Message, StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData(null, true)]
+    [InlineData("", true)]
+    [InlineData("docker0,br-*", false)]
+    public void The_bridges_of_containers_and_the_value_for_off_are_taken(string? given, bool hasExternalEtcd) =>
+        Assert.Null(Record.Exception(() => ContainerAccess.Check(given, IPAddress.Loopback, hasExternalEtcd)));
 }

@@ -71,6 +71,7 @@ public sealed class SetupRulesTests
     [InlineData("restart", "written running current", "")]
     [InlineData("start", "written enabled running", null)]
     [InlineData("start", "written enabled", "start")]
+    [InlineData("start", "enabled running", "")]
     [InlineData("stop", "written enabled", null)]
     public void A_unit_gets_only_the_command_that_it_needs(string command, string state, string? needed)
     {
@@ -114,5 +115,18 @@ public sealed class SetupRulesTests
         Assert.Equal(isExternal ? null : "true", options.GetValueOrDefault("etcd_peers"));
         Assert.Equal(isExternal ? null : files.Tls.KeyFile, options.GetValueOrDefault("etcd_keyfile"));
         Assert.Equal(files.Tls.TrustedCaFile, options["tls_client_ca_file"]);
+    }
+
+    [Theory]
+    [InlineData(true, null, null)]
+    [InlineData(false, true, null)]
+    [InlineData(false, false, null)]
+    [InlineData(false, null, "10.0.0.0/8")]
+    public void Only_a_member_takes_an_ingress_or_a_choice_of_private_ports(bool hasIngress, bool? closesPorts, string? allowed)
+    {
+        var ports = new PortChoices(closesPorts, allowed);
+
+        RoleRule.Check(new(IsWorker: false), enablesV3: false, hasIngress, ports);
+        Assert.Throws<JoinException>(() => RoleRule.Check(new(IsWorker: true), enablesV3: false, hasIngress, ports));
     }
 }

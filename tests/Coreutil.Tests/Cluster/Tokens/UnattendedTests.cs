@@ -182,6 +182,7 @@ public sealed class UnattendedTests : IAsyncDisposable
 
         Assert.Equal(2, (await RunAsync(node, "token create --ttl 30d")).Code);
         Assert.Equal(2, (await RunAsync(node, "token create --ttl 0s")).Code);
+        Assert.Equal(2, (await RunAsync(node, "token create --ttl 8761h")).Code);
         Assert.Contains("add --allow-root", (await RunAsync(node, "token create")).Error, StringComparison.Ordinal);
     }
 

@@ -17,6 +17,7 @@ public sealed class WorkerRightsTests
 
     private static readonly Dictionary<string, string> _store = new()
     {
+        ["/fleet/x-revoked/present"] = "",
         [_paths.Target("own.service")] = "w",
         [_paths.Target("old.service")] = "m",
         [_paths.State("old.service", "w")] = "{}",
@@ -60,6 +61,8 @@ public sealed class WorkerRightsTests
     [InlineData("x-revoked/1a", "", true)]
     [InlineData("x-revoked/1a", null, false)]
     [InlineData("x-departed/own.service,m", """{"machineID":"w"}""", false)]
+    [InlineData("x-departed/own.service", null, false)]
+    [InlineData("x-revoked/present", "", false)]
     [InlineData("x-assigned/w", "{}", false)]
     [InlineData("x-drained/w", null, false)]
     [InlineData("x-given/w/password", null, false)]

@@ -1,0 +1,80 @@
+using System.Net;
+using Coreutil.Cluster.Join;
+using Coreutil.Fleet.Hosts;
+
+namespace Coreutil.Tests.Cluster.Join;
+
+public sealed class AdmissionTests : PreparedMember
+{
+    private static readonly Offer _forWorker = new(IsWorker: true);
+
+    [Fact]
+    public async Task A_worker_returns_at_another_address_only_if_its_original_has_lost_the_old_one()
+    {
+        await StartAsync();
+        await AddWorkerAsync();
+        var request = RequestOf(MachineNamed("w"));
+        var signed = request with { Proof = FilesOf("w").Key.Sign(request.TextToSign()) };
+        await PublishAsync(new() { Id = "w" });
+        Assert.Matches("same machine ID", await RefusalOfAsync(AdmitAsync(signed, _forWorker)));
+
+        await PublishAsync(new() { Id = "w", HasLostAddress = true });
+
+        Assert.Matches("same machine ID", await RefusalOfAsync(AdmitAsync(request, _forWorker)));
+        Assert.Equal(request.Host!.Port, (await AdmitAsync(signed, _forWorker)).Roster!.Own.Port);
+    }
+
+    [Fact]
+    public async Task A_copy_of_a_member_is_refused_even_if_its_release_sends_no_machine_key()
+    {
+        await StartAsync();
+        var copy = MachineNamed(Etcd.Config.Name);
+        using var ports = new TrialPorts(copy, daemonsRun: false);
+
+        Assert.Matches("same machine ID", await RefusalOfAsync(AdmitAsync(RequestOf(copy) with { Host = null }, new())));
+    }
+
+    [Theory]
+    [InlineData("", "cannot listen on its port for members")]
+    [InlineData("http://127.0.0.1:PORT", "is not an https URL")]
+    [InlineData("nonsense", "is not an https URL")]
+    public async Task A_member_needs_a_peer_port_with_TLS(string url, string reason)
+    {
+        var request = RequestOf(Member) with { PeerUrl = url.Replace("PORT", $"{Member.PeerPort}", StringComparison.Ordinal) };
+
+        Assert.Matches(reason, await RefusalOfAsync(AdmitAsync(request, new())));
+    }
+
+    [Fact]
+    public async Task A_trial_tells_what_protects_the_cluster_and_gives_no_authority()
+    {
+        await StartAsync();
+        await Store.Roster.WriteAsync(new PrivatePorts(IsOn: true, ""), Cancel);
+        Files.Protection = new([], TimeSpan.FromSeconds(7));
+        var machine = MachineNamed("b");
+        using var ports = new TrialPorts(machine, daemonsRun: false);
+
+        var reply = await AdmitAsync(RequestOf(machine) with { IsTrial = true }, new());
+
+        Assert.True(reply is { HasPrivatePorts: true, Authority: "", Inviter.Protection.FenceMargin.Seconds: 7 });
+        Assert.Single(await Etcd.Members.ListAsync(Cancel));
+    }
+
+    [Fact]
+    public async Task A_machine_of_an_external_etcd_gets_its_credentials_and_no_member()
+    {
+        await StartAsync();
+        var external = new ExternalEtcd($"{Etcd.Url}", User: "fleet");
+
+        var reply = await AdmitAsync(RequestOf(MachineNamed("b")), new(IsWorker: false, external));
+
+        Assert.Equal((external, ""), (reply.Etcd, reply.InitialCluster));
+        Assert.True(reply.Roster is { Members: [], Own.MemberId: null });
+    }
+
+    private static JoinRequest RequestOf(ClusterMember machine) =>
+        new("secret", "claim", machine.Name, machine.PeerUrl, machine.AsHost(machine.Name, MachineKey.Make()));
+
+    private Task<JoinReply> AdmitAsync(JoinRequest request, Offer offer) =>
+        Admission.AdmitAsync(request, offer, IPAddress.Loopback, Cancel);
+}

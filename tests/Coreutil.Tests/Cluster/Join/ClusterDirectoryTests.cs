@@ -1,0 +1,99 @@
+using System.Net;
+using Coreutil.Cluster.Entry;
+using Coreutil.Cluster.Join;
+
+namespace Coreutil.Tests.Cluster.Join;
+
+// What a second command makes of the files of a join.
+public sealed class ClusterDirectoryTests : PreparedMember
+{
+    private static readonly JoinToken _token = new("fingerprint", "secret");
+
+    public ClusterDirectoryTests() => Files.Join(new(Files.Authority, "a=url", Files.Roster), Files.Key, Member.Address, _token);
+
+    private MemberChoices SameLine => new(new("127.0.0.1", Member.JoinPort, _token) { Patience = TimeSpan.FromMinutes(1) }, null, null);
+
+    [Theory]
+    [InlineData("a", Stage.Admitted, true)]
+    [InlineData("copy", Stage.Admitted, false)]
+    [InlineData("a", Stage.Removed, false)]
+    [InlineData("a", Stage.Left, false)]
+    public void A_repeated_join_keeps_the_machine_key_unless_it_is_revoked_or_copied(string machineId, Stage stage, bool keeps)
+    {
+        Files.Stage = stage;
+
+        Assert.Equal(keeps, Files.KeyToJoin(_token, machineId).Public == Files.Key.Public);
+    }
+
+    [Fact]
+    public void A_machine_that_has_left_stays_so_when_fleetd_notices_the_removal()
+    {
+        Files.Leave();
+
+        Files.NoteRemoval();
+
+        Assert.Equal(Stage.Left, Files.Stage);
+    }
+
+    [Fact]
+    public void A_damaged_roster_does_not_prevent_the_join_that_replaces_it()
+    {
+        File.WriteAllText(Files.RosterPath, "{");
+
+        Assert.False(Files.NeedsNewKey("a"));
+        Assert.Equal(Member.Address, SameLine.FindPresentAddress(Files));
+    }
+
+    [Fact]
+    public void A_damaged_protection_is_not_taken_for_none()
+    {
+        File.WriteAllText($"{Files.Location}/protection.json", "{");
+
+        Assert.Matches("is damaged", Assert.Throws<IOException>(() => Files.Protection).Message);
+    }
+
+    [Fact]
+    public async Task A_reboot_with_the_same_line_does_not_wait_for_the_closed_port_of_the_invitation()
+    {
+        await JoinSteps.WaitForNetworkAsync(SameLine, Files, Reports.Add, new EagerTime(), Cancel);
+
+        Assert.Empty(Reports);
+    }
+
+    [Fact]
+    public async Task The_wait_of_a_new_machine_ends_and_counts_for_the_whole_join()
+    {
+        var rest = await JoinSteps.WaitForNetworkAsync(SameLine, FilesOf("new"), Reports.Add, new EagerTime(), Cancel).Soon();
+
+        Assert.Equal(TimeSpan.Zero, rest.Join!.Patience);
+        Assert.Single(Reports);
+    }
+
+    [Fact]
+    public void The_same_line_replaces_a_lost_address_only_with_force()
+    {
+        var lost = LoseAddress();
+
+        Assert.Equal(lost, SameLine.FindAddress(Files));
+        Assert.Equal(IPAddress.Loopback, (SameLine with { IsForced = true }).FindAddress(Files));
+    }
+
+    [Fact]
+    public async Task A_member_without_its_address_invites_nobody()
+    {
+        LoseAddress();
+
+        var check = InvitationCheck.WarnAsync(Files, Store, new(), machines: 1, "setup", Cancel);
+
+        Assert.Matches("no longer has the address", await RefusalOfAsync(check));
+    }
+
+    /// <summary>No machine has this address (RFC 5737), and nothing connects to it.</summary>
+    private IPAddress LoseAddress()
+    {
+        var lost = IPAddress.Parse("198.51.100.7");
+        Files.Publish(lost);
+        File.WriteAllText(Files.RosterPath, (Files.Roster! with { Own = Store.Own with { Address = $"{lost}" } }).ToJson());
+        return lost;
+    }
+}
