@@ -1,8 +1,6 @@
 using Coreutil.Etcd.Client.Grpc;
 using Coreutil.Etcd.Rpc;
 using Google.Protobuf;
-using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace Coreutil.Tests.Etcd.Client;
 
@@ -20,35 +18,54 @@ public sealed class RpcWatchTests
         // The second stream breaks before its confirmation, and the third one right after it.
         var streams = new Queue<string>([received, "", "created", "canceled"]);
         var starts = new List<long>();
-        await using var member = await LoopbackServer.StartAsync(AnswerAsync, HttpProtocols.Http2);
-        using var client = new RpcClient(new() { Endpoints = [member.Url] }, Eventually.Timeout, TimeProvider.System);
+        await using var member = await ScriptedRpc.StartAsync(Answer);
 
-        await RpcWatch.RunAsync(client, ByteRange.All.ToWatch(start), _ => Task.FromResult(true), TestContext.Current.CancellationToken);
+        await WatchAsync(member, start);
 
         Assert.Equal([start, next, next, next], starts);
 
-        async Task AnswerAsync(HttpContext http)
+        IEnumerable<IMessage> Answer(string method, byte[] request)
         {
-            using var body = new MemoryStream();
-            await http.Request.Body.CopyToAsync(body, http.RequestAborted);
-            http.Response.ContentType = GrpcFrame.ContentType;
-            if (http.Request.Path != "/etcdserverpb.Watch/Watch")
-            {
-                Write(http, new StatusResponse { Leader = 1 });
-                http.Response.AppendTrailer("grpc-status", "0");
-                return;
-            }
-
-            starts.Add(WatchRequest.Parser.ParseFrom(body.ToArray().AsSpan(GrpcFrame.HeaderSize)).CreateRequest.StartRevision);
-            foreach (string kind in streams.Dequeue().Split(' ', StringSplitOptions.RemoveEmptyEntries))
-            {
-                Write(http, MessageOf(kind));
-            }
+            starts.Add(WatchRequest.Parser.ParseFrom(request).CreateRequest.StartRevision);
+            return streams.Dequeue().Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(MessageOf);
         }
     }
 
-    private static void Write(HttpContext http, IMessage message) =>
-        GrpcFrame.Write(http.Response.BodyWriter, message, message.CalculateSize());
+    [Theory]
+    [InlineData(0, RpcCode.Unavailable)]
+    [InlineData(1, RpcCode.PermissionDenied)]
+    public async Task A_watch_that_never_begins_or_loses_its_right_fails(int confirmations, RpcCode code)
+    {
+        await using var member = await ScriptedRpc.StartAsync(
+            (_, _) => confirmations-- > 0 ? [MessageOf("created")] : throw new RpcException(new(code, "no")));
+
+        Assert.Equal(code, (await Assert.ThrowsAsync<RpcException>(() => WatchAsync(member))).Error.Code);
+    }
+
+    [Fact]
+    public async Task A_refused_token_leads_to_one_new_login()
+    {
+        var calls = new List<string>();
+        var refusal = new WatchResponse { Canceled = true, CancelReason = "etcdserver: invalid auth token" };
+        await using var member = await ScriptedRpc.StartAsync((method, _) =>
+        {
+            calls.Add(method);
+            return [method == "Watch" ? refusal : new AuthenticateResponse { Token = "token" }];
+        });
+
+        await Assert.ThrowsAsync<RpcException>(() => WatchAsync(member, user: "ann"));
+
+        Assert.Equal(["Authenticate", "Watch", "Authenticate", "Watch"], calls);
+    }
+
+    private static async Task WatchAsync(LoopbackServer member, long start = 0, string? user = null)
+    {
+        var time = new SteppedTime();
+        using var client = member.Connect(time, user);
+        var watch = RpcWatch.RunAsync(
+            client, ByteRange.All.ToWatch(start), _ => Task.FromResult(true), TestContext.Current.CancellationToken);
+        await time.PassUntilAsync(watch, TimeSpan.FromMilliseconds(200));
+    }
 
     private static WatchResponse MessageOf(string kind)
     {

@@ -1,5 +1,6 @@
 using Coreutil.Etcd.Client.Grpc;
 using Coreutil.Etcd.Rpc;
+using Coreutil.Tests.Etcd.Client;
 using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Etcdctl3;
@@ -81,11 +82,122 @@ public sealed class CommandTests : Etcdctl3Bench
     {
         await StartAsync();
         const string Dump = """
-            {"key":"/routes/","value":"init"}
+            {"key":"/routes/","value":"init","ttl":600}
             {"key":"/routes/1","value":"one"}
             """;
 
         Assert.Equal(new(0, "", ""), await RunAsync(Own, "etcdctl --no-sync --etcd-api v2 load", Dump));
         Assert.Equal("/routes/\ninit\n/routes/1\none\n", await CtlAsync(Own, "get / --prefix"));
+        Assert.NotEqual(0, (await Client.GetAsync("/routes/"))!.Lease);
+    }
+
+    [Fact]
+    public async Task A_put_takes_its_value_from_the_input_and_can_keep_the_value_or_a_TTL_of_v2()
+    {
+        await StartAsync();
+        await Member.Keys.SetAsync("/k", "old", new(TimeSpan.FromMinutes(10)), Cancel);
+
+        await RunAsync(Own, "etcdctl3 put /k --ignore-lease", "two\nlines\n");
+        Assert.Matches("\"ttl\"", (await SendAsync("GET", "/v2/keys/k")).Body);
+        await CtlAsync(Own, "put /k --ignore-value");
+
+        Assert.DoesNotMatch("\"ttl\"", (await SendAsync("GET", "/v2/keys/k")).Body);
+        Assert.Equal("two\nlines\n", (await Client.GetAsync("/k"))!.Value.ToStringUtf8());
+    }
+
+    [Fact]
+    public async Task A_lease_that_has_ended_is_not_reported_as_renewed()
+    {
+        await StartAsync();
+        string id = (await CtlAsync(Own, "lease grant 600")).Split(' ')[1];
+        Assert.Matches(@"keepalived with TTL\(600\)", await CtlAsync(Own, $"lease keep-alive --once {id}"));
+
+        await CtlAsync(Own, $"lease revoke {id}");
+
+        AssertFails(await RunAsync(Own, $"etcdctl3 lease keep-alive --once {id}"), 2, "not found");
+        AssertFails(await RunAsync(Own, $"etcdctl3 lease revoke {id}"), 1, "not found");
+        Assert.Matches("already expired", await CtlAsync(Own, $"lease timetolive {id}"));
+    }
+
+    [Fact]
+    public async Task A_watch_gives_each_change_to_its_command_until_that_fails()
+    {
+        await StartAsync();
+        await CtlAsync(Own, "put a 1", "put z 2", "put b 3");
+        string script = $"echo $ETCD_WATCH_KEY=$ETCD_WATCH_VALUE >>{PathOf("seen")}; [ $ETCD_WATCH_KEY = '\"a\"' ]";
+        await File.WriteAllTextAsync(PathOf("job"), script, Cancel);
+
+        AssertFails(await RunAsync(Own, $"etcdctl3 watch --rev 2 a c -- sh {PathOf("job")}"), 1, "exit status 1");
+
+        Assert.Equal("\"a\"=\"1\"\n\"b\"=\"3\"\n", await File.ReadAllTextAsync(PathOf("seen"), Cancel));
+    }
+
+    [Fact]
+    public async Task One_failing_endpoint_fails_a_command_for_all_and_the_others_are_still_asked()
+    {
+        await StartAsync();
+        await using var broken = await ScriptedRpc.StartAsync((_, _) => throw new RpcException(new(RpcCode.Internal, "broken")));
+
+        foreach (string command in (string[])["endpoint health", "endpoint hashkv", "defrag"])
+        {
+            var run = await RunAsync(Own, $"etcdctl3 {command} --endpoints {broken.Url},{Own}");
+
+            AssertFails(run, 1, "broken");
+            Assert.Matches(Own.Authority, run.Output);
+            await CtlAsync(Own, $"{command} --cluster");
+        }
+    }
+
+    [Fact]
+    public async Task A_full_member_is_unhealthy()
+    {
+        await Member.StartAsync(Config with { QuotaBytes = 100_000 });
+        Assert.Matches(", true, false, ", await CtlAsync(Own, "endpoint status"));
+
+        await Client.PutAsync("large", new string('v', 120_000));
+
+        AssertFails(await RunAsync(Own, "etcdctl3 endpoint health"), 1, "Active Alarm(s): NOSPACE");
+    }
+
+    [Fact]
+    public async Task The_limit_of_learners_does_not_hold_for_an_ordinary_new_member()
+    {
+        Uri[] peers = [new(DebianEtcd.FreeUrl())];
+        await Member.StartAsync(Config with { ListenPeerUrls = [.. peers], InitialAdvertisePeerUrls = [.. peers], MaximumLearners = 1 });
+        string url = DebianEtcd.FreeUrl();
+        await CtlAsync(Own, $"member add b --learner --peer-urls {DebianEtcd.FreeUrl()}");
+        AssertFails(await RunAsync(Own, $"etcdctl3 member add c --learner --peer-urls {url}"), 1, "too many learner");
+
+        string settings = await CtlAsync(Own, $"member add c --peer-urls {url}");
+
+        Assert.Matches($"(?s)INITIAL_CLUSTER=.*c={url}.*STATE=\"existing\"", settings);
+    }
+
+    [Fact]
+    public async Task A_call_waits_for_a_member_that_starts()
+    {
+        var time = new SteppedTime();
+        using var client = new RpcClient(new() { Endpoints = [Own] }, Eventually.Timeout, time);
+        var read = client.RangeAsync(ByteRange.All.ToRead(), Cancel);
+        await time.UntilAwaitedAsync(TimeSpan.FromMilliseconds(200));
+
+        await StartAsync();
+        await Client.PutAsync("a");
+        time.Advance(TimeSpan.FromMilliseconds(200));
+
+        Assert.Single((await read.Soon()).Kvs);
+    }
+
+    [Fact]
+    public async Task A_flag_for_TLS_turns_a_bare_address_into_https()
+    {
+        var files = new EtcdCertificates(Member.Root);
+        var url = new Uri($"https://{Own.Authority}");
+        var tls = Config.ClientTls with { CertificateFile = files["server.pem"], KeyFile = files["server.key"] };
+        await Member.StartAsync(Config with { ListenClientUrls = [url], AdvertiseClientUrls = [url], ClientTls = tls });
+        string put = $"put k v --endpoints :{Own.Port}";
+
+        Assert.Equal("OK\nOK\n", await CtlAsync(Own, $"{put} --cacert {files["ca.pem"]}", $"{put} --insecure-skip-tls-verify"));
+        AssertFails(await RunAsync(url, "etcdctl3 put k v --command-timeout 150ms"), 1, "context deadline exceeded");
     }
 }

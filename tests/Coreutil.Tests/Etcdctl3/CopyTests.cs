@@ -1,5 +1,6 @@
 using System.Net;
 using Coreutil.Core.Terminals;
+using Coreutil.Etcd.Client.Copying;
 using Coreutil.Etcd.Client.Grpc;
 using Coreutil.Etcd.Rpc;
 using Coreutil.Tests.Etcd.Client;
@@ -226,5 +227,102 @@ public sealed class CopyTests : Etcdctl3Bench
         AssertFails(await RunAsync(Own, $"etcdctl3 {copy}"), 1, "only the source protects /fleet");
 
         await CtlAsync(Own, "--user root:secret role delete guest", copy);
+    }
+
+    [Fact]
+    public async Task A_target_may_have_only_the_user_root_and_only_with_authentication()
+    {
+        await using var target = await StartBothAsync();
+        await CtlAsync(Own, "put a 1", "user add root:old", "user add ann:hers", "user grant-role ann root", "auth enable");
+        string copy = $"--user root:old copy {target.Url} --dest-user root:new";
+        AssertFails(await RunAsync(Own, $"etcdctl3 --user ann:hers copy {target.Url}"), 1, "the target needs a password");
+
+        await CtlAsync(target.Url, "user add root:new", "user add bob:his");
+        AssertFails(await RunAsync(Own, $"etcdctl3 {copy}"), 1, "it has the user bob");
+        await CtlAsync(target.Url, "user delete bob");
+        AssertFails(await RunAsync(Own, $"etcdctl3 {copy}"), 1, "authentication is off");
+        await CtlAsync(target.Url, "auth enable");
+        await CtlAsync(Own, copy);
+
+        Assert.Equal("a\n1\n", await CtlAsync(target.Url, "--user root:new get a"));
+    }
+
+    [Fact]
+    public async Task Guests_of_coreutil_keep_their_rights_in_coreutil()
+    {
+        await using var target = await StartBothAsync();
+        await CtlAsync(Own, "put /a 1", "user add root:pw", "role add guest", "role grant-permission guest read /a", "auth enable");
+
+        await CtlAsync(Own, $"--user root:pw copy {target.Url}");
+
+        Assert.Equal("/a\n1\n", await CtlAsync(target.Url, "get /a"));
+    }
+
+    [Fact]
+    public async Task A_lease_that_the_target_loses_early_fails_the_copy()
+    {
+        await using var target = await StartBothAsync();
+        await Client.GrantAsync(600, id: 7);
+        await Client.PutAsync("leased", lease: 7);
+        using var rival = ClientOf(target.Url);
+        string errors = "";
+
+        var run = await RunAsync(Own, $"etcdctl3 --debug copy {target.Url}", error: RelayWriter.To(RevokeBeforeVerification));
+
+        AssertFails(run with { Error = errors }, 1, "the target differs from the source");
+        Assert.Matches("The target is incomplete", errors);
+
+        void RevokeBeforeVerification(string text)
+        {
+            errors += text;
+            if (errors.Contains("LeaseTimeToLive", StringComparison.Ordinal) && text.Contains("LeaseLeases", StringComparison.Ordinal))
+            {
+                Task.Run(() => rival.RevokeAsync(7)).Wait();
+            }
+        }
+    }
+
+    [Fact]
+    public async Task An_import_obeys_the_rules_and_limits_of_the_store()
+    {
+        await Member.StartAsync(Config with { MaximumKeyBytes = 100, MaximumV3RequestBytes = 200_000, QuotaBytes = 100_000 });
+        await Client.GrantAsync(600, id: 7);
+        var key = new KeyValue { Key = V3Client.Bytes("k"), CreateRevision = 5, ModRevision = 5, Version = 1 };
+
+        Assert.Matches("no store can have", await RefuseAsync(new() { Revision = long.MaxValue }));
+        Assert.Matches("no store can have", await RefuseKeyAsync(new(key) { Version = 0 }));
+        Assert.Matches("no store can have", await RefuseKeyAsync(new(key) { CreateRevision = 6 }));
+        Assert.Matches("no store can have", await RefuseLeaseAsync(new() { ID = 0, TTL = 1, GrantedTTL = 1 }));
+        Assert.Matches("no store can have", await RefuseLeaseAsync(new() { ID = 8, TTL = 2, GrantedTTL = 1 }));
+        Assert.Matches("lease already exists", await RefuseLeaseAsync(new() { ID = 7, TTL = 1, GrantedTTL = 1 }));
+        Assert.Matches("--max-key-bytes", await RefuseKeyAsync(new(key) { Key = V3Client.Bytes(new('k', 101)) }));
+        Assert.Matches("--max-request-bytes", await RefuseKeyAsync(new(key) { Value = V3Client.Bytes(new('v', 200_000)) }));
+        await Client.PutAsync("large", new string('v', 120_000));
+        Assert.Matches("the store is full", await RefuseKeyAsync(key));
+
+        Task<string> RefuseKeyAsync(KeyValue wrong) => RefuseAsync(new() { Revision = 9, Kvs = { wrong } });
+        Task<string> RefuseLeaseAsync(LeaseTimeToLiveResponse wrong) => RefuseAsync(new() { Leases = { wrong } });
+        async Task<string> RefuseAsync(ImportRequest request) =>
+            (await RefusalOfAsync(Client.CallAsync("coreutil.Copy/Import", request))).Message;
+    }
+
+    [Fact]
+    public void Accounts_differ_by_a_right_by_the_role_of_a_user_and_by_authentication()
+    {
+        var source = new Accounts(IsOn: true, new() { ["r"] = [] }, new() { ["ann"] = ["r"] });
+
+        Assert.Equal("the role r", source.FindMissingIn(source with { Roles = new() { ["r"] = [new()] } }));
+        Assert.Equal("the user ann", source.FindMissingIn(source with { Users = new() { ["ann"] = [] } }));
+        Assert.Equal("authentication", source.FindMissingIn(source with { IsOn = false }));
+        Assert.Null(source.FindMissingIn(source.WithRoleRenamed("guest", "other")));
+    }
+
+    /// <summary>Returns the target.</summary>
+    private async Task<LoneMember> StartBothAsync()
+    {
+        var target = new LoneMember();
+        await Member.StartAsync(Config with { PasswordCost = 4 });
+        await target.StartAsync(target.Config with { EnablesV3 = true, PasswordCost = 4 });
+        return target;
     }
 }

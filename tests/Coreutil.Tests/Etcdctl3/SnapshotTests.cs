@@ -1,5 +1,8 @@
+using Coreutil.Etcd.Rpc;
+using Coreutil.Tests.Etcd.Client;
 using Coreutil.Tests.Etcd.Server;
 using Coreutil.Tests.Shared;
+using Google.Protobuf;
 
 namespace Coreutil.Tests.Etcdctl3;
 
@@ -51,5 +54,61 @@ public sealed class SnapshotTests : Etcdctl3Bench
 
         static Task StartAtAsync(LoneMember member, string name, Uri peer) =>
             member.StartAsync(member.Config with { Name = name, ListenPeerUrls = [peer], InitialAdvertisePeerUrls = [peer] });
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(600)]
+    [InlineData(512 + 32)]
+    public async Task An_incomplete_snapshot_does_not_replace_the_last_one(int bytes)
+    {
+        await File.WriteAllTextAsync(PathOf("saved.db"), "last", Cancel);
+        var part = new SnapshotResponse { Blob = ByteString.CopyFrom(new byte[bytes]) };
+        await using var member = await ScriptedRpc.StartAsync((_, _) => [part]);
+
+        AssertFails(await RunAsync(member.Url, $"etcdctl3 snapshot save {PathOf("saved.db")}"), 5, "incomplete snapshot");
+
+        Assert.Equal("last", await File.ReadAllTextAsync(PathOf("saved.db"), Cancel));
+    }
+
+    [Fact]
+    public async Task A_save_is_private_and_keeps_the_parts_of_a_running_save_and_of_other_files()
+    {
+        await StartAsync();
+        string[] kept = [PathOf("a.db.0badcafe.part"), PathOf("b.db.0badcafe.part"), PathOf("a.db.original.part")];
+        Array.ForEach(kept, part => File.WriteAllText(part, ""));
+        Array.ForEach(kept[1..], part => File.SetLastWriteTimeUtc(part, DateTime.UnixEpoch));
+
+        await CtlAsync(Own, $"snapshot save {PathOf("a.db")}");
+
+        Assert.All(kept, part => Assert.True(File.Exists(part)));
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(PathOf("a.db")));
+    }
+
+    [Fact]
+    public async Task A_restore_takes_a_new_disk_a_separate_log_and_a_higher_revision()
+    {
+        await StartAsync();
+        await CtlAsync(Own, "put a 1", $"snapshot save {PathOf("saved.db")}");
+        Directory.CreateDirectory(PathOf("disk/lost+found"));
+        string restore = $"snapshot restore {PathOf("saved.db")} --data-dir {PathOf("disk")}";
+        AssertFails(await RunAsync(Own, $"etcdctl3 {restore} --wal-dir {Member.Data}"), 1, "is not empty");
+        AssertFails(await RunAsync(Own, $"etcdctl3 {restore} --initial-cluster other={DebianEtcd.FreeUrl()}"), 1, "default");
+        AssertFails(await RunAsync(Own, $"etcdctl3 {restore} --bump-revision=-1"), 128, "must be from 0");
+
+        await CtlAsync(Own, $"{restore} --wal-dir {PathOf("log")} --bump-revision 500");
+
+        await Member.StartAsync(Config with { DataDirectory = PathOf("disk"), WalDirectory = PathOf("log") });
+        Assert.Matches("\"revision\":1000000502.*\"count\":1", await CtlAsync(Own, "get a -w json"));
+    }
+
+    [Fact]
+    public async Task A_snapshot_of_upstream_etcd_has_a_status_and_is_not_restored_as_an_empty_store()
+    {
+        await using var upstream = await StartUpstreamAsync();
+        await CtlAsync(upstream.Url, $"put a {new string('v', 5000)}", "put b 2", $"snapshot save {PathOf("saved.db")}");
+
+        Assert.Matches("^[0-9a-f]+, 3, ", await CtlAsync(Own, $"snapshot status {PathOf("saved.db")}"));
+        AssertFails(await RunAsync(Own, $"etcdctl3 snapshot restore {PathOf("saved.db")} --data-dir {Member.Data}"), 1, "from upstream");
     }
 }

@@ -75,6 +75,28 @@ public sealed class ConfigFileTests : IDisposable
         Assert.StartsWith($"cannot read --config-file {_file}", Read().Failure, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("client-cert-auth: yes")]
+    [InlineData("allowed-cn: ann")]
+    [InlineData("allowed-hostname: web")]
+    [InlineData("crl-file: revoked.pem")]
+    public void Each_restriction_holds_for_the_ports_of_its_section(string setting)
+    {
+        File.WriteAllText(_file, $"peer-transport-security:\nclient-transport-security:\n  {setting}\n");
+
+        var config = Read().Config;
+
+        Assert.Equal((true, false), (config.ClientTls.RequiresClientCertificate, config.PeerTls.RequiresClientCertificate));
+    }
+
+    [Fact]
+    public void A_second_document_is_not_dropped_silently()
+    {
+        File.WriteAllText(_file, "name: a\n---\nclient-cert-auth: true\n");
+
+        Assert.Matches(":3: only the first document is read", string.Join('\n', Read().Warnings));
+    }
+
     public void Dispose() => File.Delete(_file);
 
     private EtcdSettings Read(Dictionary<string, string>? flags = null) =>

@@ -104,7 +104,39 @@ public sealed partial class Etcd3FlagsTests : IAsyncDisposable
     public async Task The_version_is_that_of_etcd_3_with_its_API() =>
         Assert.Matches(@"^etcd Version: 3\.5\.", (await ProgramRun.OfAsync("etcd --enable-v3 --version")).Output);
 
+    [Theory]
+    [InlineData("auth-token-ttl=60", 60, true)]
+    [InlineData("auth-token=jwt", 300, false)]
+    [InlineData("auth-token=jwt,sign-method=RS256,ttl=10m", 600, false)]
+    public void A_token_gets_the_lifetime_of_its_kind(string flags, int seconds, bool isRenewed) =>
+        Assert.Equal(new(TimeSpan.FromSeconds(seconds), isRenewed), Read(flags).Config.TokenLifetime);
+
+    [Theory]
+    [InlineData("auth-token=jwt,ttl=0s", "--auth-token must be")]
+    [InlineData("auth-token=other", "--auth-token must be")]
+    [InlineData("tls-min-version=TLS1.3 tls-max-version=TLS1.2", "is above")]
+    [InlineData("listen-peer-urls=https://127.0.0.1:1 peer-auto-tls=true peer-trusted-ca-file=ca", "demand a check of the peers")]
+    [InlineData("listen-peer-urls=https://127.0.0.1:1 peer-auto-tls=true peer-client-cert-auth=true", "demand a check of the peers")]
+    public void A_protection_that_cannot_hold_is_refused(string flags, string reason) => Assert.Matches(reason, Read(flags).Failure);
+
+    [Theory]
+    [InlineData(11, false)]
+    [InlineData(13, true)]
+    public void A_start_replaces_a_self_signed_certificate_only_after_its_year(int months, bool isReplaced)
+    {
+        var (tls, now) = (new AutoTls(ForClients: true), new SteppedTime().GetUtcNow());
+        var config = tls.Apply(new() { DataDirectory = _etcd.Root }, now);
+        string first = File.ReadAllText(config.ClientTls.CertificateFile);
+
+        tls.Apply(config, now.AddMonths(months));
+
+        Assert.Equal(isReplaced, File.ReadAllText(config.ClientTls.CertificateFile) != first);
+    }
+
     public ValueTask DisposeAsync() => _etcd.DisposeAsync();
+
+    private static EtcdSettings Read(string flags) =>
+        EtcdSettings.Read(flags.Split(' ').Select(flag => flag.Split('=', 2)).ToDictionary(pair => pair[0], pair => pair[1]), _ => null);
 
     private static string ResultOf(EtcdFlag? flag) => flag switch
     {

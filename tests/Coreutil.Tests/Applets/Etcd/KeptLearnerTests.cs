@@ -25,6 +25,8 @@ public sealed class KeptLearnerTests
         await later.StartAsync($"{joining},c={later.PeerUrl} --keep-learners");
         await kept.UntilLoggedAsync($"AddVoter {ordinary:x}");
         Assert.Matches("^503 .*is a learner", await RunningEtcd.GetAsync($"{kept.Url}/readyz"));
+        Assert.Matches("^503", await RunningEtcd.GetAsync($"{kept.Url}/readyz/non_learner"));
+        await kept.UntilMetricAsync("etcd_server_is_learner 1\n");
 
         await later.UntilAsync(() => TryPromoteAsync(later, id));
         await kept.UntilMetricAsync("etcd_server_is_learner 0");

@@ -108,6 +108,43 @@ public sealed class MemberMemoryTests
         Assert.True(request.IsAborted);
     }
 
+    [Fact]
+    public async Task Small_sorts_run_together()
+    {
+        using var first = await _memory.Answers.BeginAsync(new AbortableRequest().Context, Megabyte, Cancel);
+
+        Assert.True(_memory.Answers.BeginAsync(new AbortableRequest().Context, Megabyte, Cancel).AsTask().IsCompletedSuccessfully);
+    }
+
+    [Fact]
+    public async Task A_sort_that_waits_ends_no_plain_answer_and_is_forgotten_with_its_request()
+    {
+        var (plain, gone) = (new AbortableRequest(), new AbortableRequest());
+        using (var stalled = await _memory.Answers.BeginAsync(plain.Context, 0, Cancel))
+        using (await _memory.Answers.BeginAsync(new AbortableRequest().Context, 5 * Megabyte, Cancel))
+        {
+            stalled.Client.BeginWait();
+            _time.Advance(TimeSpan.FromSeconds(10));
+            var waiting = _memory.Answers.BeginAsync(gone.Context, 5 * Megabyte, new(canceled: true)).AsTask();
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
+        }
+
+        _memory.Answers.EndAll();
+
+        Assert.Equal((false, false), (plain.IsAborted, gone.IsAborted));
+    }
+
+    [Fact]
+    public async Task In_a_critical_heap_only_a_small_write_may_wait()
+    {
+        Use(99);
+
+        Assert.Null(await TakeAsync(Megabyte).Soon());
+        var small = TakeAsync(1000);
+        (_heap.Live, _heap.Garbage) = (60, 39);
+        Assert.NotNull(await PassUntilAsync(small));
+    }
+
     private void Use(int live)
     {
         _heap.Live = live;

@@ -1,4 +1,6 @@
 using System.Text;
+using Coreutil.Etcd.Rpc;
+using Coreutil.Etcd.Server.Api.V3;
 using Coreutil.Etcd.Server.V3;
 
 namespace Coreutil.Tests.Etcd.Server.V3;
@@ -35,6 +37,42 @@ public sealed class RevisionLogTests
         }
 
         byte[] NextKey() => Encoding.ASCII.GetBytes($"{random.Next(keys)}");
+    }
+
+    [Fact]
+    public void A_batch_of_a_watch_ends_only_between_revisions()
+    {
+        var large = new KeyEntry([1], new byte[300_000], 1, 1, 1, 0);
+        var history = RevisionLog.From(-1).Append([new(1, null, large), new(1, null, large with { Key = [2] })]);
+        var view = Change(new(1, KeyIndex.Empty, LeaseTable.Empty, history), [3], isDelete: false);
+
+        var batch = WatchBatch.Of(view, KeyRange.All, firstRevision: 1);
+
+        Assert.Equal((2, 1), (batch.Count, batch.Revision));
+    }
+
+    [Theory]
+    [InlineData(WatchCreateRequest.Types.FilterType.Noput, 1, "Delete")]
+    [InlineData(WatchCreateRequest.Types.FilterType.Nodelete, 1, "Put")]
+    [InlineData(WatchCreateRequest.Types.FilterType.Nodelete, 2, null)]
+    public void A_filter_of_a_watch_leaves_the_other_events_and_no_empty_message(
+        WatchCreateRequest.Types.FilterType filter, long firstRevision, string? left)
+    {
+        var created = Change(new(0, KeyIndex.Empty, LeaseTable.Empty, RevisionLog.From(-1)), [1], isDelete: false);
+        var batch = WatchBatch.Of(Change(created, [1], isDelete: true), KeyRange.All, firstRevision);
+
+        var messages = new WatchEvents(batch, new() { Filters = { filter } }).ToMessages(fragmentBytes: 1000);
+
+        Assert.Equal(left, messages.Select(message => $"{message.Response.Events.Single().Type}").SingleOrDefault());
+    }
+
+    [Fact]
+    public void A_full_chunk_has_no_changes_of_a_key_after_all_of_its_own()
+    {
+        var chunk = new ChangeChunk();
+        Array.Fill(chunk.Changes, new(1, null, new([1], [], 1, 1, 1, 0)));
+
+        Assert.Empty(chunk.Search(KeyRange.Only([2])).ToArray());
     }
 
     private static V3View Change(V3View view, byte[] key, bool isDelete)

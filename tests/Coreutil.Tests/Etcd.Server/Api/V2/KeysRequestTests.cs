@@ -60,6 +60,24 @@ public sealed class KeysRequestTests
         Assert.Equal(failure, $"{(int)refusal!.Code} {refusal.Cause}");
     }
 
+    [Theory]
+    [InlineData("DELETE", "recursive=true&x-unchangedSince=x", "x-unchangedSince")]
+    [InlineData("PUT", "refresh=true&ttl=5&prevValue=v&x-key0=/other&x-prevValue0=", "x-prevValue0")]
+    public void A_write_with_an_unusable_condition_is_not_carried_out_without_it(string method, string body, string field) =>
+        Assert.Matches(field, Parse(method, body).Refusal?.Cause);
+
+    [Theory]
+    [InlineData(128, 1, false)]
+    [InlineData(129, 1, true)]
+    [InlineData(1, 5000, true)]
+    public void A_refresh_has_limits_for_its_further_keys(int count, int depth, bool isRefused)
+    {
+        string key = string.Concat(Enumerable.Repeat("/k", depth));
+        string further = string.Concat(Enumerable.Range(0, count).Select(number => $"&x-key{number}={key}&x-prevValue{number}=v"));
+
+        Assert.Equal(isRefused, Parse("PUT", $"refresh=true&ttl=5&prevValue=v{further}").Refusal is not null);
+    }
+
     private static (KeysRequest? Request, Coreutil.Etcd.Api.EtcdError? Refusal) Parse(string method, string body) =>
         KeysRequest.Parse(method, "/k", FormValues.Parse(Encoding.ASCII.GetBytes(body), []), _now);
 }
