@@ -55,7 +55,7 @@ internal sealed class AppUnits(string app, ImmutableArray<string> units)
     }
 
     /// <summary>Like <see cref="ResolveOne"/>, but a template stands for itself.</summary>
-    public string ResolveFile(string word) => FindExact(word) ?? FindExact($"{word}@") ?? ResolveOne(word);
+    public string ResolveFile(string word) => FindExact(word) ?? FindTemplate(word) ?? ResolveOne(word);
 
     /// <summary>Returns the unit with this short or full name. An instance needs only its template.</summary>
     private string? FindExact(string word)
@@ -69,8 +69,11 @@ internal sealed class AppUnits(string app, ImmutableArray<string> units)
         return Array.Find([name, $"{app}-{name}"], unit => Contains(unit) || Contains(Instance.ServiceOf(unit)));
     }
 
+    /// <summary>Returns the template whose @ the word leaves out. A second @ would make the word an instance.</summary>
+    private string? FindTemplate(string word) => word.Contains('@', StringComparison.Ordinal) ? null : FindExact($"{word}@");
+
     /// <summary>As without an application, a name without a type means the services, and not their timers too.</summary>
-    private string[] FindOfOneType(string word) => Find(FindExact($"{word}@") ?? word);
+    private string[] FindOfOneType(string word) => Find(FindTemplate(word) ?? word);
 
     private string[] Find(string word)
     {
