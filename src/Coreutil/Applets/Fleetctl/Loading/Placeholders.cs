@@ -12,6 +12,7 @@ internal sealed partial class Placeholders
     private const int LargestFile = 1 << 20;
     private readonly Dictionary<string, string> _values = new(StringComparer.Ordinal);
     private readonly HashSet<string> _unused = new(StringComparer.Ordinal);
+    private readonly List<string> _warnings = [];
 
     /// <param name="paths">The files of --set-file. A later value replaces an earlier one, and those of --set come last.</param>
     /// <exception cref="FleetApiException">An assignment is invalid.</exception>
@@ -33,6 +34,9 @@ internal sealed partial class Placeholders
 
     /// <summary>The names of --set that no file has had so far.</summary>
     public IEnumerable<string> Unused => _unused;
+
+    /// <summary>Names each file of --set-file that has lost a character, because it is not UTF-8.</summary>
+    public IEnumerable<string> Warnings => _warnings;
 
     /// <summary>Returns the filled file. Its text keeps all lines in their places, so warnings name the right ones.</summary>
     /// <exception cref="FleetApiException">A name is not set, or a value does not fit its setting.</exception>
@@ -57,7 +61,7 @@ internal sealed partial class Placeholders
     private static KeyValuePair<string, string> ParseAssignment(string word) => EnvironmentText.ParseAssignment(word)
         ?? throw new FleetApiException($"--set {word.Split('=')[0]}: write NAME=VALUE, with letters, digits and _ in the name");
 
-    private static IEnumerable<KeyValuePair<string, string>> ReadFile(string path)
+    private IEnumerable<KeyValuePair<string, string>> ReadFile(string path)
     {
         if (!Path.Exists(path))
         {
@@ -65,6 +69,11 @@ internal sealed partial class Placeholders
         }
 
         var file = TextFile.Read(path, LargestFile);
+        if (file.Warning is { } warning)
+        {
+            _warnings.Add(warning);
+        }
+
         return file.IsDamaged
             ? throw new FleetApiException($"{path} is not UTF-8 text: save it as that")
             : EnvironmentText.ParseFile(file.Text, Refuse, remarksOnBackslash: true);

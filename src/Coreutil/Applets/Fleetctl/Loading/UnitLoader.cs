@@ -41,6 +41,11 @@ internal sealed class UnitLoader(TextWriter warnings, Placeholders? placeholders
             throw new FleetApiException(unreadable is UnitCreationException ? unreadable.Message : unreadable.Reason(), unreadable);
         }
 
+        foreach (string warning in placeholders?.Warnings ?? [])
+        {
+            await warnings.WriteLineAsync(warning.AsMemory(), cancel);
+        }
+
         foreach (string name in placeholders?.Unused ?? [])
         {
             await warnings.WriteLineAsync($"WARNING: --set {name} has no effect, because no file has @{name}@");
