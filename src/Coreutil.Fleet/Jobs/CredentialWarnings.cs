@@ -26,7 +26,8 @@ internal static partial class CredentialWarnings
                 + $"or CredentialEnvironment=VARIABLE={secret} in [X-Fleet] for its value";
         }
 
-        bool isExpanded = option.Name.StartsWith("Exec", StringComparison.Ordinal) && !option.Value.StartsWith(':');
+        bool isLiteral = option.Value.TrimStart('-', '@', '+', '!').StartsWith(':');
+        bool isExpanded = option.Name.StartsWith("Exec", StringComparison.Ordinal) && !isLiteral;
         var used = isExpanded ? UnitWords.Split(option.Value) ?? [] : [];
         var exposed = settings.Variables.FirstOrDefault(variable => used.Any(word => Expands(word.Text, variable.Name)));
         return exposed is null

@@ -89,6 +89,13 @@ public sealed class XFleetWarningsTests
     [InlineData("[Unit]\nConflicts=web@*.service", 3, "belongs into [X-Fleet]")]
     [InlineData("[X-Rules]\nMachineOf=a.service", 3, "belongs into [X-Fleet]")]
     [InlineData("[X-fleet]\nGlobal=true", 3, "did you mean [X-Fleet]?")]
+    [InlineData("Surge=true\nGlobal=true", 2, "no effect on a global unit or a command")]
+    [InlineData("Surge=true\nOnce=true", 2, "no effect on a global unit or a command")]
+    [InlineData("MoveAfterRestarts=3\nSticky=true", 2, "which cannot move")]
+    [InlineData("AnnounceDelaySec=5", 2, "without Announce= or Port=")]
+    [InlineData("ImageVolumes=keep", 2, "no .container file")]
+    [InlineData("Fetch=./app.txz", 2, "add format=tar.xz")]
+    [InlineData("CredentialEnvironment=PW=pw\n[Service]\nExecStart=/bin/a $PW", 4, "into a command line")]
     public void A_rule_without_its_effect_is_named_with_its_line(string rules, int line, string words)
     {
         var warning = Assert.Single(Find(rules));
@@ -108,6 +115,9 @@ public sealed class XFleetWarningsTests
     [InlineData("Global=\"Yes\"\nGlobal=\"Yes\"")]
     [InlineData("Check=http://:80/a%20b?c=1;d=2\nAnnounce=/services/%p/%i\nAnnouncePort=%i\nMemory=1G\nSticky=no")]
     [InlineData("[Unit]\nConflicts=a.service\n[X-Other]\nCheck=1")]
+    [InlineData("Fetch=./app.tar.gz")]
+    [InlineData("CredentialEnvironment=PW=pw\n[Service]\nEnvironmentFile=/etc/a\nExecStart=:/bin/sh -c 'a ${PW}'")]
+    [InlineData("CredentialEnvironment=PW=pw\n[Service]\nExecStartPre=-:/bin/sh -c 'a ${PW}'")]
     public void A_rule_that_works_gets_no_warning(string rules) => Assert.Empty(Find(rules));
 
     private static (int Line, string What)[] Find(string rules) =>
