@@ -49,5 +49,15 @@ public sealed class FleetConfigTests
         Assert.Equal(message, Assert.Throws<FleetStartException>(() => Read(line)).Message);
     }
 
+    [Theory]
+    [InlineData("ingress_ports=80,80", "HTTP_PORT,HTTPS_PORT")]
+    [InlineData("acme_url=http://ca.invalid/directory", "an https URL")]
+    [InlineData("acme_email=mailto:ann@a.test", "one mail address")]
+    public void An_ingress_that_cannot_work_is_refused(string line, string expected) =>
+        Assert.EndsWith(expected, Assert.Throws<FleetStartException>(() => Read(line)).Message, StringComparison.Ordinal);
+
+    [Fact]
+    public void Empty_values_order_no_certificates() => Assert.Null(Read("acme_email=\nacme_url=").Ingress.AcmeDirectory);
+
     private static FleetConfig Read(string file) => FleetConfigReader.Read(file, "fleet.conf", _ => null, new Dictionary<string, string>());
 }

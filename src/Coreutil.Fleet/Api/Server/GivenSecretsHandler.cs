@@ -36,7 +36,7 @@ internal sealed class GivenSecretsHandler(IRegistry registry, ISecretSource secr
         }
     }
 
-    private static bool IsNeeded(SecretVersion version, string machineId, RegistrySnapshot snapshot)
+    internal static bool IsNeeded(SecretVersion version, string machineId, RegistrySnapshot snapshot)
     {
         bool isCurrent = snapshot.CurrentSecret(version.Name) == version;
         if (isCurrent && snapshot.Preparations.Any(order => order.Machine == machineId && order.Task?.Secret == version.Name))

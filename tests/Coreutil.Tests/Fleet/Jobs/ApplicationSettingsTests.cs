@@ -1,6 +1,7 @@
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units.Files;
+using static Coreutil.Tests.Fleet.SketchedCluster;
 
 namespace Coreutil.Tests.Fleet.Jobs;
 
@@ -25,6 +26,31 @@ public sealed class ApplicationSettingsTests
     [InlineData("a.socket", "Once=true", "Once= has no effect in a socket unit")]
     [InlineData("a.timer", "Once=true\n[Timer]\nOnUnitActiveSec=5", "it would never fire")]
     [InlineData("a.timer", "Once=true\n[Timer]\nOnCalendar=every night", "OnCalendar=every night, because fleet does not know")]
+    [InlineData("a.service", "Port=65536", "is not auto or a port")]
+    [InlineData("a.service", "Check=/health", "so it needs Port=")]
+    [InlineData("a.service", "Check=https://:443/", "is not a URL")]
+    [InlineData("a.service", "Port=auto\nCheck=/é", "is not a URL")]
+    [InlineData("a.service", "Announce=services/a", "is not a key")]
+    [InlineData("a.service", "Announce=/services/%H", "is not a key")]
+    [InlineData("a.service", "AnnounceFormat=xml", "is not json or url")]
+    [InlineData("a.service", "DeployTimeoutSec=61min", "is not a time from 1s to 1h")]
+    [InlineData("a.service", "BackupPause=never", "is not a time from 1s to 1h, or no")]
+    [InlineData("a.service", "Connect=db", "is not SERVICE:PORT")]
+    [InlineData("a.service", "Connect=db:1023", "is not SERVICE:PORT")]
+    [InlineData("a.service", "Connect=sql=db:pg", "is not SERVICE:PORT")]
+    [InlineData("a.service", "Connect=db@1:5432", "is not SERVICE:PORT")]
+    [InlineData("a.service", "Connect=shop/db:5432", "is not SERVICE:PORT")]
+    [InlineData("a.service", "Connect=db*:5432", "is not SERVICE:PORT")]
+    [InlineData("a.service", "Connect=a;b=db:5432", "is not SERVICE:PORT")]
+    [InlineData("a.service", "Connect==db:5432", "is not SERVICE:PORT")]
+    [InlineData("a.service", "CredentialEnvironment=pw", "is not VARIABLE=SECRET")]
+    [InlineData("a.service", "CredentialEnvironment=A-B=pw", "is not VARIABLE=SECRET")]
+    [InlineData("a.service", "CredentialEnvironment=A=../pw", "is not VARIABLE=SECRET")]
+    [InlineData("a.service", "CredentialEnvironmentFile=../pw", "is not the name of a secret")]
+    [InlineData("a.service", "Backup=vault\nGlobal=true", "ties the unit to one machine")]
+    [InlineData("a.service", "Backup=vault\n[Service]\nStateDirectory=a/../b", "cannot find state:a/../b")]
+    [InlineData("a.service", "Backup=vault\nImageVolumes=keep\n[X-Fleet-Container]\nImage=a", "does not cover the volumes")]
+    [InlineData("a.service", "Sticky=false\nImageVolumes=keep\n[X-Fleet-Container]\nImage=a", "cannot be used with Sticky=false")]
     public void A_setting_that_cannot_work_is_refused_with_its_line(string name, string lines, string refusal)
     {
         string text = $"[X-Fleet]\n{lines}\n";
@@ -70,6 +96,9 @@ public sealed class ApplicationSettingsTests
     [InlineData("Credential=a", true)]
     [InlineData("Once=false", false)]
     [InlineData("Sticky=true", false)]
+    [InlineData("Surge=false", false)]
+    [InlineData("MembersOnly=false", false)]
+    [InlineData("RouteCompression=false", false)]
     public void An_older_fleetd_finds_no_machine_for_a_unit_whose_settings_it_would_ignore(string line, bool isNewer)
     {
         var unit = Store($"[X-Fleet]\n{line}\n");
@@ -80,6 +109,41 @@ public sealed class ApplicationSettingsTests
         Assert.Equal(isNewer ? $"{unit.Text}MachineMetadata=fleetd=newer\n" : unit.Text, raw);
         Assert.Equal(unit.Text, RegistryJson.ReadUnit(value));
     }
+
+    [Theory]
+    [InlineData("a@.service", "Backup=vault\nBackupPause=5s\n[Service]\nStateDirectory=%i")]
+    [InlineData("a.service", "Backup=vault\nBackupPause=no\n[Service]\nStateDirectory=a\nWatchdogSec=5")]
+    [InlineData("a.service", "Port=auto\nRoute=https://*.a.test\nRouteCertificate=wild")]
+    [InlineData("a@.service", "Port=auto\nRoute=http://*.a.test\nRoute=http://%i.test\nRouteRedirect=b.test")]
+    [InlineData("a.service", "Port=65535\nConnect=my_sql-1.test=db:1024\nDeployTimeoutSec=1h")]
+    public void The_exception_of_a_rule_is_accepted(string name, string lines) =>
+        Assert.Null(UnitText.FromOptions(name, UnitText.Read($"[X-Fleet]\n{lines}\n")).Refusal);
+
+    [Theory]
+    [InlineData(100, null)]
+    [InlineData(101, "Credential= has more than 100 values")]
+    public void A_long_list_is_refused_and_not_cut_off(int count, string? refusal)
+    {
+        var demands = Fleets.Demands("a.service", $"Credential={string.Join(' ', Enumerable.Range(1, count))}");
+
+        Assert.Equal(refusal, demands.FindContradiction());
+    }
+
+    [Theory]
+    [InlineData("Global=true")]
+    [InlineData("[Service]\nType=oneshot")]
+    public void A_global_unit_and_a_command_never_run_twice(string lines) =>
+        Assert.False(Unit("a", $"[X-Fleet]\nSurge=true\n{lines}\n").Requirements.AllowsSurge);
+
+    [Theory]
+    [InlineData("Volume=data:/d", "")]
+    [InlineData("", "ImageVolumes=keep")]
+    public void Volumes_do_not_make_a_global_container_sticky(string volume, string demands) =>
+        Assert.False(Unit("a", Container(volume, $"Global=true\n{demands}")).Requirements.IsSticky);
+
+    [Fact]
+    public void An_instance_that_an_older_fleetd_has_copied_from_a_template_finds_a_machine() =>
+        Assert.Empty(Fleets.Demands("a@1.service", "Credential=pw", "MachineMetadata=fleetd=newer").Metadata);
 
     private static StoredUnit Store(string text) => UnitText.FromOptions("a.service", UnitText.Read(text)).Unit!;
 

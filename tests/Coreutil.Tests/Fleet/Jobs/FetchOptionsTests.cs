@@ -91,4 +91,19 @@ public sealed class FetchOptionsTests
 
         Assert.Equal($"fleetd=revision-{Later}", unit.FirstUnmetMetadata(Machine("m").Metadata));
     }
+
+    [Theory]
+    [InlineData("a%2F..%2Fb")]
+    [InlineData("a%0Ab")]
+    [InlineData("")]
+    public void A_path_that_is_no_name_of_a_file_is_saved_under_a_plain_one(string path) =>
+        Assert.Equal("download", new FetchItem(new($"http://files.invalid/{path}"), "").FileName);
+
+    [Fact]
+    public void A_directory_without_a_usable_name_is_still_uploaded_as_an_archive()
+    {
+        string[] paths = [".", "../", $"./{new string('a', 250)}"];
+
+        Assert.All(paths, path => Assert.Equal("files.tar.gz", new LocalFetch(path, "").ArchiveName));
+    }
 }

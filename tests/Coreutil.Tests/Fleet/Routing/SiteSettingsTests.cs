@@ -19,6 +19,8 @@ public sealed class SiteSettingsTests
     [InlineData("RouteHeader=content-length: 1", "is not NAME: VALUE")]
     [InlineData("RouteCompression=gzip", "is not true or false")]
     [InlineData("RoutePassword=ann:hidden", "RoutePassword= in a.service is neither")]
+    [InlineData("Route=http://[::1]", "is not https://HOST")]
+    [InlineData("Route=http://a.test/a%0Ab", "is not https://HOST")]
     public void A_mistake_is_refused(string setting, string error) =>
         Assert.Contains(error, JobOf(setting).Requirements.FindContradiction(), StringComparison.Ordinal);
 

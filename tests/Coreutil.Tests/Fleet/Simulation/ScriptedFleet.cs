@@ -71,6 +71,9 @@ internal sealed class ScriptedFleet : IDisposable
     /// <summary>True for a test that cuts a machine off for so long that its units start elsewhere too.</summary>
     public bool AllowsSecondCopies { get; set; }
 
+    /// <summary>The revision that fleetctl sees on all machines. Null: their own.</summary>
+    public int? ShownRevision { get; init; }
+
     public TimeProvider Time => _time;
 
     public DateTimeOffset Now => _time.GetUtcNow();
@@ -138,7 +141,7 @@ internal sealed class ScriptedFleet : IDisposable
     public (Task<int> Exit, Screen Screen) Begin(string line, CancellationToken cancel = default)
     {
         var screen = new Screen();
-        var api = new RegistryApi(Store, Paths, _time, _ => Task.FromResult(Registry)) { Key = SimulatedMachine.ClusterKey };
+        var api = new RegistryApi(Store, Paths, _time, _ => Task.FromResult(ShowRegistry())) { Key = SimulatedMachine.ClusterKey };
         var parsed = FleetctlApplet.CreateCommand(new(screen.Context with { Time = _time }) { Api = api }).Parse(line);
         var exit = Task.FromResult(0);
         Do(() => exit = ((AsynchronousCommandLineAction)parsed.Action!).InvokeAsync(parsed, cancel));
@@ -215,6 +218,18 @@ internal sealed class ScriptedFleet : IDisposable
         string[] lines = text.Split('\n');
         string command = Array.Find(lines, line => line.StartsWith("Exec=", StringComparison.Ordinal)) ?? lines[1];
         return command.Split('/')[^1];
+    }
+
+    private RegistrySnapshot ShowRegistry()
+    {
+        var registry = Registry;
+        if (ShownRevision is not { } revision)
+        {
+            return registry;
+        }
+
+        var older = registry.Machines.Values.ToDictionary(machine => machine.Id, machine => machine with { Revision = revision });
+        return registry with { Machines = registry.Machines.SetItems(older) };
     }
 
     private void CheckHosts()

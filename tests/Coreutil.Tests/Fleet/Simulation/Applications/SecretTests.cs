@@ -301,6 +301,17 @@ public sealed class SecretTests : IDisposable
         screen.Error.Says("deploy again");
     }
 
+    [Fact]
+    public void A_failed_deployment_of_the_current_value_claims_no_success()
+    {
+        _fleet.SetSecret("pw", "good");
+        var old = _fleet.Registry.CurrentSecret("pw");
+        _fleet.SetSecret("pw", "bad");
+        _fleet.Start(Text("v", $"Credential=pw\nCredentialVersion={old}"), "stale");
+
+        Assert.DoesNotContain("All units have", _fleet.Expect(1, "secret deploy pw"), StringComparison.Ordinal);
+    }
+
     private string Web(string program) => _fleet.Files(("web", Text(program, "Credential=pw")));
 
     private string Template(string program) => _fleet.Files(("web@", Text(program, "Credential=pw-%i")));

@@ -31,4 +31,13 @@ public sealed class DryRunTests
 
         object Look() => (fleet.Running, fleet.Runs.Count, fleet.Registry.Deployments.Count, fleet.Registry.CurrentSecret("pw"));
     }
+
+    [Fact]
+    public void The_dry_run_of_a_drain_fails_if_a_unit_could_not_move()
+    {
+        using var fleet = new ScriptedFleet();
+        fleet.Start(Text("v", "Conflicts=w@*"), "w@1", "w@2", "w@3");
+
+        fleet.Expect(1, "drain --dry-run m1").Says("not all units can move");
+    }
 }

@@ -216,6 +216,22 @@ public sealed class RenameTests : IDisposable
         Assert.Contains("a-db.service", _fleet.Registry.Jobs.Keys);
     }
 
+    [Fact]
+    public void An_unloaded_unit_stays_unloaded_and_later_starts_with_its_data()
+    {
+        _fleet.Drain("m1");
+        _fleet.Type($"{Deploy} {_fleet.Folder(("db", Database()))}");
+        _fleet.Drain("m1", isDrained: false);
+        _fleet.Type("unload shop-db");
+
+        _fleet.Type($"{Deploy} {_fleet.Folder(("pg", Database()))}");
+        Assert.Equal(TargetState.Inactive, Assert.Single(_fleet.Registry.Jobs.Values).TargetState);
+
+        _fleet.Type("start shop-pg");
+        _fleet.Pass(5);
+        AssertHasData("pg");
+    }
+
     private static string Database(string program = "db", string more = "") =>
         Text(program, $"Sticky=true\n{Routed}{more}", "StateDirectory=db\n");
 

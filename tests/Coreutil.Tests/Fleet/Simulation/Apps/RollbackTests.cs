@@ -190,6 +190,29 @@ public sealed class RollbackTests : IDisposable
         Assert.Single(_fleet.RunsOf("a-purge"));
     }
 
+    [Fact]
+    public void The_rollback_of_one_unit_brings_back_what_it_needs_and_nothing_else()
+    {
+        _fleet.Release(("web", Text("v1", "MachineOf=cache.service")), ("cache", Text("c")), ("mail", Text("v1")), ("old", Text("o")));
+        _fleet.Release(("web", Text("v2")), ("mail", Text("v2")));
+
+        _fleet.Type("rollback --app a web");
+
+        Assert.Equal("a-cache=c a-mail=v2 a-web=v1", _fleet.Programs());
+    }
+
+    [Fact]
+    public void A_rollback_that_an_older_fleetd_cannot_plan_brings_the_old_secret_back()
+    {
+        _fleet.SetSecret("pw", "old");
+        _fleet.Release(("web", Text("v", "Credential=pw")));
+        _fleet.SetSecret("pw", "new");
+
+        RollBack(isOlderClient: true);
+
+        Assert.Equal("old", _fleet.Find("a-web")!.Credentials["pw"]);
+    }
+
     private string RollBack(bool isOlderClient)
     {
         if (!isOlderClient)

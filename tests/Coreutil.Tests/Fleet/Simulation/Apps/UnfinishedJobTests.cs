@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
@@ -77,5 +78,19 @@ public sealed class UnfinishedJobTests : IDisposable
         Assert.Single(_fleet.RunsOf("a-job"));
         _fleet.Expect(1, "mark-done a-web").Says("is not a job");
         _fleet.Expect(1, "mark-done nothing").Says("does not exist");
+    }
+
+    [Fact]
+    public void A_mark_does_not_count_for_a_run_that_has_begun_meanwhile()
+    {
+        _fleet.Start(Text("false", "Once=true"), "job");
+        var earlier = _fleet.Registry;
+        _fleet.Expect(1, "restart job");
+
+        var late = _fleet.OperationsOn(() => earlier);
+        var refusal = Assert.Throws<FleetApiException>(() => _fleet.Do(cancel => late.MarkDoneAsync("job.service", cancel)));
+
+        refusal.Message.Says("has changed meanwhile");
+        Assert.Equal(RunResult.Failed, _fleet.Registry.Jobs["job.service"].OnlyRun?.Result);
     }
 }

@@ -1,0 +1,109 @@
+using Coreutil.Fleet.Admission;
+using Coreutil.Fleet.Admission.Proposals;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
+using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
+using static Coreutil.Tests.Fleet.SketchedCluster;
+
+namespace Coreutil.Tests.Fleet.Admission;
+
+// docs/reference/admission.md: what a unit needs of its machine and of its neighbours.
+public sealed class MachineRulesTests
+{
+    private readonly SketchedCluster _cluster = new();
+
+    [Theory]
+    [InlineData(ProposalKind.Deployment, "m1", Ruling.Refused)]
+    [InlineData(ProposalKind.Command, "m1", Ruling.Warned)]
+    [InlineData(ProposalKind.Deployment, "m2", Ruling.Accepted)]
+    public void Only_a_start_may_wait_for_the_upgrade_of_the_machines_that_it_selects(ProposalKind kind, string name, Ruling expected)
+    {
+        _cluster.ChangeMachines("m1", machine => machine with { Revision = Revisions.Release03 });
+
+        Assert.Equal(expected, _cluster.Judge(kind, Unit("web", Text("v", $"Port=auto\nMachineMetadata=name={name}"))).About("too old"));
+    }
+
+    [Theory]
+    [InlineData(ProposalKind.Deployment, Ruling.Refused)]
+    [InlineData(ProposalKind.Command, Ruling.Warned)]
+    public void Only_a_start_may_wait_for_a_machine_that_can_keep_its_port_private(ProposalKind kind, Ruling expected)
+    {
+        _cluster.ChangeMachines("m1 m2 m3", machine => machine with { HasPrivatePorts = true, PortFilter = new("nft is missing") });
+
+        Assert.Equal(expected, _cluster.Judge(kind, Unit("web", Text("v", "Port=auto"))).About("nft is missing"));
+    }
+
+    [Fact]
+    public void A_container_may_wait_for_the_first_engine_of_the_cluster()
+    {
+        _cluster.ChangeMachines("m1 m2 m3", machine => machine with { ContainerEngine = null });
+
+        Assert.Null(Deploy(Unit("web", Container(""))).Refusal);
+    }
+
+    [Theory]
+    [InlineData("m1", "db", TargetState.Launched, Ruling.Refused)]
+    [InlineData("m1", "db", TargetState.Loaded, Ruling.Warned)]
+    [InlineData("m2", "db", TargetState.Launched, Ruling.Accepted)]
+    [InlineData("m1", "absent", TargetState.Launched, Ruling.Warned)]
+    public void A_published_port_is_judged_on_the_machine_of_the_peer(string ingress, string peer, TargetState target, Ruling expected)
+    {
+        _cluster.ChangeMachines(ingress, machine => machine with { Ingress = new(80, 443, HasAcme: false) });
+        _cluster.Run("db", Text("db"), on: "m1");
+
+        var verdict = Deploy(Unit("web", Container("PublishPort=443:80", $"MachineOf={peer}.service")) with { TargetState = target });
+
+        Assert.Equal(expected, verdict.About("collides with the ingress"));
+    }
+
+    [Theory]
+    [InlineData("db", "", Ruling.Refused)]
+    [InlineData("db", "Global=true", Ruling.Accepted)]
+    [InlineData("db", "Conflicts=web@*", Ruling.Accepted)]
+    [InlineData("web@2", "", Ruling.Accepted)]
+    public void A_common_network_needs_a_tie_only_between_services_that_meet_by_chance(string other, string demands, Ruling expected)
+    {
+        var verdict = Deploy(Unit("web@1", Container("Network=back")), Unit(other, Container("Network=back", demands)));
+
+        Assert.Equal(expected, verdict.About("shares Network=back"));
+    }
+
+    [Fact]
+    public void A_run_that_reads_a_volume_holds_no_deployment_back()
+    {
+        _cluster.Run("dump-run-0123abcd", Container("Volume=a-data:/d:ro", "Once=true"));
+
+        Assert.Null(Deploy(Unit("a-db", Container("Volume=a-data:/d"), "a")).Refusal);
+    }
+
+    [Fact]
+    public void An_application_may_connect_to_a_service_outside_all_applications()
+    {
+        _cluster.Run("db", Text("db", "Port=auto"));
+
+        Assert.Equal(Ruling.Accepted, Deploy(Unit("a-web", Text("v", "Connect=db:5432"), "a")).About("Connect="));
+    }
+
+    [Theory]
+    [InlineData("DynamicUser=yes\n", Ruling.Accepted)]
+    [InlineData("DynamicUser=yes\nStateDirectory=web\n", Ruling.Refused)]
+    public void A_nameless_dynamic_user_may_run_twice_unless_it_owns_directories(string settings, Ruling expected)
+    {
+        _cluster.ChangeMachines("m1", machine => machine with { Ingress = new(80, 443, HasAcme: false) });
+
+        var verdict = Deploy(Unit("no.user.name", Text("v", "Surge=true\nPort=auto\nRoute=http://a.test", settings)));
+
+        Assert.Equal(expected, verdict.About("dynamic user"));
+    }
+
+    [Fact]
+    public void A_prefix_that_lacks_its_protection_holds_no_other_site_back()
+    {
+        _cluster.Run("site", Text("v", "Port=auto\nRoute=http://a.test"));
+        _cluster.Run("admin", Text("v", "Port=auto\nRoute=http://a.test/admin\nRoutePassword=users"));
+
+        Assert.Equal(Ruling.Accepted, Deploy(Unit("blog", Text("v", "Port=auto\nRoute=http://b.test"))).About("password"));
+    }
+
+    private Verdict Deploy(params Job[] units) => _cluster.Judge(ProposalKind.Deployment, units);
+}

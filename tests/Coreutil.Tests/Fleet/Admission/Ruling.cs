@@ -1,0 +1,26 @@
+using Coreutil.Fleet.Admission;
+using Coreutil.Tests.Fleet.Simulation.Applications;
+
+namespace Coreutil.Tests.Fleet.Admission;
+
+public enum Ruling
+{
+    Accepted,
+    Warned,
+    Refused,
+}
+
+internal static class Rulings
+{
+    /// <summary>Returns what the rule with these words has decided. A refusal by another rule fails the test.</summary>
+    public static Ruling About(this Verdict verdict, string words)
+    {
+        if (verdict.Refusal is { } refusal)
+        {
+            refusal.Says(words);
+            return Ruling.Refused;
+        }
+
+        return verdict.Warnings.Any(warning => warning.Contains(words, StringComparison.Ordinal)) ? Ruling.Warned : Ruling.Accepted;
+    }
+}

@@ -1,0 +1,240 @@
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Deployments.Planning;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Scheduling;
+using Coreutil.Tests.Fleet.Simulation.Applications;
+using Coreutil.Units.Files;
+using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
+using static Coreutil.Tests.Fleet.SketchedCluster;
+
+namespace Coreutil.Tests.Fleet.Deployments;
+
+// docs/reference/application-rules.md: what a deployment plans, and what it refuses before any change.
+public sealed class DeployPlanningTests
+{
+    private readonly SketchedCluster _cluster = new();
+
+    [Fact]
+    public async Task A_prune_needs_an_application_and_at_least_one_file()
+    {
+        _cluster.Run("a-web", Text("v"), app: "a");
+
+        (await _cluster.RefusalOfAsync(Whole())).Says("--prune needs");
+        (await _cluster.RefusalOfAsync(Whole(("web", Text("v"))) with { App = null })).Says("--prune needs");
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("-a")]
+    [InlineData("a/b")]
+    [InlineData("a234567890123456789012345678901234567890123456789012345678901234")]
+    public async Task An_application_needs_a_name_that_fits_into_units_and_paths(string app) =>
+        (await _cluster.RefusalOfAsync(DryRun(("web", Text("v"))) with { App = app })).Says("is no name for an application");
+
+    [Theory]
+    [InlineData("", null, "has no settings")]
+    [InlineData(null, "abc", "not in the registry any more")]
+    [InlineData(null, "0123456789012345678901234567890123456/..", "not in the registry any more")]
+    public async Task A_file_needs_settings_or_the_hash_of_a_stored_one(string? text, string? hash, string reason) =>
+        (await _cluster.RefusalOfAsync(DryRun() with { Files = [new("a.service", text, hash)] })).Says(reason);
+
+    [Fact]
+    public async Task A_file_may_be_given_twice() =>
+        Assert.Single((await _cluster.PlanAsync(DryRun(("a", Text("v")), ("a", Text("v"))))).Steps);
+
+    [Fact]
+    public async Task A_secret_is_deployed_alone_and_only_with_a_stored_value()
+    {
+        _cluster.SetSecret("pw", "k-1");
+
+        (await _cluster.RefusalOfAsync(DryRun(("a", Text("v"))) with { Secret = new("pw", "k-1") })).Says("either files or a secret");
+        (await _cluster.RefusalOfAsync(DryRun() with { Secret = new("pw", "k-2") })).Says("not in the registry any more");
+        (await _cluster.RefusalOfAsync(DryRun() with { Secret = new("gone", "k-1") })).Says("not in the registry any more");
+    }
+
+    [Fact]
+    public async Task A_new_secret_excuses_a_global_unit_only_where_it_was_down()
+    {
+        _cluster.SetSecret("pw", "k-1", "k-2");
+        var global = RunEverywhere("g", "Credential=pw\nCredentialVersion=pw:k-1");
+        _cluster.Fail(global, on: "m2");
+
+        var plan = await _cluster.PlanAsync(DryRun() with { Secret = new("pw", "k-2") });
+
+        Assert.Equal(["m1", "m3"], plan.Steps.Where(step => !step.IsExcused).Select(step => step.Machine));
+    }
+
+    [Fact]
+    public async Task An_application_needs_an_engine_that_knows_applications()
+    {
+        _cluster.ChangeMachines("m1 m2 m3", machine => machine with { Revision = Revisions.Release03 });
+
+        (await _cluster.RefusalOfAsync(Whole(("a-web", Text("v"))))).Says("too old");
+    }
+
+    [Theory]
+    [InlineData("web@1", "keep only the template")]
+    [InlineData("web@", "remove that of web@2.service")]
+    public async Task A_count_does_not_mix_with_files_of_numbered_instances(string counted, string advice) =>
+        (await _cluster.RefusalOfAsync(DryRun((counted, Text("v", "Instances=2")), ("web@2", Text("v"))))).Says(advice);
+
+    [Theory]
+    [InlineData("web@0")]
+    [InlineData("web@3")]
+    [InlineData("web@blue")]
+    [InlineData("webmail@1")]
+    public void A_peer_outside_the_count_is_not_created(string peer)
+    {
+        Job[] given = [Unit("web@", Text("v", "Instances=2")), Unit("side", Text("s", $"MachineOf={peer}.service"))];
+
+        var (plan, _) = InstancePlan.For(given.ToDictionary(job => job.Name, job => job.Unit), _cluster.State);
+
+        Assert.Equal(["web@1.service", "web@2.service"], plan.Files.Keys.Where(UnitName.IsInstance));
+    }
+
+    [Fact]
+    public async Task One_unit_does_not_take_over_the_data_of_two()
+    {
+        _cluster.Run("a-one", Database("one"), on: "m1", app: "a");
+        _cluster.Run("a-two", Database("two"), on: "m2", app: "a");
+
+        (await _cluster.RefusalOfAsync(Whole(("a-both", Database("one two"))))).Says("one service at a time");
+    }
+
+    [Fact]
+    public async Task An_older_machine_that_cannot_lead_holds_no_rename_back()
+    {
+        _cluster.Run("a-db", Database(), app: "a");
+        _cluster.ChangeMachines("m3", machine => machine with { Revision = Revisions.Release04, IsEngineDisabled = true });
+
+        var plan = await _cluster.PlanAsync(Whole(("a-pg", Database())));
+
+        Assert.Equal(new RenamedUnit("a-db.service", TargetState.Launched, "m1"), Assert.Single(plan.Steps).Renames);
+    }
+
+    [Fact]
+    public void A_halted_rename_blocks_its_old_unit_until_that_was_deployed_again()
+    {
+        var old = HaltRename();
+        Renames.WhyUnfinished([old.Name], _cluster.Registry)!.Says("'fleetctl destroy pg.service' and 'fleetctl start db.service'");
+
+        _cluster.AddDeployment(OperationPhase.Done, DeployStep.Replacing(old, "later"));
+
+        Assert.Null(Renames.WhyUnfinished([old.Name], _cluster.Registry));
+    }
+
+    [Fact]
+    public void A_halted_rename_does_not_block_a_later_unit_with_the_old_name()
+    {
+        var later = _cluster.Submit(HaltRename().Name, Database("other"));
+
+        Assert.Null(Renames.WhyUnfinished([later.Name], _cluster.Registry));
+    }
+
+    [Fact]
+    public async Task A_rename_is_not_undone_while_both_units_exist()
+    {
+        HaltRename();
+
+        (await _cluster.RefusalOfAsync(DryRun(("db", Database())) with { Undoes = 1 })).Says("'fleetctl destroy db.service'");
+    }
+
+    [Fact]
+    public async Task A_stand_in_does_not_take_the_name_of_another_unit()
+    {
+        _cluster.Run("web", Text("v1", "Surge=true"));
+        _cluster.Run(StandIn.NameOf("web.service"), Text("other"));
+
+        (await _cluster.RefusalOfAsync(DryRun(("web", Text("v2", "Surge=true"))))).Says("another unit has the name");
+    }
+
+    [Fact]
+    public async Task An_extra_instance_does_not_take_the_memory_that_the_new_version_needs()
+    {
+        _cluster.Run("web@1", Text("v1", "MachineID=m1\nMemory=100M"));
+
+        var request = DryRun(("web@", Text("v2", "MachineID=m1\nMemory=600M"))) with { IsSurge = true };
+
+        (await _cluster.RefusalOfAsync(request)).Says("beside web@2.service");
+    }
+
+    [Fact]
+    public async Task A_service_that_becomes_a_command_gets_no_extra_instance()
+    {
+        _cluster.Run("web@1", Text("v1"));
+
+        var plan = await _cluster.PlanAsync(DryRun(("web@", Text("v2", "Once=true"))) with { IsSurge = true });
+
+        Assert.Empty(plan.Surge ?? []);
+    }
+
+    [Fact]
+    public async Task A_service_that_gains_a_timer_gets_no_extra_instance()
+    {
+        _cluster.Run("a-web", Text("v1", "Surge=true"), app: "a");
+
+        var plan = await _cluster.PlanAsync(Whole(("a-web", Text("v2", "Surge=true")), ("a-web.timer", "[Timer]\nOnCalendar=daily\n")));
+
+        Assert.Null(plan.StandIns);
+    }
+
+    [Fact]
+    public async Task The_removal_of_a_timer_does_not_launch_a_service_that_is_not_deployed()
+    {
+        var service = _cluster.Run("a-purge", Text("p"), app: "a");
+        _cluster.Set(service with { TargetState = TargetState.Loaded });
+        _cluster.Run("a-purge.timer", "[Timer]\nOnCalendar=daily\n", app: "a");
+
+        var plan = await _cluster.PlanAsync(DryRun() with { App = "a", Remove = ["a-purge.timer"] });
+
+        Assert.Single(plan.Removals);
+        Assert.Empty(plan.Steps);
+    }
+
+    [Fact]
+    public async Task A_command_that_still_runs_is_awaited_by_the_next_deployment()
+    {
+        string text = Text("migrate", settings: "Type=oneshot\n");
+        _cluster.Publish(_cluster.Run("migrate", text), "activating", "start");
+
+        Assert.True(Assert.Single((await _cluster.PlanAsync(DryRun(("migrate", text)))).Steps).IsCheck);
+    }
+
+    [Theory]
+    [InlineData("living", 21, false)]
+    [InlineData("destroyed", 20, false)]
+    [InlineData("destroyed", 21, true)]
+    public void Only_a_destroyed_application_loses_its_history_to_other_deployments(string app, int next, bool isForgotten)
+    {
+        _cluster.Run("living-web", Text("v"), app: "living");
+        var first = _cluster.AddDeployment(OperationPhase.Done);
+        _cluster.Set(first with { Plan = first.Plan with { App = app } });
+
+        Assert.Equal(isForgotten, AppHistory.FindExpired(first with { Number = next }, _cluster.Registry).Contains(1));
+    }
+
+    private static string Database(string directories = "db") => Text("db", "Sticky=true", $"StateDirectory={directories}\n");
+
+    private static DeployRequest Whole(params (string, string)[] files) =>
+        DryRun(files) with { App = "a", IsWhole = true, IsPruning = true };
+
+    private Job RunEverywhere(string name, string demands)
+    {
+        var global = _cluster.Set(Unit(name, Text("g", $"Global=true\n{demands}")));
+        Array.ForEach(["m1", "m2", "m3"], id => _cluster.Publish(global, "active", "running", id));
+        return global;
+    }
+
+    /// <summary>Returns the old unit.</summary>
+    private Job HaltRename()
+    {
+        var old = _cluster.Submit("db", Database());
+        var next = _cluster.Run("pg", Database());
+        var step = new DeployStep(next.Name, next.Unit.Hash, Healthy: [], TargetState.Launched, RunsOnce: false);
+        _cluster.AddDeployment(OperationPhase.Halted, step with { Renames = new(old.Name, TargetState.Launched, "m1") });
+        return old;
+    }
+}
