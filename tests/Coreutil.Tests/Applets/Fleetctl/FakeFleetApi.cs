@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Admission;
+using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Machines;
@@ -11,7 +12,7 @@ using Coreutil.Units.Files;
 namespace Coreutil.Tests.Applets.Fleetctl;
 
 /// <summary>A cluster of one machine in memory. Units reach their desired state at once, unless the test keeps them stuck.</summary>
-internal sealed class FakeFleetApi : IFleetApi
+internal sealed class FakeFleetApi : IFleetApi, IInspectionApi
 {
     public const string MachineId = "c9f1a2b3c4d5e6f7a8b9c0d1e2f30415";
 
@@ -35,7 +36,11 @@ internal sealed class FakeFleetApi : IFleetApi
     public void Add(string name, string desiredState, string text) =>
         _units[name] = Entry(name, desiredState, ((UnitFileResult.Parsed)UnitFileParser.Parse(text)).File.Options);
 
-    public IOperationsApi Operations => throw new NotSupportedException("tests of operations use a real engine");
+    public IOperationsApi Operations
+    {
+        get => field ?? throw new NotSupportedException("tests of operations use a real engine");
+        set;
+    }
 
     public IFilesApi? Files { get; init; }
 
@@ -147,6 +152,19 @@ internal sealed class FakeFleetApi : IFleetApi
     public Task<bool> AdoptRegistryAsync(CancellationToken cancel) => Task.FromResult(HasAdditions);
 
     public Task<bool> ForgetMachineAsync(string machineId, CancellationToken cancel) => Task.FromResult(HasAdditions);
+
+    public List<MachineUsage> Usages { get; } = [];
+
+    public Task<MachineUsage[]> MeasureAsync(IReadOnlyCollection<string> machineIds, CancellationToken cancel) =>
+        Task.FromResult<MachineUsage[]>([.. Usages.Where(usage => machineIds.Contains(usage.Id))]);
+
+    /// <summary>Opens the channel of exec or forward to <c>UNIT</c>, or to <c>UNIT as USER</c>.</summary>
+    public Func<string, ExecChannel> OpenChannel { get; set; } = _ => throw new NotSupportedException("the test has no channel");
+
+    public Task<ExecChannel> OpenExecAsync(string name, string machineId, string? user, CancellationToken cancel) =>
+        Task.FromResult(OpenChannel(user is null ? name : $"{name} as {user}"));
+
+    public Task<ExecChannel> OpenPortAsync(string name, string machineId, CancellationToken cancel) => Task.FromResult(OpenChannel(name));
 
     private static async IAsyncEnumerable<string> ReadLinesAsync(string name, int lines)
     {

@@ -3,6 +3,7 @@ using Coreutil.Applets.Fleetctl;
 using Coreutil.Applets.Fleetctl.Inspection;
 using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Machines;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 
@@ -57,6 +58,43 @@ public sealed class InspectionTests
             $"MACHINE HOST CPU CORES MEMORY TOTAL\nm1 - 50.0% 4 3.0G 8.0G\n\nUNIT MACHINE HOST CPU MEMORY\n{units}",
             Regex.Replace(tables.Format(order, terminal: null), "\t+", " "));
         Assert.Equal(["Unable to measure a on m1: why"], tables.ListGaps());
+    }
+
+    [Theory]
+    [InlineData("web@1")]
+    [InlineData("db@")]
+    public async Task A_command_reaches_neither_a_stale_copy_nor_another_service(string unit)
+    {
+        _api.ActiveState = "activating";
+        _api.Add("web@1.service", "launched", "[Unit]\nDescription=web\n");
+        _api.Add("db@1.service", "launched", "[Unit]\nDescription=db\n");
+        _api.Lost.Add(new("web@1.service", "lost", "", "loaded", "active", "running"));
+
+        Assert.Equal(FakeFleetApi.MachineId, (await FindAsync(unit)).MachineId);
+    }
+
+    [Fact]
+    public void A_pattern_for_two_services_chooses_neither() =>
+        Assert.Throws<FleetApiException>(() => UnitLocator.FindService(new("shop", ["shop-db.service", "shop-web.service"]), "*"));
+
+    [Theory]
+    [InlineData("top", 1, "db.service web@1.service", "Unable to measure machine m2")]
+    [InlineData("top --machine c9f1 -o json", 0, "db.service web@1.service", "^$")]
+    [InlineData("top web@", 0, "web@1.service", "^$")]
+    [InlineData("top typo", 1, "", "does not exist")]
+    [InlineData("top --machine m2 web@", 1, "", "no selected machine has these units")]
+    public async Task Top_shows_the_selected_units_and_fails_if_their_machine_is_silent(string line, int code, string units, string error)
+    {
+        var screen = new Screen();
+        _api.Add("web@1.service", "launched", "[Unit]\nDescription=web\n");
+        _api.OtherMachines.Add(new("m2", "192.0.2.8", MachineState.NoMetadata));
+        _api.Usages.Add(new(FakeFleetApi.MachineId, [new("db.service"), new("web@1.service")]));
+        _api.Usages.Add(new("m2", [], Error: "is silent"));
+
+        Assert.Equal(code, await _api.TypeAsync(line, screen.Context, TestContext.Current.CancellationToken));
+
+        Assert.Equal(units, string.Join(' ', Regex.Matches(screen.Output, @"[\w@]+\.service").Select(match => match.Value)));
+        Assert.Matches(error, screen.Error);
     }
 
     private Task<UnitStateEntry> FindAsync(string unit) =>

@@ -1,6 +1,7 @@
 using Coreutil.Applets.Fleetctl;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Supervisor.Journal;
+using Coreutil.Tests.Fleet;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 
@@ -62,6 +63,54 @@ public sealed class JobOutputTests
 
         Assert.True(await ReadAsync(first, [.. first, $"{Head} sh[2]: b", $"{Head} systemd[1]: Finished a."]));
         Assert.Equal(("a\nb\n", ""), (_screen.Output, _screen.Error));
+    }
+
+    [Fact]
+    public async Task The_start_of_a_second_attempt_does_not_hide_the_loss_of_the_first() =>
+        Assert.False(await ReadAsync([Entry(1, "a.service: Scheduled restart job", JournalLine.Own), _start, Entry(4, "c"), _end]));
+
+    [Fact]
+    public async Task A_NUL_stays_in_the_output_and_an_event_of_Podman_stays_out()
+    {
+        const string EndedByNul = """{"__REALTIME_TIMESTAMP":"2000000","MESSAGE":"a","_LINE_BREAK":"nul"}""";
+        const string OfPodman = """{"__REALTIME_TIMESTAMP":"3000000","MESSAGE":"container died","PODMAN_EVENT":"died"}""";
+
+        Assert.True(await ReadAsync([_start, EndedByNul, OfPodman, _end]));
+
+        Assert.Equal("a\0", _screen.Output);
+    }
+
+    [Fact]
+    public async Task Bytes_that_were_replaced_are_reported()
+    {
+        await ReadAsync([_start, """{"__REALTIME_TIMESTAMP":"2000000","MESSAGE":[255]}""", _end]);
+
+        Assert.Contains("not UTF-8", _screen.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_job_that_an_older_machine_has_skipped_shows_the_reason()
+    {
+        await ReadAsync([Entry(1, "a.service was skipped", JournalLine.Own)]);
+
+        Assert.Equal("a.service was skipped\n", _screen.Error);
+    }
+
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(3, 3)]
+    public async Task A_run_whose_output_is_incomplete_is_no_success(int ofJob, int ofFleetctl)
+    {
+        var cluster = new SketchedCluster();
+        var ended = new UnitRun("m1", default, ofJob == 0 ? RunResult.Succeeded : RunResult.Failed, ExitCode: ofJob);
+        cluster.Set(cluster.Run("a", "[X-Fleet]\nOnce=true\n") with { Runs = new(ended) });
+        _api.Operations = cluster.Operations;
+        _api.OpenJournal = (_, _) => new[] { Entry(4, "only the end"), _end }.ToAsyncEnumerable();
+
+        var running = new JobRun(_api, _screen.Context, "a.service").RunAsync(new([]), TestContext.Current.CancellationToken);
+        await _screen.Time.PassUntilAsync(running, step: TimeSpan.FromSeconds(1));
+
+        Assert.Equal(ofFleetctl, await running);
     }
 
     private static string Entry(int second, string text, string program = "sh") =>

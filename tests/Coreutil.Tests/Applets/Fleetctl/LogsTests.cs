@@ -206,6 +206,32 @@ public sealed class LogsTests
     public void Since_takes_times_and_durations_in_the_past(string text, long? seconds) =>
         Assert.Equal(seconds, LogsCommand.ParseSince(text, DateTimeOffset.FromUnixTimeSeconds(10000))?.ToUnixTimeSeconds());
 
+    [Fact]
+    public async Task An_application_has_the_journals_of_its_units_and_of_all_instances_of_its_templates()
+    {
+        Array.ForEach(["a-db.service", "a-w@1.service", "b-db.service"], unit => Place(unit, "m1"));
+        _api.OpenJournal = (_, _) => AsyncEnumerable.Repeat("x", 1);
+        var logs = new UnitLogs(_api, _screen.Context, [], "") { OfApplication = ["a-db.service", "a-w@.service"] };
+
+        Assert.Equal(0, await logs.PrintAsync(new(1), Cancel));
+
+        Assert.Equal("a-db.service m1  | x\na-w@1.service m1 | x\n", _screen.Output);
+    }
+
+    [Theory]
+    [InlineData("m1", 0, "a.service m1 | x\n")]
+    [InlineData("m2", 1, "")]
+    public async Task A_former_machine_that_the_user_names_is_read_alone_and_must_answer(string machine, int code, string output)
+    {
+        Place("a.service", "m3");
+        _api.FormerMachines.AddRange([new("a.service", "m1", DateTimeOffset.UnixEpoch), new("a.service", "m2", DateTimeOffset.UnixEpoch)]);
+        _api.OpenJournal = (source, _) => source == "a.service m2" ? null : AsyncEnumerable.Repeat("x", 1);
+
+        Assert.Equal(code, await new UnitLogs(_api, _screen.Context, ["a"], machine).PrintAsync(new(1), Cancel));
+
+        Assert.Equal(output, _screen.Output);
+    }
+
     private UnitLogs Logs(params string[] arguments) => new(_api, _screen.Context, arguments, "");
 
     private void Place(string name, params string[] machines)

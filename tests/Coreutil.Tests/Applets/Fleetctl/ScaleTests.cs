@@ -77,6 +77,19 @@ public sealed class ScaleTests
             _screen.Error);
     }
 
+    [Fact]
+    public async Task An_instance_whose_machine_is_lost_goes_before_one_that_runs()
+    {
+        _api.Stuck.Add("web@1.service");
+        _api.Add("web@1.service", "launched", Service);
+        _api.Add("web@2.service", "launched", Service);
+        _api.Lost.Add(new("web@1.service", "lost", "", "loaded", "active", "running"));
+
+        await ScaleAsync("web 1");
+
+        Assert.Equal(["web@2.service"], _api.Units.Keys);
+    }
+
     private Task<int> ScaleAsync(string words, bool isDryRun = false) =>
         ScaleCommand.RunAsync(_api, _screen.Context, new(words.Split(' '), new(0, IsNotWaiting: true), isDryRun), Cancel).Soon();
 }

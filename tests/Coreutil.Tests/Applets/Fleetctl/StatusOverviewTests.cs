@@ -1,8 +1,11 @@
 using System.Collections.Immutable;
+using System.Text.Json;
+using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Tests.Fleet;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 
@@ -58,5 +61,22 @@ public sealed class StatusOverviewTests
     {
         Assert.Equal(1, await StatusOverview.PrintAsync(new FakeFleetApi(), _screen.Context, isJson: true, TestContext.Current.CancellationToken));
         Assert.Contains("--driver=etcd", _screen.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_application_shows_neither_the_events_nor_the_deployment_of_another_one()
+    {
+        var cluster = new SketchedCluster();
+        var own = cluster.AddDeployment(OperationPhase.Done);
+        cluster.Set(own with { Plan = own.Plan with { App = "a" } });
+        cluster.AddDeployment(OperationPhase.Halted);
+        ClusterEvent[] events = [new(default, "a-web.service", "m1", "running"), new(default, "b-web.service", "m1", "failed")];
+        var api = new FakeFleetApi { Operations = cluster.Operations, Overview = new([], [], [.. events]) };
+        var app = new AppUnits("a", ["a-web.service"]);
+
+        await StatusOverview.PrintAsync(api, _screen.Context, isJson: true, TestContext.Current.CancellationToken, app);
+
+        var shown = JsonSerializer.Deserialize(_screen.Output, OverviewJson.Default.ClusterOverview)!;
+        Assert.Equal(("1 done", events[0]), (shown.Deployment, Assert.Single(shown.Events)));
     }
 }

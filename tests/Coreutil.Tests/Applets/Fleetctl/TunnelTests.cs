@@ -70,6 +70,29 @@ public sealed class TunnelTests : IDisposable
         Assert.Contains(message, _output.ToString(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_host_at_which_ssh_fails_is_skipped()
+    {
+        using var ssh = ClientFor("closed,good");
+
+        await new TunnelChoice(ssh, Context, requestSeconds: 3).ConnectAsync(LogInAsync, Cancel);
+
+        Assert.Equal("good", ssh.Settings.Tunnel);
+
+        Task<IFleetApi> LogInAsync() =>
+            ssh.Settings.Tunnel == "good" ? Task.FromResult<IFleetApi>(new FakeFleetApi()) : throw new SshException("refused");
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_silent_connection_is_given_up_only_if_another_host_can_take_over(bool hasAlternative)
+    {
+        var settings = new SshSettings { Tunnel = "first", HasAlternative = hasAlternative };
+
+        Assert.Equal(hasAlternative, settings.SocketThroughTunnel("/fleet.sock").Contains("ServerAliveInterval=5"));
+    }
+
     private SshClient ClientFor(string hosts) => new([.. hosts.Split(',').Select(host => new SshSettings { Tunnel = host })], Context);
 
     private Task<IFleetApi> ConnectAsync(SshClient ssh) => new TunnelChoice(ssh, Context, requestSeconds: 3).ConnectAsync(

@@ -15,6 +15,8 @@ public sealed class PlaceholdersTests
     [InlineData("ExecStart=/bin/a '@V@'", "$A 5% it's", @"ExecStart=/bin/a '$$A 5%% it\'s'")]
     [InlineData("# @UNSET@\nCPUQuota=@V@", "50%", "CPUQuota=50%")]
     [InlineData("WorkingDirectory=@V@", "/a b%h", "WorkingDirectory=/a b%%h")]
+    [InlineData("ExecStart=-:/bin/a @V@", "$A", @"ExecStart=-:/bin/a \x24A")]
+    [InlineData("Nice=1\n[Container]\nUser=@V@", "a$b", "Nice=1\n\n[Container]\nUser=a$$b")]
     public void A_value_is_written_in_the_syntax_of_its_setting(string line, string value, string expected) =>
         Assert.Equal($"[Service]\n{expected}\n", Fill(line, value).Serialise());
 
@@ -25,6 +27,7 @@ public sealed class PlaceholdersTests
     [InlineData("WorkingDirectory=@V@", "/a\\ ", "ends with a backslash")]
     [InlineData("StateDirectory=@V@", "a b", "one value")]
     [InlineData("[X-Fleet]\nCredential=@V@", "a%i", "has %i")]
+    [InlineData("StateDirectory=@V@", "a\\", "one value")]
     public void A_value_that_cannot_stay_one_value_is_refused(string line, string value, string reason) =>
         Assert.Contains(reason, Assert.Throws<FleetApiException>(() => Fill(line, value)).Message, StringComparison.Ordinal);
 
