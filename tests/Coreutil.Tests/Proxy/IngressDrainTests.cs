@@ -105,6 +105,19 @@ public sealed class IngressDrainTests : IAsyncDisposable
     private static Task<HttpResponseMessage> SendAsync(HttpClient client, HttpMethod method) =>
         client.SendAsync(new(method, "/") { Version = client.DefaultRequestVersion }, HttpCompletionOption.ResponseHeadersRead, Cancel);
 
+    private static async Task<bool> ReceivesRequestAsync(NetworkStream connection)
+    {
+        try
+        {
+            return await connection.ReadAsync(new byte[4096], Cancel) > 0;
+        }
+        catch (IOException)
+        {
+            // The proxy resets all connections to a frozen instance, also that of a probe.
+            return false;
+        }
+    }
+
     /// <summary>Returns the drained instances.</summary>
     private async Task<string[]> StopAsync(TimeSpan streamTimeout) =>
         (await _bench.AskAsync(new ProxyRequest(TableOf() with { Stopping = new() { [Endpoint] = streamTimeout } })))!.Drained;
@@ -115,7 +128,7 @@ public sealed class IngressDrainTests : IAsyncDisposable
         while (true)
         {
             var connection = new NetworkStream(await _instance.AcceptSocketAsync(Cancel), ownsSocket: true);
-            if (await connection.ReadAsync(new byte[4096], Cancel) > 0)
+            if (await ReceivesRequestAsync(connection))
             {
                 await connection.WriteAsync(Encoding.ASCII.GetBytes(response), Cancel);
                 return connection;
