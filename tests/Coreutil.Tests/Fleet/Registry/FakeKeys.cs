@@ -15,6 +15,7 @@ internal sealed class FakeKeys(TimeProvider? time = null) : IKeysApi
     private readonly SortedDictionary<string, KeyNode> _nodes = new(StringComparer.Ordinal);
     private readonly Dictionary<string, (long Written, ITimer Expiry)> _deadlines = new(StringComparer.Ordinal);
     private readonly List<KeyEvent> _events = [];
+    private readonly Dictionary<string, RegistrySnapshot> _snapshots = new(StringComparer.Ordinal);
     private TaskCompletionSource _happened = Waiting.NewSignal();
     private ulong _index;
     private volatile bool _isWatchHeld;
@@ -103,15 +104,20 @@ internal sealed class FakeKeys(TimeProvider? time = null) : IKeysApi
         }
     }
 
+    /// <summary>Parses the keys only if a value has changed, because simulated commands ask several times in each second.</summary>
     public RegistrySnapshot ReadRegistry(RegistryKeys paths)
     {
-        var view = new RegistryView();
         lock (_lock)
         {
-            view.Replace(RegistryTree.Flatten(new() { Key = paths.Root, IsDirectory = true, Nodes = [.. _nodes.Values] }, paths.Root));
-        }
+            if (!_snapshots.TryGetValue(paths.Root, out var snapshot))
+            {
+                var view = new RegistryView();
+                view.Replace(RegistryTree.Flatten(new() { Key = paths.Root, IsDirectory = true, Nodes = [.. _nodes.Values] }, paths.Root));
+                _snapshots[paths.Root] = snapshot = view.Snapshot();
+            }
 
-        return view.Snapshot();
+            return snapshot;
+        }
     }
 
     /// <summary>Makes the store unreachable.</summary>
@@ -204,7 +210,13 @@ internal sealed class FakeKeys(TimeProvider? time = null) : IKeysApi
             }
 
             var node = new KeyNode { Key = key, Value = options.IsRefresh ? known!.Value : value, ModifiedIndex = ++_index, CreatedIndex = _index, TtlSeconds = (long)(options.Ttl?.TotalSeconds ?? 0) };
-            Forget(key);
+            bool isRenewal = options.Ttl is not null && known is not null && known.Value == node.Value;
+            if (!isRenewal)
+            {
+                _snapshots.Clear();
+            }
+
+            CancelExpiry(key);
             _nodes[key] = node;
             if (time is not null && options.Ttl is { } ttl)
             {
@@ -314,6 +326,12 @@ internal sealed class FakeKeys(TimeProvider? time = null) : IKeysApi
     private void Forget(string key)
     {
         _nodes.Remove(key);
+        _snapshots.Clear();
+        CancelExpiry(key);
+    }
+
+    private void CancelExpiry(string key)
+    {
         if (_deadlines.Remove(key, out var deadline))
         {
             deadline.Expiry.Dispose();

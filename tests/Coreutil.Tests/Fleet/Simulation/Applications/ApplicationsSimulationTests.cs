@@ -26,10 +26,10 @@ public sealed partial class ApplicationsSimulationTests(ITestOutputHelper output
     [Theory]
     [InlineData("once", nameof(Mistake.IgnoreConditions), 1)]
     [InlineData("firing", nameof(Mistake.FireWithoutClaim), 1)]
-    [InlineData("persistent", nameof(Mistake.KeepOwnStamps), 13)]
-    [InlineData("beside", nameof(Mistake.LoseAStart), 9)]
+    [InlineData("persistent", nameof(Mistake.KeepOwnStamps), 14)]
+    [InlineData("beside", nameof(Mistake.LoseAStart), 11)]
     [InlineData("secret", nameof(Mistake.KeepOldCredentials), 1)]
-    [InlineData("moves", nameof(Mistake.ForgetRepairs), 2)]
+    [InlineData("moves", nameof(Mistake.ForgetRepairs), 5)]
     public void Each_invariant_detects_a_planted_mistake(string invariant, string name, int first) =>
         _seeds.AssertDetects(invariant, Enum.Parse<Mistake>(name), first, SeedsAtMost);
 

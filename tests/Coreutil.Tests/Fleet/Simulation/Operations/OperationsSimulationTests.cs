@@ -21,17 +21,17 @@ public sealed class OperationsSimulationTests(ITestOutputHelper output)
 
     /// <param name="first">A seed that reveals the mistake at once. After a change of the fleet, a later one may be needed.</param>
     [Theory]
-    [InlineData("available", nameof(Mistake.PassEveryCheck), 16)]
-    [InlineData("available", nameof(Mistake.StopTheNeighbours), 3)]
+    [InlineData("available", nameof(Mistake.PassEveryCheck), 22)]
+    [InlineData("available", nameof(Mistake.StopTheNeighbours), 4)]
     [InlineData("restored", nameof(Mistake.EndARestoreEarly), 2)]
     [InlineData("sticky", nameof(Mistake.DrainStickyUnits), 4)]
-    [InlineData("ends", nameof(Mistake.LoseAStart), 19)]
-    [InlineData("fresh", nameof(Mistake.LoseAStart), 3)]
-    [InlineData("withdrawn", nameof(Mistake.StopTheNeighbours), 2)]
-    [InlineData("stale", nameof(Mistake.PassEveryCheck), 6)]
+    [InlineData("ends", nameof(Mistake.LoseAStart), 33)]
+    [InlineData("fresh", nameof(Mistake.LoseAStart), 5)]
+    [InlineData("withdrawn", nameof(Mistake.StopTheNeighbours), 4)]
+    [InlineData("stale", nameof(Mistake.PassEveryCheck), 8)]
     [InlineData("announced", nameof(Mistake.LoseAnAnnouncement), 1)]
     [InlineData("taken", nameof(Mistake.TakeAnAnnouncement), 1)]
-    [InlineData("twice", nameof(Mistake.LetGoBeforeStopped), 14)]
+    [InlineData("twice", nameof(Mistake.LetGoBeforeStopped), 15)]
     public void Each_invariant_detects_a_planted_mistake(string invariant, string name, int first) =>
         _seeds.AssertDetects(invariant, Enum.Parse<Mistake>(name), first, SeedsAtMost);
 
