@@ -42,7 +42,9 @@ internal sealed partial class RegistryData(
         return new([.. gaps, .. LostJobs.OfChoice(choice.Unit, views, orders.Chosen, before)]);
 
         string? Use(DataOrders one) =>
-            one.Use(choice.Unit, choice.MachineId, choice.IsForced, strays) ?? DataChoiceEffects.FindInterrupted(one.After);
+            one.Use(choice.Unit, choice.MachineId, choice.IsForced, strays)
+            ?? DataChoiceEffects.FindInterrupted(one.After)
+            ?? DataChoiceEffects.FindLeftBehind(one.After);
     }
 
     public async Task<DataCopy[]> ForgetDataAsync(DataSelection selection, CancellationToken cancel)

@@ -135,4 +135,47 @@ public sealed class DataChoiceTests : IDisposable
         _fleet.Type("data use reader m2");
         Assert.Equal("db/m2/db reader/m2/db", _fleet.Running);
     }
+
+    [Theory]
+    [InlineData("data use --force db m3", "db")]
+    [InlineData("data use --empty db", "net")]
+    public void A_choice_leaves_no_sticky_follower_behind_and_the_advice_works(string choice, string peer)
+    {
+        _fleet.StartOn("m2", Service("Sticky=true"), "db");
+        _fleet.Start(Text("net", "MachineOf=db.service"), "net");
+        _fleet.Start(Service($"Sticky=true\nMachineOf={peer}.service", "uploads"), "web");
+
+        var (exit, refusal) = _fleet.Fleetctl(choice);
+        _fleet.Pass(15);
+
+        Assert.Equal((1, "db/m2/db net/m2/net web/m2/db"), (exit, _fleet.Running));
+        Says("'fleetctl unload web.service'", refusal);
+        Says("web.service starts empty", _fleet.Type("unload web", choice, "start web"));
+        Assert.Equal(_fleet.PlaceOf("db"), _fleet.PlaceOf("web"));
+    }
+
+    [Fact]
+    public void A_strict_follower_is_not_left_on_a_lost_machine_either()
+    {
+        _fleet.StartOn("m2", Service("Sticky=strict"), "db");
+        _fleet.Start(Service("Sticky=strict\nMachineOf=db.service", "uploads"), "web");
+        _fleet.LoseSecond();
+
+        _fleet.Fails("data use --empty db", "'fleetctl unload web.service'");
+        _fleet.Type("unload web", "data use --empty db", "data use --empty web", "start web");
+
+        Assert.Equal("db/m1/db web/m1/db", _fleet.Running);
+    }
+
+    [Fact]
+    public void A_sticky_follower_with_the_same_data_moves_with_the_choice()
+    {
+        _fleet.StartOn("m2", Service("Sticky=true"), "db");
+        _fleet.Start(Service("Sticky=true\nMachineOf=db.service"), "web");
+
+        _fleet.Type("data use --force db m3");
+        _fleet.Pass(15);
+
+        Assert.Equal("db/m3/db web/m3/db", _fleet.Running);
+    }
 }
