@@ -34,6 +34,7 @@ public sealed record DataRequest(string Id, DataRunKind Kind, string Unit)
 
     /// <summary>True if the run of the other request does what this one asks. A backup must begin after its request.</summary>
     public bool Continues(DataRequest other) => Kind != DataRunKind.Backup
+        && Leave.All(other.Leave.Contains)
         && (Kind, Snapshot, Source, MachineId, IsForced) == (other.Kind, other.Snapshot, other.Source, other.MachineId, other.IsForced);
 }
 

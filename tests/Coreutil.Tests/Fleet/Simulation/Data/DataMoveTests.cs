@@ -182,4 +182,15 @@ public sealed class DataMoveTests : IDisposable
 
         Says("its own failure", screen.Error);
     }
+
+    [Fact]
+    public void A_drain_does_not_settle_for_a_move_onto_one_of_its_own_machines()
+    {
+        _fleet.Begin("drain --with-data m2");
+        _fleet.UntilStep(DataAction.Check);
+
+        _fleet.Type("drain --with-data m1 m2");
+
+        Assert.Equal("db/m3/db", _fleet.Running);
+    }
 }
