@@ -19,6 +19,7 @@ public sealed class SnapshotRulesTests
     [InlineData("RESTIC_REPOSITORY=/mnt")]
     [InlineData("RESTIC_REPOSITORY=relative\nRESTIC_PASSWORD=p")]
     [InlineData("RESTIC_PASSWORD=p")]
+    [InlineData("RESTIC_REPOSITORY=/mnt\nRESTIC_PASSWORD=")]
     [InlineData("RESTIC_REPOSITORY=https://store.test/bucket\nRESTIC_PASSWORD=p")]
     [InlineData("RESTIC_REPOSITORY=/mnt/${NAME}\nRESTIC_PASSWORD=p")]
     [InlineData("RESTIC_REPOSITORY=/mnt\nRESTIC_PASSWORD=$(cat password)")]

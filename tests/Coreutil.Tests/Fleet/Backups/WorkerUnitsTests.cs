@@ -15,6 +15,7 @@ public sealed class WorkerUnitsTests : IDisposable
     private readonly SteppedTime _time = new();
     private readonly MemoryUnitManager _manager;
     private readonly WorkerUnits _worker;
+    private string _engine = "echo local 3 /volumes/nfs";
 
     public WorkerUnitsTests()
     {
@@ -23,7 +24,7 @@ public sealed class WorkerUnitsTests : IDisposable
         {
             ReadSecret = (_, _) => Task.FromResult<byte[]?>(null),
             FindGroup = (unit, _) => Task.FromResult<string?>(unit == "hidden" ? throw new IOException("no cgroup") : $"/{unit}"),
-            UseEngine = () => new(ContainerEngine.Docker, ["sh", "-c", "echo local 3 /volumes/nfs"]),
+            UseEngine = () => new(ContainerEngine.Docker, ["sh", "-c", _engine]),
         };
     }
 
@@ -81,9 +82,35 @@ public sealed class WorkerUnitsTests : IDisposable
         Assert.Empty(_manager.Calls);
     }
 
-    private async Task<DataResult> RunAsync(string[] writers, Action end)
+    [Theory]
+    [InlineData(DataAction.Download, true)]
+    [InlineData(DataAction.Backup, false)]
+    public async Task Only_a_machine_that_receives_data_creates_its_volume(DataAction action, bool creates)
     {
-        var running = _worker.RunAsync(_backup, writers, Cancel);
+        _engine = $"case $1 in create) : >{_directory}/created;; inspect) echo local 0 /my volumes/data;; esac";
+
+        await RunAsync([], () => Folder.WriteResult(new()), _backup with { Action = action, Data = ["volume:data", "path:/srv/db"] });
+
+        Assert.Equal(["/my volumes/data", "/srv/db"], Folder.TakeOrder().Paths);
+        Assert.Equal(creates, File.Exists($"{_directory}/created"));
+    }
+
+    [Fact]
+    public async Task A_restarted_fleetd_waits_for_the_task_that_still_runs()
+    {
+        using var killed = new CancellationTokenSource();
+        _ = _worker.RunAsync(_backup, [], killed.Token);
+        await _time.UntilAwaitedAsync(TimeSpan.FromMilliseconds(50));
+        await killed.CancelAsync();
+
+        await RunAsync([], () => Folder.WriteResult(new()));
+
+        Assert.Single(_manager.Calls, call => call == $"Start {Unit}");
+    }
+
+    private async Task<DataResult> RunAsync(string[] writers, Action end, DataTask? task = null)
+    {
+        var running = _worker.RunAsync(task ?? _backup, writers, Cancel);
         await _time.UntilAwaitedAsync(TimeSpan.FromMilliseconds(50));
         end();
         await _time.PassUntilAsync(running, TimeSpan.FromSeconds(1));

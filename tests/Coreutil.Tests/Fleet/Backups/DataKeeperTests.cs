@@ -1,0 +1,97 @@
+using Coreutil.Fleet.Backups;
+using Coreutil.Fleet.Engine.Data;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Backups;
+
+namespace Coreutil.Tests.Fleet.Backups;
+
+// docs/reference/data-backups.md: what a machine checks before it touches the files.
+public sealed class DataKeeperTests : IDisposable
+{
+    private readonly string _directory = Directory.CreateTempSubdirectory("keeper").FullName;
+    private readonly List<(string Unit, IEnumerable<NamedData> Data)> _loaded = [];
+    private readonly SteppedTime _time = new();
+    private readonly Worker _worker = new();
+    private readonly CopyBars _bars;
+    private readonly DataKeeper _keeper;
+
+    public DataKeeperTests()
+    {
+        _bars = new(_directory);
+        _keeper = new(_worker, _bars, () => _loaded, _time);
+    }
+
+    public void Dispose() => Directory.Delete(_directory, recursive: true);
+
+    [Theory]
+    [InlineData(DataAction.FinalBackup, "state:db", true, "is still loaded")]
+    [InlineData(DataAction.Install, "state:db/wal", true, "is still loaded")]
+    [InlineData(DataAction.Install, "state:db", false, "^$")]
+    [InlineData(DataAction.Install, "state:other", true, "^$")]
+    public async Task Data_does_not_move_beside_a_unit_that_can_write_it(DataAction action, string data, bool isWritable, string error)
+    {
+        Load(data, isWritable);
+
+        Assert.Matches(error, (await OrderAsync(action)).Result!.Error ?? "");
+    }
+
+    [Fact]
+    public async Task An_installation_that_cannot_run_has_failed_and_bars_even_a_unit_without_backups()
+    {
+        _worker.Failure = new("the disk is full");
+
+        var answer = await OrderAsync(DataAction.Install);
+
+        Assert.True(answer is { IsReady: false, IsFinal: true, Result.Error: "the disk is full" });
+        Assert.NotNull(_bars.Explain("db.service", hasBackup: false));
+    }
+
+    [Fact]
+    public async Task A_superseded_copy_does_not_move_but_serves_a_unit_without_backups()
+    {
+        await OrderAsync(DataAction.Supersede);
+
+        Assert.Matches("superseded", (await OrderAsync(DataAction.FinalBackup)).Result!.Error);
+        Assert.Null(_bars.Explain("db.service", hasBackup: false));
+    }
+
+    [Theory]
+    [InlineData(4, true)]
+    [InlineData(6, false)]
+    public async Task A_writer_is_excused_from_its_check_until_five_seconds_after_the_thaw(int seconds, bool isExcused)
+    {
+        Load("state:db", isWritable: true);
+        _worker.HasFrozen = true;
+        await OrderAsync(DataAction.Backup);
+        Assert.Equal((true, false), (_keeper.IsExcused("user.service"), _keeper.IsExcused("other.service")));
+
+        _worker.HasFrozen = false;
+        _time.Advance(TimeSpan.FromSeconds(seconds));
+
+        Assert.Equal(isExcused, _keeper.IsExcused("user.service"));
+    }
+
+    private void Load(string data, bool isWritable) =>
+        _loaded.Add(("user.service", [new("Volume", data, DataPlace.Parse(data)) { IsWritable = isWritable }]));
+
+    private async Task<SupplyNote> OrderAsync(DataAction action)
+    {
+        var order = DataTasks.OrderOf(step: new("1", action, "db.service", "m1", ["state:db"]));
+        await _keeper.FollowAsync(new(IsStandby: false, []) { Preparations = [order] }, () => { }, TestContext.Current.CancellationToken);
+        return _keeper.ListNotes()[order.Name];
+    }
+
+    private sealed class Worker : IDataWorker
+    {
+        public IOException? Failure { get; set; }
+
+        public bool HasFrozen { get; set; }
+
+        public Task<DataResult> RunAsync(DataTask task, string[] writers, CancellationToken cancel) =>
+            Failure is null ? Task.FromResult(new DataResult()) : throw Failure;
+
+        public bool IsPausing(DataTask task) => HasFrozen;
+
+        public Task KeepAsync(IEnumerable<DataTask> tasks, CancellationToken cancel) => Task.CompletedTask;
+    }
+}

@@ -1,0 +1,156 @@
+using System.Text.Json;
+using Coreutil.Fleet.Backups.Work;
+using Coreutil.Fleet.Containers.Images;
+using Coreutil.Fleet.Fetching;
+using Coreutil.Fleet.Jobs.Backups;
+using static Coreutil.Tests.Fleet.Backups.ScriptedRestic;
+
+namespace Coreutil.Tests.Fleet.Backups;
+
+// docs/reference/data-backups.md, "Restore".
+public sealed class RestoringTests : IDisposable
+{
+    private static readonly DataTask _check = new("1", DataAction.Check, "db.service", ["state:db"]);
+    private static readonly DataTask _download = _check with { Action = DataAction.Download };
+    private static readonly Manifest _manifest = new("db.service", 1, MachineEngine.Processor, true, [new("state:db", "db", 1, 5)]);
+    private readonly ScriptedRestic _store = new();
+
+    public RestoringTests()
+    {
+        _store.Lists(Snapshot(1), Snapshot(2));
+        Offer(_manifest);
+    }
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    private string Side => FileTools.SideOf(_store.Data);
+
+    private string Content => File.ReadAllText($"{_store.Data}/file");
+
+    public void Dispose() => _store.Dispose();
+
+    [Theory]
+    [InlineData(null, "00000002")]
+    [InlineData("00000001ffff", "00000001")]
+    public async Task The_newest_snapshot_is_taken_unless_one_is_named(string? named, string taken) =>
+        Assert.Equal(taken, (await ReadAsync(_check with { Snapshot = named })).Snapshot!.Id);
+
+    [Fact]
+    public async Task No_other_snapshot_takes_the_place_of_a_missing_one() =>
+        await FailsAsync(ReadAsync(_download with { Snapshot = "00000003" }), "has no snapshot 00000003");
+
+    [Theory]
+    [InlineData(1L << 60, 1)]
+    [InlineData(1, 1L << 48)]
+    public async Task The_disk_needs_room_for_the_bytes_and_a_block_for_each_file(long bytes, long files)
+    {
+        _store.Lists(Snapshot(1) with { Bytes = bytes, Files = files });
+
+        await FailsAsync(ReadAsync(_check), "make room");
+    }
+
+    [Fact]
+    public async Task Holes_need_no_room_if_restic_can_make_them()
+    {
+        _store.Lists(Snapshot(1) with { Bytes = 1L << 60, Holes = 1L << 60 });
+        _store.On("restore", "");
+        await FailsAsync(ReadAsync(_check), "make room");
+
+        Offer(_manifest);
+        await ReadAsync(_download);
+
+        Assert.Matches("--verify .* --sparse", _store.Calls);
+    }
+
+    [Fact]
+    public async Task Another_image_another_processor_and_a_missing_directory_are_named()
+    {
+        Offer(_manifest with { Image = "postgres:15", Architecture = "riscv64" });
+
+        var result = await ReadAsync(_check with { Data = ["state:db", "state:wal"], Image = "postgres:17" });
+
+        Assert.Matches("lacks state:wal.*postgres:15.*riscv64", string.Join(' ', result.Warnings));
+    }
+
+    [Fact]
+    public async Task Only_a_snapshot_of_live_files_may_differ_from_its_manifest()
+    {
+        var larger = _manifest with { Entries = [new("state:db", "db", 1, 6)] };
+        Offer(larger);
+        await FailsAsync(ReadAsync(_download), "its manifest says 1 with 6");
+
+        Offer(larger with { IsExact = false });
+        Assert.Empty((await ReadAsync(_download)).Warnings);
+    }
+
+    [Fact]
+    public async Task A_link_in_the_snapshot_does_not_lead_out_of_the_download()
+    {
+        Offer(_manifest with { Entries = [new("state:db", "link/db", 1, 7)] }, $"ln -s {_store.Root} link");
+
+        await FailsAsync(ReadAsync(_download), "the snapshot lacks link/db");
+    }
+
+    [Fact]
+    public async Task The_earlier_files_stay_private_and_outlast_a_clean_up()
+    {
+        await ReadAsync(_download);
+        Assert.Equal("present", Content);
+
+        string aside = Assert.Single((await WorkAsync(DataAction.Install)).SetAside);
+        await WorkAsync(DataAction.Discard);
+
+        Assert.Equal(("saved", "present"), (Content, File.ReadAllText($"{aside}/file")));
+        Assert.Equal(Disk.Private, File.GetUnixFileMode(Path.GetDirectoryName(Side)!));
+    }
+
+    [Fact]
+    public async Task A_discarded_download_leaves_nothing()
+    {
+        await ReadAsync(_download);
+
+        Assert.Null((await WorkAsync(DataAction.Discard)).Error);
+
+        Assert.Empty(Directory.GetFileSystemEntries(Side));
+    }
+
+    [Fact]
+    public async Task The_files_stay_in_place_if_the_download_has_vanished()
+    {
+        await ReadAsync(_download);
+        Directory.Delete($"{Side}/{DataWork.Staged}", recursive: true);
+
+        Assert.Matches("the download is gone", (await WorkAsync(DataAction.Install)).Error);
+        Assert.Equal("present", Content);
+    }
+
+    [Fact]
+    public async Task A_loop_of_links_is_an_error()
+    {
+        File.CreateSymbolicLink($"{_store.Root}/loop", "loop");
+
+        await FailsAsync(new FileTools(_store.Time, Cancel).ResolveAsync($"{_store.Root}/loop", links: 38), "part of a loop");
+    }
+
+    [Theory]
+    [InlineData("/proc", true)]
+    [InlineData("/pro", false)]
+    public void A_mount_point_cannot_be_replaced(string path, bool isFixed) => Assert.Equal(isFixed, FileTools.WhyFixed(path) is not null);
+
+    private void Offer(Manifest manifest, string fill = "printf saved >db/file")
+    {
+        string print = $"echo '{JsonSerializer.Serialize(manifest, WorkJson.Default.Manifest)}'";
+        string scratch = $"{Side}/{DataWork.Scratch}";
+        _store.On("dump", print);
+        _store.On("restore", $"""
+            [ $2 != --help ] || exec echo --sparse
+            mkdir -p {scratch}/db && cd {scratch} && {print} >manifest.json && {fill}
+            """);
+    }
+
+    private Task<DataResult> ReadAsync(DataTask task) =>
+        new Restoring(_store.OrderOf(task), _store.Restic, new(_store.Time, Cancel)).RunAsync();
+
+    private Task<DataResult> WorkAsync(DataAction action) =>
+        new DataWork(_store.Root, _store.Time).RunAsync(_store.OrderOf(_check with { Action = action }), Cancel);
+}
