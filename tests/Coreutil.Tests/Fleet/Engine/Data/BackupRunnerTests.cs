@@ -1,0 +1,119 @@
+using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Engine.Data;
+using Coreutil.Fleet.Engine.Runners;
+using Coreutil.Fleet.Jobs.Backups;
+using Coreutil.Fleet.Registry.Data;
+using Coreutil.Tests.Fleet.Scheduling;
+using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
+
+namespace Coreutil.Tests.Fleet.Engine.Data;
+
+// docs/reference/data-backups.md: which runs the engine begins, and which it gives up.
+public sealed class BackupRunnerTests
+{
+    private readonly StillFleet _fleet = new();
+    private readonly Steadiness _timers;
+
+    public BackupRunnerTests()
+    {
+        _fleet.Add("db", Service("Backup=vault"), on: "m2");
+        _timers = new(_fleet.Time);
+    }
+
+    [Fact]
+    public void Each_machine_backs_up_the_one_unit_that_has_waited_longest()
+    {
+        _fleet.Add("wiki", Service("Backup=vault", "wiki"), on: "m2");
+        _fleet.Add("mail", Service("Backup=vault", "mail"), on: "m3");
+        _fleet.Keep(new("db.service") { LastRun = _fleet.Now.AddHours(-1) });
+        _fleet.Keep(new("wiki.service") { LastRun = _fleet.Now.AddHours(-2) });
+
+        Assert.Equal(["mail.service", "wiki.service"], ListBegun());
+    }
+
+    [Fact]
+    public void No_backup_begins_on_the_target_of_a_move()
+    {
+        _fleet.Add("mail", Service("Backup=vault", "mail"), on: "m3");
+        _fleet.Begin(new("1", DataRunKind.Move, "db.service") { MachineId = "m3" });
+
+        Assert.Empty(ListBegun());
+    }
+
+    [Theory]
+    [InlineData(9, false)]
+    [InlineData(11, true)]
+    public void A_unit_that_stays_ill_gets_its_backup_ten_minutes_late(int minutes, bool begins)
+    {
+        _fleet.Publish("db", "failed", "failed");
+        _fleet.Keep(new("db.service") { OwedSince = _fleet.Now.AddMinutes(-minutes) });
+
+        Assert.Equal(begins, ListBegun().Length > 0);
+    }
+
+    [Fact]
+    public void A_backup_that_keeps_failing_is_still_tried_each_hour()
+    {
+        _fleet.Keep(new("db.service") { Error = "away", Failures = 20, LastRun = _fleet.Now.AddHours(-1) });
+
+        Assert.Equal(["db.service"], ListBegun());
+    }
+
+    [Fact]
+    public void An_unloaded_unit_owes_no_backup()
+    {
+        var record = _fleet.Keep(new("db.service") { OwedSince = _fleet.Now.AddDays(-1), Error = "away" });
+
+        _fleet.Unload("db");
+
+        Assert.Empty(ListBegun());
+        Assert.Null(BackupTimes.FindDelay(_fleet["db"], record, _fleet.Now));
+        Assert.Null(BackupTimes.FindFailure(_fleet["db"], record));
+    }
+
+    [Fact]
+    public void A_fence_that_was_switched_off_no_longer_counts()
+    {
+        _fleet.Keep(new("db.service") { FencedMachine = "m2" });
+
+        Assert.Null(Assert.Single(ListChanges()).FencedMachine);
+    }
+
+    [Fact]
+    public async Task A_restore_fails_if_its_unit_is_not_up_in_five_minutes()
+    {
+        _fleet.Begin(new("1", DataRunKind.Restore, "db.service"), at: DataAction.Start);
+        _fleet.Publish("db", "activating", "start");
+        await PassAsync();
+        Assert.Empty(_fleet.Written.Backups);
+
+        _fleet.Time.Advance(TimeSpan.FromMinutes(5));
+        await PassAsync();
+
+        Assert.Matches("is activating", Assert.Single(_fleet.Written.Backups["db.service"].Ended).Error);
+    }
+
+    [Fact]
+    public async Task A_copy_that_is_the_current_one_again_is_not_marked_as_superseded()
+    {
+        _fleet.Keep(new("db.service") { Chores = [new("1", DataAction.Supersede, "db.service", "m2", ["state:db"])] });
+
+        var pass = await PassAsync();
+
+        Assert.Empty(pass.Preparations);
+        Assert.Empty(_fleet.Written.Backups["db.service"].Chores);
+    }
+
+    private BackupRecord[] ListChanges() => new BackupSchedule(_fleet.State, _ => null, _fleet.Now).ListChanges();
+
+    private string[] ListBegun() => [.. ListChanges().Where(record => record.Run is not null).Select(record => record.Unit)];
+
+    private async Task<OperationPass> PassAsync()
+    {
+        _timers.BeginPass(sight: 1);
+        var pass = new OperationPass(_fleet.State, new(_fleet.Snapshot), _timers);
+        new BackupRunner(_fleet.Writer, _fleet.Time).Continue(pass);
+        await pass.WriteAsync(TestContext.Current.CancellationToken);
+        return pass;
+    }
+}

@@ -1,0 +1,218 @@
+using Coreutil.Fleet.Engine.Data;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Backups;
+using Coreutil.Fleet.Registry.Data;
+using Coreutil.Tests.Fleet.Scheduling;
+using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
+using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
+
+namespace Coreutil.Tests.Fleet.Engine.Data;
+
+// docs/reference/data-backups.md: the order and the end of each step of a run.
+public sealed class DataStagesTests
+{
+    private static readonly DataRequest _move = new("1", DataRunKind.Move, "db.service") { MachineId = "m3" };
+    private static readonly SecretVersion _secret = new("vault", "present");
+    private readonly StillFleet _fleet = new();
+
+    public DataStagesTests() => _fleet.Add("db", Service("Backup=vault\nBackupPause=7s\nBackupKeep=2d"), on: "m2");
+
+    [Theory]
+    [InlineData(DataRunKind.Backup, false, "present", false, false)]
+    [InlineData(DataRunKind.Backup, false, "earlier", false, true)]
+    [InlineData(DataRunKind.Backup, true, "present", true, true)]
+    [InlineData(DataRunKind.Move, true, "present", false, false)]
+    public void Only_a_new_secret_or_a_forced_backup_may_create_a_repository(
+        DataRunKind kind, bool hasForce, string provenSecret, bool isForced, bool mayCreate)
+    {
+        var record = _fleet.Begin(_move with { Kind = kind, IsForced = hasForce }, at: DataAction.Backup);
+
+        var task = TaskOf(_fleet.Keep(record with { Secret = new("vault", provenSecret) }))!;
+
+        Assert.Equal((isForced, mayCreate), (task.IsForced, task.MayCreate));
+        Assert.Equal(("vault", TimeSpan.FromSeconds(7), TimeSpan.FromDays(2)), (task.Secret, task.Pause, task.Keep));
+    }
+
+    [Fact]
+    public void The_snapshot_of_another_unit_is_read_with_the_secret_of_that_unit()
+    {
+        _fleet.Add("live", Service("Backup=production", "live"));
+
+        var record = _fleet.Begin(new("1", DataRunKind.Restore, "db.service") { Source = "live.service" }, at: DataAction.Download);
+
+        Assert.Equal("production", TaskOf(record)!.Secret);
+    }
+
+    [Theory]
+    [InlineData(DataAction.FinalBackup, "any")]
+    [InlineData(DataAction.Download, null)]
+    public void An_answer_without_the_final_snapshot_or_with_a_gap_is_a_failure(DataAction action, string? warning)
+    {
+        var record = _fleet.Begin(_move, action);
+
+        Answer(record.Run!.Current, new() { Warnings = [warning!] });
+
+        Assert.Matches("its answer is damaged", ResultOf(record).Error);
+    }
+
+    [Fact]
+    public void The_answer_to_an_earlier_run_does_not_count()
+    {
+        var record = _fleet.Begin(_move, at: DataAction.Install);
+
+        Answer(record.Run!.Current with { Id = "earlier" }, new());
+
+        Assert.IsType<DataVerdict.Wait>(Judge(record));
+    }
+
+    [Theory]
+    [InlineData(DataRunKind.Backup, DataAction.Backup, DataFault.NoCopy)]
+    [InlineData(DataRunKind.Move, DataAction.Backup, DataFault.NoFiles)]
+    [InlineData(DataRunKind.Move, DataAction.FinalBackup, DataFault.NoCopy)]
+    public void Only_the_first_copy_of_a_move_may_fail(DataRunKind kind, DataAction action, DataFault fault)
+    {
+        var record = _fleet.Begin(_move with { Kind = kind }, action);
+
+        Answer(record.Run!.Current, new("failed") { Fault = fault });
+
+        Assert.Equal("on m2: failed", ResultOf(record).Error);
+    }
+
+    [Fact]
+    public void Nothing_is_installed_after_a_user_has_chosen_another_copy()
+    {
+        var record = _fleet.Begin(_move, at: DataAction.Install);
+
+        _fleet.Choose("db", "m1");
+
+        Assert.Matches("has changed meanwhile", ResultOf(record).Error);
+        Assert.Null(TaskOf(record));
+    }
+
+    [Theory]
+    [InlineData("m2", DataAction.Prepare, false, true)]
+    [InlineData("m2", DataAction.Backup, true, false)]
+    [InlineData("m1", DataAction.Backup, false, false)]
+    public void Of_two_runs_with_a_common_unit_the_further_or_older_one_goes_first(
+        string machineId, DataAction laterStep, bool firstWaits, bool laterWaits)
+    {
+        _fleet.Add("cache", Service("Backup=vault\nMachineOf=db.service", "cache"), machineId);
+        var first = _fleet.Begin(_move);
+        _fleet.Time.Advance(TimeSpan.FromSeconds(1));
+
+        var later = _fleet.Begin(new("2", DataRunKind.Backup, "cache.service"), laterStep);
+
+        Assert.Equal((firstWaits, laterWaits), (Waits(first), Waits(later)));
+
+        bool Waits(BackupRecord record) =>
+            Judge(record) is DataVerdict.Wait wait && wait.Reason.EndsWith("is under way", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_failed_download_on_the_target_gets_five_minutes_unless_it_is_final()
+    {
+        _fleet.Add("db", Service($"Backup=vault\n{StillFleet.Download}"), on: "m2");
+        var record = _fleet.Begin(_move);
+        var order = Assert.Single(new DataStages(record.Run!, _fleet.State).ListPreparations(record, _ => _secret));
+
+        _fleet.Fail(order, isFinal: false);
+        Assert.Equal(TimeSpan.FromMinutes(5), Assert.IsType<DataVerdict.Wait>(Judge(record)).Timeout);
+
+        _fleet.Fail(order, isFinal: true);
+        Assert.Matches(@"cannot download \(on Machine\(m3", ResultOf(record).Error);
+    }
+
+    [Theory]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(true, true)]
+    public void A_stop_needs_the_answer_of_the_machine_and_the_end_of_its_states(bool hasAnswered, bool isUnloaded)
+    {
+        var record = _fleet.Begin(_move, at: DataAction.Stop);
+        if (hasAnswered)
+        {
+            Answer(record.Run!.Current, new());
+        }
+
+        if (isUnloaded)
+        {
+            _fleet.Unpublish("db");
+        }
+
+        Assert.Equal(hasAnswered && isUnloaded, Judge(record) is DataVerdict.End);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Only_a_forced_restore_does_not_wait_for_the_fence_of_a_late_machine(bool isForced)
+    {
+        var record = _fleet.Begin(_move with { Kind = DataRunKind.Restore, IsForced = isForced }, at: DataAction.Stop);
+        _fleet.Keep(record with { FencedMachine = "m2" });
+
+        _fleet.Lose("m2");
+
+        Assert.Equal(isForced, Judge(record) is DataVerdict.End);
+    }
+
+    [Fact]
+    public void A_unit_may_need_a_second_start_after_a_restore()
+    {
+        var record = _fleet.Begin(new("1", DataRunKind.Restore, "db.service"), at: DataAction.Start);
+
+        _fleet.Publish("db", "activating", "auto-restart");
+
+        Assert.NotNull(Assert.IsType<DataVerdict.Wait>(Judge(record)).Timeout);
+    }
+
+    [Fact]
+    public void A_restore_does_not_wait_for_a_unit_whose_peer_was_unloaded()
+    {
+        _fleet.Add("net", Text("net"), on: "m2");
+        _fleet.Add("reader", Service("MachineOf=net.service"), on: "m2");
+        var record = _fleet.Begin(new("1", DataRunKind.Restore, "db.service"), at: DataAction.Start);
+
+        _fleet.Unload("net");
+        _fleet.Unpublish("reader");
+
+        Assert.Null(ResultOf(record).Error);
+    }
+
+    [Theory]
+    [InlineData("", "db/inner", "m2", true)]
+    [InlineData("", "db", "m3", true)]
+    [InlineData("", "db", "m1", false)]
+    [InlineData("", "other", "m2", false)]
+    [InlineData("Global=true", "db", "m2", false)]
+    public void A_move_holds_a_new_unit_only_beside_its_copies(string demands, string directory, string machineId, bool isHeld)
+    {
+        var run = _fleet.Begin(_move, at: DataAction.Download).Run!;
+
+        Assert.Equal(isHeld, run.Holds(_fleet.Add("new", Service(demands, directory)), machineId));
+    }
+
+    [Fact]
+    public void The_switch_also_outdates_the_directories_inside_the_data()
+    {
+        _fleet.Add("wal", Service("Sticky=true", "db/wal"), on: "m2");
+        var record = _fleet.Begin(_move, at: DataAction.Switch);
+
+        var changes = new DataOutcome(record, _fleet.State, _ => _secret, _fleet.Now).ListSwitches();
+
+        var uses = changes.SelectMany(change => change.Wanted!.Uses).Select(use => $"{use.Unit} {use.Machine} {use.Standing}");
+        Assert.Equal(["db.service m2 Older", "db.service m3 Current", "wal.service m2 Older"], uses);
+    }
+
+    private DataVerdict Judge(BackupRecord record) => new DataStages(record.Run!, _fleet.State).Judge(record);
+
+    private DataResult ResultOf(BackupRecord record) => Assert.IsType<DataVerdict.End>(Judge(record)).Result;
+
+    private DataTask? TaskOf(BackupRecord record) =>
+        new DataStages(record.Run!, _fleet.State).ListPreparations(record, _ => _secret).SingleOrDefault()?.Task;
+
+    private void Answer(DataStep step, DataResult result)
+    {
+        var order = DataTasks.OrderOf(step);
+        _fleet.Note(order.Name, order.Machine, new(order.Ticket, "", IsFinal: false) { Result = result });
+    }
+}

@@ -1,0 +1,196 @@
+using Coreutil.Fleet.Engine.Runners;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Tests.Fleet.Scheduling;
+using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
+using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
+
+namespace Coreutil.Tests.Fleet.Engine;
+
+// The next step of a restart, a scale and a rebalance (docs/reference/fleet-api.md).
+public sealed class OperationStagesTests
+{
+    private static readonly OperationRequest _scale = new(OperationKind.Scale) { Units = ["web@.service"], Count = 1 };
+    private static readonly OperationRequest _restart = new(OperationKind.Restart) { Units = ["web@1.service"] };
+    private readonly StillFleet _fleet = new();
+
+    public OperationStagesTests() => _fleet.Add("web@", Text("web"), target: TargetState.Inactive);
+
+    [Theory]
+    [InlineData("web@.service", -1)]
+    [InlineData("web@.service", 1001)]
+    [InlineData("web@.service", null)]
+    [InlineData("web@1.service", 1)]
+    public void A_scale_needs_a_template_and_a_sound_count(string unit, int? count) =>
+        Assert.Matches("needs one template", OperationStages.Plan(_scale with { Units = [unit], Count = count }, _fleet.State).Refusal);
+
+    [Fact]
+    public void A_scale_fails_if_its_template_is_destroyed_meanwhile()
+    {
+        var scale = Plan(_scale);
+
+        _fleet.Destroy("web@");
+
+        Assert.Matches("destroyed the template", Advance(scale).Reason?.Text);
+    }
+
+    [Fact]
+    public void A_scale_creates_no_instance_whose_settings_contradict_each_other()
+    {
+        _fleet.Add("web@", Text("web", "MachineOf=db@%i.service\nConflicts=db@1.service"), target: TargetState.Inactive);
+
+        Assert.Equal(OperationPhase.Halted, Advance(Plan(_scale)).Phase);
+    }
+
+    [Fact]
+    public void A_scale_launches_a_stopped_instance()
+    {
+        _fleet.Add("web@1", Text("web"), on: "m1", TargetState.Loaded);
+
+        Assert.Equal(["web@1.service"], Assert.IsType<OperationAction.ChangeUnits>(Next(Plan(_scale))).Launched);
+    }
+
+    [Fact]
+    public void A_scale_waits_for_no_global_instance()
+    {
+        _fleet.Add("web@1", Text("web", "Global=true"));
+
+        Assert.Empty(Advance(Plan(_scale)).Pending);
+    }
+
+    [Theory]
+    [InlineData(3, 0)]
+    [InlineData(0, 15)]
+    public void A_crashing_instance_fails_a_scale_and_with_a_wait_at_once(int wait, int timeout)
+    {
+        _fleet.Add("web@1", Text("web"), on: "m1");
+        _fleet.Publish("web@1", "activating", "auto-restart");
+
+        AssertWaits(Plan(_scale with { Wait = TimeSpan.FromSeconds(wait) }), ReasonCode.UnitFailed, timeout);
+    }
+
+    [Fact]
+    public void A_scale_gives_up_an_instance_that_cannot_be_loaded()
+    {
+        var job = _fleet.Add("web@1", Text("web"), on: "m1");
+        _fleet.Unpublish("web@1");
+        _fleet.Note(job.Name, "m1", new(job.Unit.Hash, "has a wrong checksum", IsFinal: true));
+
+        AssertWaits(Plan(_scale), ReasonCode.NotPrepared, seconds: 15);
+    }
+
+    [Fact]
+    public void A_scale_brings_back_the_latest_instance_whose_data_was_not_given_up()
+    {
+        foreach (string unit in (string[])["web@5", "web@6", "web@7"])
+        {
+            _fleet.Add(unit, Service("Sticky=true", "web-%i"), on: "m1");
+            _fleet.Destroy(unit);
+            _fleet.Time.Advance(TimeSpan.FromMinutes(1));
+        }
+
+        _fleet.Choose("web@7", machineId: null);
+
+        Assert.Equal("web@6.service", Plan(_scale).Pending[0].Unit);
+    }
+
+    [Theory]
+    [InlineData("gone.service", "not found")]
+    [InlineData("logs.service", "global and not launched")]
+    public void A_restart_that_the_engine_cannot_plan_fails(string unit, string reason)
+    {
+        _fleet.Add("logs", Text("logs", "Global=true"), target: TargetState.Loaded);
+
+        Assert.Matches(reason, Plan(_restart with { Units = [unit] }).Reason?.Text);
+    }
+
+    [Fact]
+    public void A_restart_skips_an_unloaded_instance()
+    {
+        _fleet.Add("web@1", Text("web"), target: TargetState.Inactive);
+
+        Assert.True(Advance(Plan(_restart)) is { IsOpen: true, Pending: [], Finished: [{ Action: StepAction.Skip }] });
+    }
+
+    [Fact]
+    public void A_restart_right_after_a_stop_waits_until_the_machine_has_seen_the_stop()
+    {
+        _fleet.Add("web@1", Text("web"), on: "m1", TargetState.Loaded);
+
+        AssertWaits(Plan(_restart), ReasonCode.NotStopped, seconds: 300);
+    }
+
+    [Theory]
+    [InlineData(true, 0)]
+    [InlineData(false, 300)]
+    public void A_restart_stops_no_unit_without_its_downloads(bool isFinal, int timeout)
+    {
+        _fleet.Add("web@1", Text("web", StillFleet.Download), on: "m1");
+        var restart = Plan(_restart);
+
+        _fleet.Fail(Next(restart).Preparation!, isFinal);
+
+        AssertWaits(restart, ReasonCode.NotPrepared, timeout);
+    }
+
+    [Theory]
+    [InlineData(true, 0)]
+    [InlineData(false, 300)]
+    public void A_restart_waits_for_a_failed_sibling_unless_it_is_immediate(bool isImmediate, int timeout)
+    {
+        _fleet.Add("web@1", Text("web"), on: "m1");
+        _fleet.Add("web@2", Text("web"), on: "m2");
+        _fleet.Publish("web@2", "failed", "failed");
+
+        AssertWaits(Plan(_restart with { IsImmediate = isImmediate }), ReasonCode.StopRefused, timeout);
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public void A_rebalance_makes_no_more_moves_than_it_may(int most, bool movesAgain)
+    {
+        Array.ForEach(["web@1", "web@2", "web@3"], unit => _fleet.Add(unit, Text("web"), on: "m1"));
+
+        var rebalance = Plan(new(OperationKind.Rebalance) { Count = most }) with { Finished = [new(StepAction.Move, ["a.service"])] };
+
+        Assert.Equal(movesAgain, Next(rebalance) is OperationAction.BeginMove);
+    }
+
+    [Fact]
+    public void A_rebalance_stops_no_instance_while_a_sibling_is_down()
+    {
+        Array.ForEach(["web@1", "web@2", "web@3"], unit => _fleet.Add(unit, Text("web"), on: "m1"));
+        _fleet.Add("web@4", Text("web"), on: "m2");
+        _fleet.Publish("web@4", "failed", "failed");
+
+        AssertWaits(Plan(new(OperationKind.Rebalance)), ReasonCode.StopRefused, seconds: 300);
+    }
+
+    [Fact]
+    public void A_deployment_without_changes_ends_when_its_unit_is_up()
+    {
+        _fleet.Add("web@1", Text("web"), on: "m1");
+        _fleet.Publish("web@1", "activating", "start");
+        var check = Plan(_restart with { Kind = OperationKind.Deploy });
+        AssertWaits(check, ReasonCode.Incomplete, seconds: 300);
+
+        _fleet.Publish("web@1", "active", "running");
+
+        Assert.Equal(OperationPhase.Done, Advance(check).Phase);
+    }
+
+    private Operation Plan(OperationRequest request) =>
+        Advance(new("1", request, OperationPhase.Running, [], [], _fleet.Now)) with { Revision = 1 };
+
+    private OperationAction Next(Operation operation) => OperationStages.Next(operation, _fleet.Snapshot, _fleet.State);
+
+    private Operation Advance(Operation operation) => Assert.IsType<OperationAction.Advance>(Next(operation)).Next;
+
+    private void AssertWaits(Operation operation, string code, int seconds)
+    {
+        var wait = Assert.IsType<OperationAction.Wait>(Next(operation));
+        Assert.Equal(code, wait.Reason.Code);
+        Assert.Equal(TimeSpan.FromSeconds(seconds), wait.Timeout);
+    }
+}
