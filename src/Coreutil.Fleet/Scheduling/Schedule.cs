@@ -377,7 +377,14 @@ public static class Schedule
             return true;
         }
 
-        return !data.Wishes.Contains(machineId) && (data.Wishes.Any() || DataPull.FindOlderUses(job, machineId, state).Any());
+        var olderUses = DataPull.FindOlderUses(job, machineId, state);
+        if (data.Wishes.Contains(machineId))
+        {
+            // The wish may be that of a follower, whose data must not keep the job on a copy that a user has rejected.
+            return olderUses.Any(use => use.Unit == job.Name);
+        }
+
+        return data.Wishes.Any() || olderUses.Any();
     }
 
     private static bool CanReturn(Job job, string machineId, ClusterState state, Board board) =>
