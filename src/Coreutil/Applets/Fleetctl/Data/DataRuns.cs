@@ -123,7 +123,12 @@ internal sealed class DataRuns(IFleetApi api, AppletContext context, DataNames n
 
     private string Describe(DataStep step, DataSnapshot snapshot, string machine)
     {
-        string size = snapshot.Bytes < 1024 ? $"{snapshot.Bytes} bytes" : Resources.Size(snapshot.Bytes);
+        string size = snapshot.Bytes switch
+        {
+            1 => "1 byte",
+            < 1024 => $"{snapshot.Bytes} bytes",
+            _ => Resources.Size(snapshot.Bytes),
+        };
         string content = $"{snapshot.Id} ({size} in {snapshot.Files} {(snapshot.Files == 1 ? "file" : "files")})";
         string age = TimeText.Ago(TimeSpan.FromSeconds(Math.Ceiling((context.Time.GetUtcNow() - snapshot.Time).TotalSeconds)));
         return step.Action switch
