@@ -1,3 +1,4 @@
+using System.Text;
 using Coreutil.Tests.Fleet.Simulation;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using Coreutil.Tests.Fleet.Simulation.Apps;
@@ -81,6 +82,20 @@ public sealed class ContainerFilesTests : IDisposable
         string told = _fleet.Type($"secret set login {_fleet.Write("login", $"{line}\n")}");
 
         Assert.Equal(isNoted, told.Contains("line break", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("PASSWORD=bär", "latin1", true)]
+    [InlineData("# für a=b", "latin1", false)]
+    [InlineData("PASSWORD=bär", "utf-8", false)]
+    [InlineData("PASSWORD=bär", "utf-16", false)]
+    public void A_secret_variable_that_would_lose_a_character_gets_a_note(string line, string encoding, bool isNoted)
+    {
+        File.WriteAllText($"{_folder}/shop.env", $"NAME=shop\n{line}\n", Encoding.GetEncoding(encoding));
+
+        string told = _fleet.Type($"secret set shop.env {_folder}/shop.env");
+
+        Assert.Equal(isNoted, told.Contains("is not UTF-8", StringComparison.Ordinal));
     }
 
     [Fact]

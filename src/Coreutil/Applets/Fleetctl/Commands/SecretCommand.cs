@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using System.Text.Unicode;
 using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
@@ -77,6 +78,12 @@ internal static class SecretCommand
                 await context.Error.WriteLineAsync(
                     $"Note: line {number} of {pair[0]} names another variable, which fleet does not fill in. Write its value there.");
             }
+
+            if (HasVariableInOtherEncoding(values[pair[0]]))
+            {
+                await context.Error.WriteLineAsync(
+                    $"Note: a line NAME=VALUE of {pair[0]} is not UTF-8, so as a variable it loses characters. Save it as UTF-8.");
+            }
         }
 
         if (request.IsDryRun)
@@ -99,6 +106,20 @@ internal static class SecretCommand
         }
 
         return failed.Length == 0 ? ExitCode.Success : ExitCode.Failure;
+    }
+
+    /// <summary>The machines do not refuse such a file, because units of 0.4.0 may run with one.</summary>
+    private static bool HasVariableInOtherEncoding(byte[] value)
+    {
+        foreach (var line in value.AsSpan().Split((byte)'\n'))
+        {
+            if (!Utf8.IsValid(value.AsSpan(line)) && IsAssignment(value.AsSpan(line)))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     /// <summary>The messages do not repeat a wrong word, because it may be the value.</summary>
