@@ -154,7 +154,9 @@ public sealed class FleetServer : IAsyncDisposable
             new(registry, secrets, keys, paths),
             _files.Cluster,
             new(_files.Cluster, _files.Own, ReadCurrentAsync),
-            new(registry, _member.Images!, _forwarder, _id, id => roster?.Current.Members.Any(member => member.Id == id) == true),
+            new(
+                () => registry.Snapshot, _member.Images!, _forwarder, _id,
+                id => roster?.Current.Members.Any(member => member.Id == id) == true),
             new(alerts),
             new(_id, manager, _member.Units, etcd, keys, paths));
         _api = new(parts, cancel => WaitUntilAvailableAsync(config.EtcdRequestTimeout, cancel), log)

@@ -12,7 +12,7 @@ namespace Coreutil.Fleet.Api.Server;
 
 /// <summary>Serves <c>/x-images</c>. An engine asks the registry, because only it knows its mirrors, proxies and certificates.</summary>
 internal sealed class ImagesHandler(
-    IRegistry registry, MachineImages images, MachineForwarder forwarder, string machineId, Func<string, bool> isMember)
+    Func<RegistrySnapshot> read, MachineImages images, MachineForwarder forwarder, string machineId, Func<string, bool> isMember)
 {
     private const int MostAsked = 3;
 
@@ -87,7 +87,7 @@ internal sealed class ImagesHandler(
     /// </summary>
     private MachineState[] FindMachines(string name, XFleetRequirements unit)
     {
-        var snapshot = registry.Snapshot;
+        var snapshot = read();
         var homes = snapshot.Jobs.Values.Where(job => job.Service == Instance.ServiceOf(name)).Select(job => job.TargetMachine).ToHashSet();
         return
         [

@@ -21,6 +21,9 @@ public sealed class MachineEngine(FleetConfig config)
     /// <summary>The engine that the settings or the first use have chosen, or null.</summary>
     public ContainerEngine? Chosen => Enum.TryParse(Choice, ignoreCase: true, out ContainerEngine engine) ? engine : null;
 
+    /// <inheritdoc cref="EngineClient.Locate"/>
+    internal Func<EngineClient, EngineClient?> LocateProgram { get; init; } = client => client.Locate();
+
     private string? Choice => config.ContainerEngine ?? SmallFile.TryReadText(_record);
 
     /// <summary>Returns null if the machine has no engine.</summary>
@@ -47,5 +50,5 @@ public sealed class MachineEngine(FleetConfig config)
         return client;
     }
 
-    private EngineClient? Locate(ContainerEngine engine) => EngineClient.Of(engine, config.DockerEndpoint).Locate();
+    private EngineClient? Locate(ContainerEngine engine) => LocateProgram(EngineClient.Of(engine, config.DockerEndpoint));
 }

@@ -78,4 +78,22 @@ public sealed class ContainerTests
     {
         Assert.Equal(expected, ContainerLine.Insert(status, "Docker: app up"));
     }
+
+    [Fact]
+    public void The_volumes_of_the_image_are_a_part_of_the_published_state()
+    {
+        var container = InspectedContainer.Read("db", new() { Mounts = [new() { Name = "own" }, new() { Name = "fleet-volume_db" }] });
+        using var state = new MemoryStream();
+        using (var json = new Utf8JsonWriter(state))
+        {
+            json.WriteStartObject();
+            ContainerJson.Write(json, container);
+            json.WriteEndObject();
+        }
+
+        var read = ContainerJson.Read(JsonElement.Parse(state.ToArray()))!;
+
+        Assert.Equal("fleet-volume_db", Assert.Single(read.ImageVolumes));
+        Assert.NotEqual(container with { ImageVolumes = [] }, read);
+    }
 }

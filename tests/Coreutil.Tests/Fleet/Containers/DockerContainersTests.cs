@@ -232,6 +232,34 @@ public sealed class DockerContainersTests : IAsyncDisposable
         await running.EndAsync();
     }
 
+    [Fact]
+    public async Task A_failure_of_the_engine_is_no_answer_about_a_container()
+    {
+        _states["app"] = "running";
+        _containers.Follow(_app);
+        await _time.UntilAwaitedAsync(TimeSpan.FromSeconds(2));
+        Assert.True(_containers.IsUnasked("app"));
+        await Assert.ThrowsAsync<IOException>(() => _containers.FindRunningAsync("app", _stop.Token));
+
+        await StartDockerAsync();
+        _time.Advance(TimeSpan.FromSeconds(2));
+        await UntilAsync("running");
+
+        Assert.False(_containers.IsUnasked("app"));
+        Assert.Equal("running", _containers.FindKnown("app")?.Status);
+    }
+
+    [Fact]
+    public async Task Only_a_running_container_has_a_process_to_enter()
+    {
+        (_states["app"], _states["old"]) = ("running", "exited");
+        await StartDockerAsync();
+
+        Assert.Equal(new RunningContainer(ContainerEngine.Docker, "0123", 42), await _containers.FindRunningAsync("app", _stop.Token));
+        Assert.Null(await _containers.FindRunningAsync("old", _stop.Token));
+        Assert.Null(await _containers.FindRunningAsync("missing", _stop.Token));
+    }
+
     private Task UntilAsync(string? status) => Eventually.IsTrueAsync(
         () => _containers.Follow(_app).GetValueOrDefault("app")?.Status == status,
         $"the container is not {status ?? "gone"}");
@@ -273,7 +301,9 @@ public sealed class DockerContainersTests : IAsyncDisposable
                 break;
             case [.., "containers", var name, "json"] when _states.TryGetValue(name, out string? status):
                 _asked.Enqueue(name);
-                await http.Response.WriteAsync($$$"""{"Name":"/{{{name}}}","State":{"Status":"{{{status}}}"}}""");
+                int pid = status == "running" ? 42 : 0;
+                await http.Response.WriteAsync(
+                    $$$"""{"Id":"0123","Name":"/{{{name}}}","State":{"Pid":{{{pid}}},"Status":"{{{status}}}"}}""");
                 break;
             default:
                 http.Response.StatusCode = StatusCodes.Status404NotFound;

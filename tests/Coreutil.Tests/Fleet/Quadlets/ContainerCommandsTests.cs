@@ -3,6 +3,7 @@ using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Supplies;
+using Coreutil.Units.Files;
 using static Coreutil.Tests.Fleet.Quadlets.EngineCommands;
 
 namespace Coreutil.Tests.Fleet.Quadlets;
@@ -19,6 +20,18 @@ public sealed class ContainerCommandsTests
     [InlineData("HealthCmd=none\nHealthRetries=1", "--no-healthcheck|IMAGE")]
     [InlineData("ReadOnly=yes\nTmpfs=/run\nVolume=/a:/tmp/", "--read-only|--tmpfs|/var/tmp:exec,mode=1777|--tmpfs|/run|")]
     [InlineData("Exec=a ; $B \"\" #c", "IMAGE|a|;|$B||#c")]
+    [InlineData("HealthCmd=[\"NONE\"]", "--no-healthcheck|IMAGE")]
+    [InlineData("HealthCmd=[\"a b\"]", "--health-cmd|a b|IMAGE")]
+    [InlineData("HealthCmd=[\"a\", \"b c\"]", "--health-cmd|'a' 'b c'|IMAGE")]
+    [InlineData("User=app", "--user|app|IMAGE")]
+    [InlineData("User=1\nGroup=2", "--user|1:2|IMAGE")]
+    [InlineData("ReadOnly=yes\nReadOnly=off", "web_1|IMAGE")]
+    [InlineData("DropCapability=all\nNoNewPrivileges=true", "--cap-drop|all|--security-opt=no-new-privileges|IMAGE")]
+    [InlineData("SeccompProfile=/etc/a.json", "--security-opt|seccomp=/etc/a.json|IMAGE")]
+    [InlineData("HostName=\"%p-%i\"", "--hostname|web-1|IMAGE")]
+    [InlineData("AddDevice=/no/needed -/no/optional -/dev/null:/dev/a", "--device|/no/needed|--device|/dev/null:/dev/a|IMAGE")]
+    [InlineData("StopTimeout=5\n[Service]\nTimeoutStopSec=1min", "never|--name|systemd-web_1|--stop-timeout|5|IMAGE")]
+    [InlineData("Exec=\"a\\nb\"", "IMAGE|a\nb")]
     public void Docker_gets_what_the_key_means_to_Podman(string lines, string expected) =>
         Assert.Contains(expected, Show(Load(Stored(lines), ContainerEngine.Docker)), StringComparison.Ordinal);
 
@@ -126,6 +139,109 @@ public sealed class ContainerCommandsTests
 
         Assert.All(ContainerKeys.Rows, key => Assert.Contains($"`{key.Name}`", page, StringComparison.Ordinal));
     }
+
+    [Theory]
+    [InlineData("Environment=A=1", "A", true)]
+    [InlineData("Environment=B=1", "A", false)]
+    [InlineData("EnvironmentFile=/etc/web", "A", true)]
+    [InlineData("EnvironmentFile=/etc/web", "CREDENTIALS_DIRECTORY", false)]
+    [InlineData("EnvironmentFile=/etc/web", "SECRET", false)]
+    [InlineData("StateDirectory=web", "STATE_DIRECTORY", true)]
+    [InlineData("StateDirectory=web", "CACHE_DIRECTORY", false)]
+    [InlineData("Nice=1", "NICE", false)]
+    public void Only_a_variable_that_the_service_can_set_is_replaced(string setting, string name, bool isReplaced)
+    {
+        string variable = $"${{{name}}}";
+        var file = Stored($"Exec={variable}\n[Service]\n{setting}");
+
+        string loaded = Load(file, ContainerEngine.Docker, secrets: new([], ["SECRET"], "/secrets"));
+
+        Assert.Equal(isReplaced, ArgumentsOf(loaded)[^1] != variable);
+    }
+
+    [Fact]
+    public void A_container_sees_its_downloads_read_only_at_the_same_path()
+    {
+        string loaded = Load(Stored("Exec=${FETCH_DIRECTORY}/app"), ContainerEngine.Docker, fetched: "/f");
+
+        Assert.EndsWith("/f:/f:ro,z|--name|systemd-web_1|--env|FETCH_DIRECTORY=/f|IMAGE|/f/app", Show(loaded), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("", "TimeoutStopSec", "30")]
+    [InlineData("StopTimeout=300", "TimeoutStopSec", "320")]
+    [InlineData("[Service]\nTimeoutStopSec=5min", "TimeoutStopSec", "5min")]
+    [InlineData("[Service]\nRestart=always", "SuccessExitStatus", "143")]
+    [InlineData("[Service]\nRestart=on-failure", "SuccessExitStatus", null)]
+    [InlineData("[Service]\nType=notify", "Type", null)]
+    [InlineData("Notify=true", "NotifyAccess", "all")]
+    [InlineData("Notify=true\n[Service]\nType=oneshot", "Type", "oneshot")]
+    [InlineData("HealthCmd=check\n[Service]\nType=oneshot", "ExecStartPost", null)]
+    public void The_service_has_the_settings_that_its_container_needs(string lines, string setting, string? expected) =>
+        Assert.Equal(expected, ValuesOf(Load(Stored(lines), ContainerEngine.Podman), setting).LastOrDefault());
+
+    [Theory]
+    [InlineData("healthy", ContainerEngine.Docker, true, null, true)]
+    [InlineData("healthy", ContainerEngine.Podman, false, null, true)]
+    [InlineData("healthy", ContainerEngine.Podman, true, "healthy", false)]
+    [InlineData("true", ContainerEngine.Podman, true, "container", false)]
+    [InlineData("false", ContainerEngine.Podman, true, null, false)]
+    public void A_start_waits_for_a_notification_or_else_asks_for_the_health(
+        string notify, ContainerEngine engine, bool hasSystemd, string? notification, bool asks)
+    {
+        string question = $"ExecStartPost=/bin/sh -c {CommandWords.Quote(HealthScripts.Await)}";
+
+        string loaded = Load(Stored($"HealthCmd=check\nNotify={notify}"), engine, hasSystemd: hasSystemd);
+
+        Assert.Equal(notification, ArgumentsOf(loaded).SkipWhile(word => word != "--sdnotify").ElementAtOrDefault(1));
+        Assert.Equal(notification is not null, ValuesOf(loaded, "Type").Contains("notify"));
+        Assert.Equal(asks, loaded.Contains(question, StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(ContainerEngine.Podman, true, true, false)]
+    [InlineData(ContainerEngine.Podman, false, false, true)]
+    [InlineData(ContainerEngine.Docker, false, false, false)]
+    public void Podman_relies_on_systemd_for_cgroups_and_checks_only_where_it_runs(
+        ContainerEngine engine, bool hasSystemd, bool staysInUnit, bool runsChecks)
+    {
+        string loaded = Load(Stored(""), engine, hasSystemd: hasSystemd);
+
+        Assert.Equal(staysInUnit, ArgumentsOf(loaded).Contains("--cgroups"));
+        Assert.Equal(staysInUnit, ValuesOf(loaded, "Delegate").Contains("yes"));
+        Assert.Equal(runsChecks, loaded.Contains(CommandWords.Quote(HealthScripts.RunChecks), StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("always", false)]
+    [InlineData("no", true)]
+    public void A_start_that_is_not_repeated_waits_for_its_image(string restart, bool waits)
+    {
+        string loaded = Load(Stored($"[Service]\nRestart={restart}"), ContainerEngine.Docker);
+
+        Assert.Equal(waits, ValuesOf(loaded, "ExecStartPre")[0].Contains("image inspect", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("ExecStartPre", "rm --force")]
+    [InlineData("ExecStop", "stop")]
+    [InlineData("ExecStopPost", "rm --force")]
+    public void No_container_outlasts_its_unit_or_blocks_the_next_start(string setting, string command) =>
+        Assert.Matches($"^-.* {command} .* systemd-web_1 /bin/engine$", ValuesOf(Load(Stored(""), ContainerEngine.Docker), setting)[^1]);
+
+    [Fact]
+    public void Docker_joins_further_networks_with_the_aliases_before_the_start()
+    {
+        string loaded = Load(Stored("Network=front\nNetwork=back\nNetworkAlias=web"), ContainerEngine.Docker);
+
+        string[] steps = ValuesOf(loaded, "ExecStartPre");
+        Assert.Matches("engine create .* --network front +--network-alias web ", steps[^2]);
+        Assert.Matches("engine network connect +--alias=web back systemd-web_1$", steps[^1]);
+        Assert.Equal("start|--attach|systemd-web_1", Show(loaded));
+    }
+
+    private static string[] ValuesOf(string loaded, string setting) =>
+        [.. new UnitFile([.. UnitFileReader.Read(loaded).Options.Select(placed => placed.Option)]).Values("Service", setting)];
 
     private static string Show(string loaded) => string.Join(
         '|', ArgumentsOf(loaded).Select(word => word.StartsWith(PinnedImage.OwnPrefix, StringComparison.Ordinal) ? "IMAGE" : word));

@@ -1,3 +1,4 @@
+using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Jobs;
@@ -11,19 +12,37 @@ internal static class EngineCommands
 {
     public const string Unit = "web@1.service";
 
+    public static AppletContext Silent => new()
+    {
+        Out = TextWriter.Null,
+        Error = TextWriter.Null,
+        In = TextReader.Null,
+        InvokedAs = "",
+        ExecutablePath = "",
+        Environment = [],
+    };
+
     public static UnitFile Stored(string lines) => ContainerSection.AsStored(new(UnitText.Read($"[Container]\nImage=web\n{lines}\n")));
 
-    public static string Load(
-        UnitFile stored, ContainerEngine engine, int? port = null, ContainerVariables? secrets = null, ProvidedImage? image = null)
+    public static ApplicationSettings SettingsOf(string lines) => SettingsOf(Stored(lines));
+
+    public static ApplicationSettings SettingsOf(UnitFile stored)
     {
         var (settings, mistake) = ApplicationSettings.Read(Unit, stored);
         Assert.Null(mistake);
+        return settings;
+    }
+
+    public static string Load(
+        UnitFile stored, ContainerEngine engine, int? port = null, ContainerVariables? secrets = null, ProvidedImage? image = null,
+        bool hasSystemd = true, string? fetched = null)
+    {
         var supplies = new ContainerSupplies(
-            new(engine, ["/bin/engine"]), [], secrets ?? new([], [], null), new("m1", "10.0.0.1", HasSystemd: true))
+            new(engine, ["/bin/engine"]), [], secrets ?? new([], [], null), new("m1", "10.0.0.1", hasSystemd))
         {
             Image = image ?? new(),
         };
-        return LoadedText.Of(stored.Serialise(), settings, new([], null, "/permit") { Container = supplies, Port = port });
+        return LoadedText.Of(stored.Serialise(), SettingsOf(stored), new([], fetched, "/permit") { Container = supplies, Port = port });
     }
 
     /// <summary>Returns the arguments that the unit manager would give to the main command.</summary>

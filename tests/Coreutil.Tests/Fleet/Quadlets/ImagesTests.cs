@@ -1,7 +1,6 @@
 using System.Formats.Tar;
 using System.Text;
 using Coreutil.Applets.Fleetctl.Shipping;
-using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Fetching.Uploads;
@@ -17,16 +16,6 @@ public sealed class ImagesTests
     private static readonly PinnedImage _uploaded = new(ImageName.Parse("web")!) { Uploads = [new('c', 64), new('1', 64), new('1', 64)] };
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
-
-    private static AppletContext Silent => new()
-    {
-        Out = TextWriter.Null,
-        Error = TextWriter.Null,
-        In = TextReader.Null,
-        InvokedAs = "",
-        ExecutablePath = "",
-        Environment = [],
-    };
 
     [Theory]
     [InlineData("web", $"{ImageName.DefaultRegistry}/library/web:latest", false)]

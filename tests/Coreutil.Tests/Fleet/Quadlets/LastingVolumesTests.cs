@@ -1,6 +1,7 @@
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Quadlets;
 using static Coreutil.Tests.Fleet.Quadlets.EngineCommands;
 
 namespace Coreutil.Tests.Fleet.Quadlets;
@@ -57,10 +58,23 @@ public sealed class LastingVolumesTests : IDisposable
     [InlineData("PodmanArgs=--tmpfs /data", false)]
     [InlineData("[X-Fleet]\nOnce=true", false)]
     [InlineData("[X-Fleet]\nImageVolumes=discard", true)]
+    [InlineData("[X-Fleet]\nOnce=true\nImageVolumes=discard", true)]
+    [InlineData("PodmanArgs=--image-volume=ignore", false)]
     public void Other_paths_get_no_lasting_volume_and_only_discard_deletes(string lines, bool deletes)
     {
         Assert.Empty(Choose(lines));
         Assert.Equal(deletes, Load(Stored(lines), ContainerEngine.Docker).Contains("--volumes", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("Volume=own:/data/sub\nTmpfs=/dat", "/data /tmp")]
+    [InlineData("PodmanArgs=--workdir /data", "/data /tmp")]
+    [InlineData("ReadOnly=true", "/data")]
+    public void A_declared_path_needs_a_volume_unless_the_file_mounts_that_very_path(string lines, string expected)
+    {
+        string[] declared = ["/data", "/data/", "/tmp", "relative", "/a:b", "/$HOME"];
+
+        Assert.Equal(expected.Split(' '), ImageVolumes.FindUnmounted(SettingsOf(lines).Container!, declared));
     }
 
     private string[] Choose(string lines, string unit = Unit) =>

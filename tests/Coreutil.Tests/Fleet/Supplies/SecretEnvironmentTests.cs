@@ -44,4 +44,11 @@ public sealed class SecretEnvironmentTests
 
         Assert.Contains(advice, Assert.Single(found).What, StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData("A", "70E477")]
+    [InlineData("A", "70EFBFBF")]
+    [InlineData(null, "FFFE41003D0070")] // UTF-16 that ends inside a character.
+    public void Bytes_that_are_no_text_are_refused_and_not_replaced(string? name, string hex) =>
+        Assert.Throws<InvalidDataException>(() => SecretEnvironment.Format(new(name, "key"), Convert.FromHexString(hex)));
 }

@@ -1,6 +1,7 @@
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
@@ -17,6 +18,9 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
     private readonly Dictionary<ImageName, LocalImage> _local = [];
     private readonly Dictionary<(ImageName Name, string Architecture), SavedImage> _saved = [];
     private readonly HashSet<string> _warnings = new(StringComparer.Ordinal);
+
+    /// <summary>The engines that this computer may have.</summary>
+    public EngineClient[] Engines { get; init; } = [new(ContainerEngine.Docker, ["docker"]), new(ContainerEngine.Podman, ["podman"])];
 
     public IEnumerable<Parcel> Parcels => _saved.Values.SelectMany(image => image.Parts);
 
@@ -107,7 +111,7 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
         {
             if (!_local.TryGetValue(name, out var local))
             {
-                _local[name] = local = await LocalImage.FindAsync(name, cancel);
+                _local[name] = local = await LocalImage.FindAsync(name, Engines, cancel);
             }
 
             string architecture = local.ChooseArchitecture(architectures);

@@ -10,11 +10,10 @@ internal sealed class LocalImage(ImageName name, EngineClient client, ImageFacts
 {
     /// <summary>Of several candidates the last tagged counts, because a build from the cache gives an old image.</summary>
     /// <exception cref="IOException">No engine has it.</exception>
-    public static async Task<LocalImage> FindAsync(ImageName name, CancellationToken cancel)
+    public static async Task<LocalImage> FindAsync(ImageName name, EngineClient[] clients, CancellationToken cancel)
     {
         var found = new List<(EngineClient Client, ImageFacts Facts)>();
         var reasons = new List<string>();
-        EngineClient[] clients = [new(ContainerEngine.Docker, ["docker"]), new(ContainerEngine.Podman, ["podman"])];
         foreach (var client in clients.Select(one => one.Locate()).OfType<EngineClient>())
         {
             // For "build -t web", Podman adds localhost/ and Docker does not.

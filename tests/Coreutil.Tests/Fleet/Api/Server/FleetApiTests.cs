@@ -636,7 +636,7 @@ public sealed partial class FleetApiTests : IAsyncLifetime
             new(_machine.Registry, new StoredSecrets(keys: null, _machine.Registry), _machine.Keys, _machine.Layout),
             NoFiles(),
             new(NoFiles(), own: null, () => Task.FromResult<RegistrySnapshot?>(null)),
-            new(_machine.Registry, images: null!, _forwarder, machineId, _ => true),
+            new(() => _machine.Registry.Snapshot, images: null!, _forwarder, machineId, _ => true),
             new(ground: null!),
             NewLocalSurvey(machineId)),
         _ => Task.FromResult(_isAvailable),
