@@ -236,6 +236,32 @@ public sealed class FetchArchiveTests : IDisposable
         return AssertRefusedAsync("a.tgz", Gzip(PlainTar(sparse)), cause);
     }
 
+    [Theory]
+    [InlineData("d/,h => d")]
+    [InlineData("h => other")]
+    public async Task A_hard_link_needs_a_file_of_its_own_archive(string entries)
+    {
+        var failure = await _bench.FailAsync(_bench.Serve("a.tgz", Tar("other")), _bench.Serve("b.tgz", Tar(entries.Split(','))));
+
+        Assert.Contains("not an earlier file", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Global_records_are_skipped_and_older_formats_keep_their_paths()
+    {
+        string path = $"{new string('d', 90)}/{new string('f', 90)}";
+        byte[] tar = PlainTar(
+            new PaxGlobalExtendedAttributesTarEntry([new("comment", "the commit")]),
+            new V7TarEntry(TarEntryType.V7RegularFile, "old/"),
+            new UstarTarEntry(TarEntryType.RegularFile, path) { DataStream = new MemoryStream("text"u8.ToArray()) });
+
+        string tree = await _bench.ProvideAsync(_bench.Serve("a.tgz", Gzip(tar)));
+
+        Assert.Equal([path[..90], "old"], NamesIn(tree));
+        Assert.Empty(NamesIn($"{tree}/old"));
+        Assert.Equal(["text"], Read(tree, path));
+    }
+
     private static string[] NamesIn(string directory) =>
         [.. new DirectoryInfo(directory).GetFileSystemInfos().Select(entry => entry.Name).Order(StringComparer.Ordinal)];
 

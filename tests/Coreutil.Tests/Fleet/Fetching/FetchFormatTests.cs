@@ -15,6 +15,15 @@ public sealed class FetchFormatTests : IDisposable
         { "gz", "gzip" }, { "xz", "xz" }, { "xz", "xz -T2 --block-size=64KiB" }, { "zst", "zstd" }, { "bz2", "bzip2 -1" },
     };
 
+    /// <summary>The word "program" in each format, for the tests that need no compressor.</summary>
+    public static TheoryData<string, string> Samples { get; } = new()
+    {
+        { "gz", "H4sIAAAAAAACAysoyk8vSswFAIR37ZIHAAAA" },
+        { "xz", "/Td6WFoAAATm1rRGAgAhAQwAAACPmEGcAQAGcHJvZ3JhbQAAB2iFYvJbesEAAR8HFi64cx+2830BAAAAAARZWg==" },
+        { "zst", "KLUv/QRYOQAAcHJvZ3JhbUdSzGc=" },
+        { "bz2", "QlpoMTFBWSZTWRm/fZ8AAAIBgCCC0AAgADDACGNFGwuF3JFOFCQGb99nwA==" },
+    };
+
     public void Dispose() => _bench.Dispose();
 
     [Theory]
@@ -107,6 +116,26 @@ public sealed class FetchFormatTests : IDisposable
         await _bench.FailAsync(link, _bench.Serve("tool", "x") with { Subdirectory = "sub" });
 
         Assert.Empty(Directory.GetFiles(_bench.Root));
+    }
+
+    [Theory]
+    [MemberData(nameof(Samples))]
+    public async Task A_program_has_all_streams_of_its_file_and_loses_the_ending(string format, string sample)
+    {
+        byte[] stream = Convert.FromBase64String(sample);
+        byte[] padding = new byte[format == "zst" ? 0 : 8];
+
+        string tree = await _bench.ProvideAsync(Serve($"tool.{format}", [.. stream, .. stream, .. padding], format));
+
+        Assert.Equal("programprogram", File.ReadAllText($"{tree}/tool"));
+    }
+
+    [Theory]
+    [MemberData(nameof(Samples))]
+    public async Task A_program_without_its_end_is_refused(string format, string sample)
+    {
+        await AssertRefusedAsync(Serve("tool", Convert.FromBase64String(sample)[..^6], format), "damaged");
+        await AssertRefusedAsync(Serve("tool", [], format), "damaged");
     }
 
     private FetchItem Serve(string path, byte[] content, string format) => _bench.Serve(path, content) with { Format = format };

@@ -1,3 +1,5 @@
+using Coreutil.Fleet.Fetching;
+
 namespace Coreutil.Tests.Fleet.Fetching;
 
 // docs/reference/fetch.md, the option login=.
@@ -72,5 +74,27 @@ public sealed class FetchLoginTests : IDisposable
         _bench.Secret = null;
 
         Assert.Equal(tree, await _bench.ProvideAsync(item with { Login = "key" }));
+    }
+
+    [Fact]
+    public async Task A_refusal_after_a_redirect_says_that_the_other_server_got_no_login()
+    {
+        using var other = new FetchBench();
+        var refusing = other.Answer("app", [], client => FetchBench.SendAsync(client, "HTTP/1.1 403 No\r\n\r\n"));
+
+        var failure = await _bench.FailAsync(_bench.Redirect("app", refusing.Url.AbsoluteUri, "x") with { Login = "key" });
+
+        Assert.Contains("another server, which gets no login", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_login_that_a_member_refuses_at_present_is_tried_again()
+    {
+        var item = _bench.Serve("app", "x") with { Login = "key" };
+
+        var failure = await Assert.ThrowsAsync<FetchException>(
+            () => Login.ReadAsync(item, (_, _) => throw new InvalidDataException("refused"), TestContext.Current.CancellationToken));
+
+        Assert.False(failure.IsFinal);
     }
 }

@@ -3,7 +3,10 @@ using System.Security.Cryptography;
 using System.Text;
 using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Fetching.Uploads;
+using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Settings;
 using Coreutil.Tests.Fleet.Registry;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -134,6 +137,98 @@ public sealed class OwnFilesTests : IDisposable
 
         await storing;
         Assert.Equal(["slow"], Contents);
+    }
+
+    [Fact]
+    public async Task As_many_old_versions_give_way_as_a_large_one_needs()
+    {
+        await StoreAsync("v1", "v2", "v3");
+        _uses = new([], [SumOf("v3"), SumOf("v2"), SumOf("v1")]);
+        _time.Advance(OwnFiles.Hold);
+
+        await StoreAsync("v400");
+
+        Assert.Equal(["v3", "v400"], Contents);
+    }
+
+    [Fact]
+    public async Task A_file_for_a_rollback_is_copied_only_into_free_room()
+    {
+        await StoreAsync("v1", "v2", "v3");
+        await _second.StoreAsync(SumOf("v0"), StreamOf("v0"), 2, Cancel);
+        _time.Advance(OwnFiles.Hold);
+
+        await _first.KeepIfRoomAsync(SumOf("v0"), Cancel);
+
+        Assert.Equal(["v1", "v2", "v3"], Contents);
+    }
+
+    [Theory]
+    [InlineData(true, 60)]
+    [InlineData(false, 64)]
+    public async Task Only_the_lack_of_a_current_file_is_logged_and_tried_each_minute(bool lacksCurrent, int seconds)
+    {
+        await StoreAsync("v1");
+        _uses = new([SumOf(lacksCurrent ? "v2" : "v1")], [SumOf("v0")]);
+        var log = new RecordedLog();
+        _ = new FileCare(_first, new FakeKeys(_time), new("/fleet"), _time, log).RunAsync(Cancel);
+
+        foreach (int pause in (int[])[2, 4, 8, 16, 32])
+        {
+            await _time.PassAsync(TimeSpan.FromSeconds(pause));
+        }
+
+        await _time.UntilAwaitedAsync(TimeSpan.FromSeconds(seconds));
+        Assert.Equal(lacksCurrent, log.Count("lacks the upload") > 0);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_changed_file_is_checked_again_at_once_and_after_a_restart(bool isRestarted)
+    {
+        await StoreAsync("v1");
+        File.WriteAllText(_first.Store.PathOf(SumOf("v1")), "v0");
+        File.SetLastWriteTimeUtc(_first.Store.PathOf(SumOf("v1")), DateTime.UnixEpoch);
+        var store = isRestarted ? new FileStore($"{_root}/first", _time) : _first.Store;
+
+        Assert.False(await store.TryUseAsync(SumOf("v1"), Cancel));
+        Assert.Empty(Contents);
+    }
+
+    [Fact]
+    public async Task A_unit_file_is_refused_until_a_majority_has_its_upload()
+    {
+        StoredUnit[] units = [new("00", $"[X-Fleet]\nFetch=cluster:app sha256:{SumOf("v1")}\n")];
+        Assert.Matches("needs a fleetd", await EnforceAsync(files: null));
+        Assert.Matches("never uploaded", await EnforceAsync(Cluster));
+
+        await StoreAsync("v1");
+        File.WriteAllText($"{_root}/second", "in the way");
+        Assert.Matches("2 of the 2 members", await EnforceAsync(Cluster));
+
+        File.Delete($"{_root}/second");
+        Assert.Null(await EnforceAsync(Cluster));
+
+        Task<string?> EnforceAsync(IFilesApi? files) =>
+            UploadRule.EnforceAsync(files, units, _ => Task.FromResult(RegistrySnapshot.Empty), Cancel);
+    }
+
+    [Theory]
+    [InlineData(true, "has not read the cluster's members")]
+    [InlineData(false, "knows no members")]
+    public async Task A_fleetd_that_does_not_know_the_members_is_no_majority(bool isMember, string cause)
+    {
+        await StoreAsync("v1");
+        var roster = isMember ? new RosterWatch(new("/fleet", new("first", "127.0.0.1", 1, ""), IsClosed: true, Members: [])) : null;
+        var config = new FleetConfig { StateDirectory = $"{_root}/first" };
+        using var files = new MachineFiles(
+            config, roster, new() { Endpoints = [] }, new FakeKeys(_time), _time, NullLogger.Instance, Cancel);
+
+        var replicating = files.Cluster.ReplicateAsync(SumOf("v1"), Cancel);
+        _time.Advance(TimeSpan.FromSeconds(5));
+
+        await AssertRefusedAsync(replicating.Soon(), cause);
     }
 
     private static string SumOf(string content) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(content)));

@@ -196,6 +196,9 @@ public sealed class ShipmentTests : IDisposable
     [InlineData("ExecStart=~/lib/a\n[X-Fleet]\nFetch=./a.zip dir=lib", "", "^$")]
     [InlineData("ExecStart=~/a\n[X-Fleet]\nFetch=./a.zip dir=lib", "", "^a.service: .* is not in the upload")]
     [InlineData("ExecStart=~/plain\n[X-Fleet]\nFetch=./app/bin/plain", "", "^$")]
+    [InlineData("ExecStartPre=+/bin/build\nExecStart=~/none", "", "^WARNING: .* is not in the upload")]
+    [InlineData("BindPaths=/opt:~/bin\nExecStart=~/bin/none", "", "^WARNING: .* is not in the upload")]
+    [InlineData("ExecStart=~/1/run\n[X-Fleet]\nFetch=./app/bin dir=%i", "", "^$")]
     public void Only_a_program_that_cannot_start_is_refused(string lines, string script, string expected)
     {
         Write("app/bin/plain", "a.zip");
@@ -250,6 +253,79 @@ public sealed class ShipmentTests : IDisposable
         Assert.Matches(isForMac ? @"Mach-O.*: node_modules/a\.node\..*\n.*a\.node is built for macOS" : "^$", _output.ToString());
     }
 
+    [Theory]
+    [InlineData("/no/python", "^Absolute links[^\n]*$")]
+    [InlineData("../web", "is not executable")]
+    [InlineData("../../web", "outside of the directory")]
+    public void A_link_in_a_subdirectory_is_followed_as_on_a_machine(string target, string expected)
+    {
+        Write("app/web", "app/bin/other");
+        File.CreateSymbolicLink($"{_root}/app/bin/run", target);
+        var file = new UnitFile(UnitText.Read("[Service]\nExecStart=${FETCH_DIRECTORY}/bin/run\n[X-Fleet]\nFetch=./app\n"));
+        using var paths = new PackedPaths(CreateContext());
+
+        var refusal = Record.Exception(() => paths.PackToRun("a.service", file, _root, Cancel));
+
+        Assert.Matches(expected, refusal?.Message ?? _output.ToString());
+    }
+
+    [Fact]
+    public void A_path_that_no_machine_would_unpack_is_refused()
+    {
+        Write($"app/{string.Join('/', Enumerable.Repeat(new string('n', 204), 5))}");
+
+        Assert.EndsWith("shorten it", Assert.Throws<FleetApiException>(() => Pack("./app")).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_device_is_refused_before_it_is_read() =>
+        Assert.Throws<IOException>(() => Parcel.OfFile("./null", "/dev/null", CreateContext()));
+
+    [Fact]
+    public void An_archive_is_written_where_TMPDIR_says()
+    {
+        var context = CreateContext();
+        context = context with { Environment = context.Environment.Add("TMPDIR", $"{_root}/missing") };
+
+        var failure = Assert.Throws<IOException>(() => Parcel.OfWritten("./app", _ => { }, context));
+
+        Assert.StartsWith($"cannot write the archive to {_root}/missing", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_shared_directory_keeps_its_mode_as_the_cache()
+    {
+        File.SetUnixFileMode(_root, Disk.Public | UnixFileMode.StickyBit);
+
+        Disk.ForbidListing(_root);
+
+        Assert.Equal(Disk.Public | UnixFileMode.StickyBit, File.GetUnixFileMode(_root));
+    }
+
+    [Fact]
+    public async Task What_the_members_have_is_not_uploaded_again()
+    {
+        Write("web");
+
+        await ShipAsync("./web");
+        await ShipAsync("./web");
+
+        Assert.Equal("Uploaded ./web (3 bytes)\n", _output.ToString());
+    }
+
+    [Fact]
+    public async Task An_upload_that_is_lost_before_its_copies_fails_each_attempt()
+    {
+        Write("web");
+        using var shipment = Create(new LosingFiles());
+        shipment.Pack(UnitWith("./web"), _root, Cancel);
+
+        await Assert.ThrowsAsync<FleetApiException>(() => shipment.UploadAsync(Cancel));
+        var second = await Assert.ThrowsAsync<FleetApiException>(() => shipment.UploadAsync(Cancel));
+
+        Assert.Contains("was lost before others had a copy", second.Message, StringComparison.Ordinal);
+    }
+
     private static UnitFile UnitWith(string line) => new([new("X-Fleet", "Fetch", line)]);
 
     /// <summary>Each file has its name as its content.</summary>
@@ -295,5 +371,12 @@ public sealed class ShipmentTests : IDisposable
         return cache.DirectoryOf(items);
 
         static Task<IFileHolder[]> NoOthers(CancellationToken cancel) => Task.FromResult<IFileHolder[]>([]);
+    }
+
+    private sealed class LosingFiles : IFilesApi
+    {
+        public Task UploadAsync(string sum, Stream content, long length, CancellationToken cancel) => Task.CompletedTask;
+
+        public Task<bool> ReplicateAsync(string sum, CancellationToken cancel) => Task.FromResult(false);
     }
 }
