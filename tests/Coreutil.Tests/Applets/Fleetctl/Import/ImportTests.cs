@@ -88,6 +88,32 @@ public sealed class ImportTests : IDisposable
     [InlineData("`volumes`:[{`type`:`bind`,`source`:`~/new`,`target`:`/c`}]", "Volume=dir-new:/c", true)]
     [InlineData("`volumes`:[{`type`:`bind`,`source`:`/srv`,`target`:`/c`}]", "Volume=/srv:/c", true)]
     [InlineData("`volumes`:[{`type`:`volume`,`target`:`/c`}]", "Volume=web-c:/c", true)]
+    [InlineData("`volumes`:[{`type`:`volume`,`source`:`v1`,`target`:`/c`,`volume`:{`nocopy`:true}}]", "Volume=v1:/c:nocopy", true)]
+    [InlineData("`volumes`:[{`type`:`bind`,`source`:`/srv`,`target`:`/c`,`bind`:{`create_host_path`:false}}]", "Volume=/srv:/c", true)]
+    [InlineData("`volumes`:[{`type`:`bind`,`source`:`/srv`,`target`:`/c`,`read_only`:true,`bind`:{}}]", "Volume=/srv:/c:ro")]
+    [InlineData("`volumes`:[{`type`:`bind`,`source`:`/run/a.sock`,`target`:`/c`,`bind`:{}}]", "Volume=/run/a.sock:/c", true)]
+    [InlineData("`volumes`:[{`type`:`bind`,`source`:`/srv/a b`,`target`:`/c`,`bind`:{}}]", "Volume=/srv/a b:/c", true)]
+    [InlineData("`volumes`:[{`type`:`bind`,`source`:`~`,`target`:`/c`,`read_only`:true}]", "Volume=../:/c:ro")]
+    [InlineData("`volumes`:[{`type`:`tmpfs`,`target`:`/c`,`read_only`:true}]", "Tmpfs=/c:ro")]
+    [InlineData("`volumes`:[{`type`:`tmpfs`,`target`:`/c`,`tmpfs`:{`size`:`4096`,`mode`:1023}}]", "Tmpfs=/c:size=4096,mode=01777")]
+    [InlineData("`configs`:[{`source`:`a`,`uid`:`1`,`gid`:`2`,`mode`:`0440`}]", "Secret=@APP@-a,target=/a,uid=1,gid=2,mode=0440")]
+    [InlineData("`network_mode`:`none`,`container_name`:`web`", "Network=none")]
+    [InlineData("`network_mode`:`host`,`container_name`:`front`", "Network=host\nContainerName=front")]
+    [InlineData("`privileged`:false,`tty`:true", "PodmanArgs=--privileged=false\nPodmanArgs=--tty")]
+    [InlineData("`shm_size`:`1500000`", "ShmSize=1500000")]
+    [InlineData("`devices`:[{`source`:`/dev/a`,`target`:`/dev/b`,`permissions`:`r`}]", "AddDevice=/dev/a:/dev/b:r")]
+    [InlineData("`devices`:[{`source`:`/dev/a`,`target`:`/dev/a`,`permissions`:`rwm`},`/dev/b`]", "AddDevice=/dev/a\nAddDevice=/dev/b")]
+    [InlineData("`security_opt`:[`no-new-privileges:true`,`label=disable`]", "NoNewPrivileges=true\nSecurityLabelDisable=true")]
+    [InlineData("`security_opt`:[`seccomp:/a.json`,`apparmor:own`]", "SeccompProfile=/a.json\nPodmanArgs=--security-opt=apparmor=own")]
+    [InlineData("`entrypoint`:[``],`command`:[`/my app`,`b`]", "Entrypoint=[\"/my app\"]\nExec=b")]
+    [InlineData("`healthcheck`:{`disable`:true,`test`:[`CMD`,`a`],`retries`:1}", "HealthCmd=none")]
+    [InlineData("`healthcheck`:{`test`:[`CMD`,`/check`]}", "HealthCmd=[\"CMD\", \"/check\"]")]
+    [InlineData("`healthcheck`:{`test`:[`CMD`,`/check`,`a b`]}", "HealthCmd=[\"/check\", \"a b\"]")]
+    [InlineData("`healthcheck`:{`test`:[`CMD-SHELL`,`a || exit 1`]}", "HealthCmd=a || exit 1")]
+    [InlineData("`healthcheck`:{`test`:[`CMD-SHELL`,`a\\nb`]}", "HealthCmd=[\"/bin/sh\", \"-c\", \"a\\nb\"]")]
+    [InlineData("`environment`:{`USE_AUTH`:`true`},`command`:[`true`]", "Exec=true\nEnvironment=USE_AUTH=true")]
+    [InlineData("`environment`:{`KEY_FILE`:`/run/secrets/a`}", "Environment=KEY_FILE=/run/secrets/a")]
+    [InlineData("`environment`:{`UPSTREAM`:`web`,`UNSET`:null}", "Environment=UPSTREAM=web")]
     public async Task A_key_becomes_its_setting(string keys, string lines, bool hasData = false)
     {
         await ImportAsync(Web(keys));
@@ -111,6 +137,20 @@ public sealed class ImportTests : IDisposable
     [InlineData("`labels`:{`widget.key`:`hunter2`}", "labels.widget.key")]
     [InlineData("`logging`:{`options`:{`splunk-token`:`hunter2`}}", "logging.options.splunk-token")]
     [InlineData("`environment`:{`db.password`:`hunter2`}", "environment.db.password")]
+    [InlineData("`pid`:`service:db`", "pid")]
+    [InlineData("`security_opt`:[`seccomp:./a.json`]", "security_opt[0]")]
+    [InlineData("`stop_grace_period`:`soon`", "stop_grace_period")]
+    [InlineData("`network_mode`:`bridge`,`links`:[`db`]", "links")]
+    [InlineData("`entrypoint`:[]", "entrypoint")]
+    [InlineData("`working_dir`:`/a\\\\`", "working_dir")]
+    [InlineData("`healthcheck`:{`test`:[`check`]}", "healthcheck.test")]
+    [InlineData("`scale`:2", "scale")]
+    [InlineData("`deploy`:{`restart_policy`:{`condition`:`often`}}", "deploy.restart_policy.condition")]
+    [InlineData("`secrets`:[{`source`:`a`,`target`:`a,mode=0777`}]", "secrets[0]")]
+    [InlineData("`volumes`:[{`type`:`image`,`source`:`a`,`target`:`/c`}]", "volumes[0]")]
+    [InlineData("`volumes`:[{`type`:`bind`,`source`:`/a:b`,`target`:`/c`}]", "volumes[0]")]
+    [InlineData("`volumes`:[{`type`:`bind`,`source`:`~/new`,`target`:`/c`,`read_only`:true}]", "volumes[0]")]
+    [InlineData("`volumes`:[{`type`:`bind`,`source`:`~/a`,`target`:`/a`},{`type`:`bind`,`source`:`~/a/b`,`target`:`/b`}]", "volumes[0]")]
     public async Task A_key_that_cannot_be_carried_over_is_named_and_nothing_is_written(string keys, string named)
     {
         var run = await ImportAsync(Web(keys));
@@ -126,6 +166,7 @@ public sealed class ImportTests : IDisposable
     [InlineData("`environment`:{`DB`:`postgres://ann:hunter2@db/`,`DB_NAME`:`hunter2`}")]
     [InlineData("`healthcheck`:{`test`:[`CMD`,`mysqladmin`,`ping`,`-phunter2`]}")]
     [InlineData("`healthcheck`:{`test`:[`CMD-SHELL`,`curl -su ann:hunter2 localhost`]}")]
+    [InlineData("`environment`:{`DB`:`ann:hunter2@tcp(db)/shop`}")]
     public async Task A_password_goes_only_into_the_private_file(string keys)
     {
         var run = await ImportAsync(Web(keys));
@@ -155,6 +196,9 @@ public sealed class ImportTests : IDisposable
     [InlineData("shop", "/etc/shop/start.sh", 0)]
     [InlineData("shop", "/bin/login shop", 1)]
     [InlineData("x7Kq92mfA", "/hooks/x7Kq92mfA", 1)]
+    [InlineData("shop", "workshop shopping", 0)]
+    [InlineData("shop", "login -xshop", 1)]
+    [InlineData("x7Kq92mfA", "ax7Kq92mfAb", 1)]
     public async Task A_plain_word_in_a_path_is_no_password(string password, string command, int code) =>
         Assert.Equal(code, (await ImportAsync(Web($"`environment`:{{`DB_PASSWORD`:`{password}`}},`command`:[`{command}`]"))).Code);
 
@@ -206,12 +250,28 @@ public sealed class ImportTests : IDisposable
     [InlineData("{}", "the input has no services")]
     [InlineData("{`name`:`a`,`services`:{`b`:{`image`:`c`,`ports`:[`80:80`]}}}", "services.b.ports[0] should be a map")]
     [InlineData("{`name`:`a`,`services`:{`../b`:{`image`:`c`}}}", "Cannot import: services.../b")]
+    [InlineData("{`name`:`a`,`services`:{`b`:{`image`:`c`,`environment`:[`A=1`]}}}", "services.b.environment should be a map")]
+    [InlineData("{`name`:`a`,`services`:{`b`:{`image`:`c`,`user`:[`a`]}}}", "services.b.user should be a single value")]
+    [InlineData("{`name`:`\\ud800`}", "an escape that is no character")]
     public async Task Input_that_Compose_has_not_written_is_refused(string input, string message)
     {
         var run = await ImportAsync(input);
 
         Assert.Equal(1, run.Code);
         Assert.Contains(message, run.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_failed_write_takes_back_the_secrets_before_it()
+    {
+        var plan = new ImportPlan("shop", $"{_home}/out");
+        plan.AddSecret(new(default), "key", "hunter2");
+        plan.Files[$"{_home}/conf/site"] = "in the way";
+
+        Assert.Throws<IOException>(() => ImportFiles.Write(plan));
+
+        Assert.False(Path.Exists($"{_home}/out"));
+        Assert.Empty(File.ReadAllText($"{_home}/conf/site"));
     }
 
     private static string Web(string keys) =>
