@@ -17,7 +17,7 @@ namespace Coreutil.Tests.Fleet;
 /// A registry that a test writes by hand, to ask a rule about one state. Nothing runs. It begins with the machines m1, m2 and m3, each
 /// with the metadata <c>name=ID</c>. A name without a type is a service.
 /// </summary>
-internal sealed class SketchedCluster
+internal sealed partial class SketchedCluster
 {
     private ulong _index;
 

@@ -1,7 +1,6 @@
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Registry.Data;
-using Coreutil.Tests.Fleet.Scheduling;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 
 namespace Coreutil.Tests.Fleet.Api;
@@ -10,13 +9,13 @@ namespace Coreutil.Tests.Fleet.Api;
 public sealed class RegistryDataTests
 {
     private static readonly DataRequest _move = new("1", DataRunKind.Move, "db.service") { MachineId = "m3" };
-    private readonly StillFleet _fleet = new();
+    private readonly SketchedCluster _fleet = new();
     private readonly RegistryData _api;
 
     public RegistryDataTests()
     {
         _fleet.Add("db", Service("Backup=vault", "db wal"), on: "m2");
-        _api = new(_fleet.Writer, _ => Task.FromResult(_fleet.Snapshot), _fleet.Time)
+        _api = new(_fleet.Writer, _ => Task.FromResult(_fleet.Registry), _fleet.Time)
         {
             HasFilesAsync = (machineId, place, _) => Task.FromResult<bool?>((machineId, place.Name) == ("m3", "db")),
         };
@@ -39,7 +38,7 @@ public sealed class RegistryDataTests
     [Fact]
     public async Task No_run_begins_without_an_engine_that_knows_runs()
     {
-        Array.ForEach(["m1", "m2", "m3"], id => _fleet.Change(id, machine => machine with { Revision = 5 }));
+        _fleet.ChangeMachines("m1 m2 m3", machine => machine with { Revision = 5 });
 
         await FailsAsync(_api.BeginDataRunAsync(_move with { Kind = DataRunKind.Backup }, Cancel), "too old");
     }

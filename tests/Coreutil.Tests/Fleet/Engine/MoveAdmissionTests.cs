@@ -1,7 +1,6 @@
 using Coreutil.Fleet.Engine.Moves;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
-using Coreutil.Tests.Fleet.Scheduling;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Engine;
@@ -11,7 +10,7 @@ public sealed class MoveAdmissionTests
 {
     private static readonly Move _move = new(["web@1.service"], ["web@1.service"], "m1", "m3", IsDrain: false, IsProposed: true);
     private static readonly Move _surge = _move with { Limits = StopLimits.Default with { IsSurge = true } };
-    private readonly StillFleet _fleet = new();
+    private readonly SketchedCluster _fleet = new();
 
     [Theory]
     [InlineData("", "m1", "active", true)]
@@ -22,7 +21,7 @@ public sealed class MoveAdmissionTests
     {
         _fleet.Add("web@1", Text("web", demands), machineId);
         _fleet.Add("web@2", Text("web"), on: "m2");
-        _fleet.Publish("web@2", sibling, "any");
+        _fleet.Publish(_fleet["web@2"], sibling, "any");
 
         var next = Next(_move);
 
@@ -34,7 +33,7 @@ public sealed class MoveAdmissionTests
     [InlineData(false)]
     public void Only_a_repair_gives_up_at_the_first_failed_download(bool isRepair)
     {
-        _fleet.Add("web@1", Text("web", StillFleet.Download), on: "m1");
+        _fleet.Add("web@1", Text("web", SketchedCluster.Download), on: "m1");
         _fleet.Fail(Assert.Single(MoveAdmission.PreparationsOf(_move, _fleet.State)), isFinal: false);
 
         Assert.Equal(isRepair, Next(_move with { IsRepair = isRepair })!.Failure is not null);
@@ -43,7 +42,7 @@ public sealed class MoveAdmissionTests
     [Fact]
     public void A_unit_that_was_never_loaded_moves_without_its_downloads()
     {
-        _fleet.Add("web@1", Text("web", StillFleet.Download), on: "m1");
+        _fleet.Add("web@1", Text("web", SketchedCluster.Download), on: "m1");
         _fleet.Unpublish("web@1");
 
         Assert.True(Next(_move) is { IsProposed: false, Failure: null });
@@ -80,10 +79,10 @@ public sealed class MoveAdmissionTests
     [InlineData(false, null)]
     public void A_unit_without_its_downloads_moves_only_to_a_machine_that_has_loaded_them(bool isLoaded, string? target)
     {
-        var job = _fleet.Add("web", Text("web", StillFleet.Download), on: "m1");
+        var job = _fleet.Add("web", Text("web", SketchedCluster.Download), on: "m1");
         _fleet.Unpublish("web");
         _fleet.Add("plain", Text("plain"), on: "m2");
-        _fleet.Add("worker", Text("worker", StillFleet.Download), on: "m3");
+        _fleet.Add("worker", Text("worker", SketchedCluster.Download), on: "m3");
         if (!isLoaded)
         {
             _fleet.Unpublish("worker");

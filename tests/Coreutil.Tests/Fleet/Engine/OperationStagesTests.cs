@@ -1,7 +1,6 @@
 using Coreutil.Fleet.Engine.Runners;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry.Records;
-using Coreutil.Tests.Fleet.Scheduling;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
@@ -12,7 +11,7 @@ public sealed class OperationStagesTests
 {
     private static readonly OperationRequest _scale = new(OperationKind.Scale) { Units = ["web@.service"], Count = 1 };
     private static readonly OperationRequest _restart = new(OperationKind.Restart) { Units = ["web@1.service"] };
-    private readonly StillFleet _fleet = new();
+    private readonly SketchedCluster _fleet = new();
 
     public OperationStagesTests() => _fleet.Add("web@", Text("web"), target: TargetState.Inactive);
 
@@ -64,7 +63,7 @@ public sealed class OperationStagesTests
     public void A_crashing_instance_fails_a_scale_and_with_a_wait_at_once(int wait, int timeout)
     {
         _fleet.Add("web@1", Text("web"), on: "m1");
-        _fleet.Publish("web@1", "activating", "auto-restart");
+        _fleet.Publish(_fleet["web@1"], "activating", "auto-restart");
 
         AssertWaits(Plan(_scale with { Wait = TimeSpan.FromSeconds(wait) }), ReasonCode.UnitFailed, timeout);
     }
@@ -125,7 +124,7 @@ public sealed class OperationStagesTests
     [InlineData(false, 300)]
     public void A_restart_stops_no_unit_without_its_downloads(bool isFinal, int timeout)
     {
-        _fleet.Add("web@1", Text("web", StillFleet.Download), on: "m1");
+        _fleet.Add("web@1", Text("web", SketchedCluster.Download), on: "m1");
         var restart = Plan(_restart);
 
         _fleet.Fail(Next(restart).Preparation!, isFinal);
@@ -140,7 +139,7 @@ public sealed class OperationStagesTests
     {
         _fleet.Add("web@1", Text("web"), on: "m1");
         _fleet.Add("web@2", Text("web"), on: "m2");
-        _fleet.Publish("web@2", "failed", "failed");
+        _fleet.Publish(_fleet["web@2"], "failed", "failed");
 
         AssertWaits(Plan(_restart with { IsImmediate = isImmediate }), ReasonCode.StopRefused, timeout);
     }
@@ -162,7 +161,7 @@ public sealed class OperationStagesTests
     {
         Array.ForEach(["web@1", "web@2", "web@3"], unit => _fleet.Add(unit, Text("web"), on: "m1"));
         _fleet.Add("web@4", Text("web"), on: "m2");
-        _fleet.Publish("web@4", "failed", "failed");
+        _fleet.Publish(_fleet["web@4"], "failed", "failed");
 
         AssertWaits(Plan(new(OperationKind.Rebalance)), ReasonCode.StopRefused, seconds: 300);
     }
@@ -171,11 +170,11 @@ public sealed class OperationStagesTests
     public void A_deployment_without_changes_ends_when_its_unit_is_up()
     {
         _fleet.Add("web@1", Text("web"), on: "m1");
-        _fleet.Publish("web@1", "activating", "start");
+        _fleet.Publish(_fleet["web@1"], "activating", "start");
         var check = Plan(_restart with { Kind = OperationKind.Deploy });
         AssertWaits(check, ReasonCode.Incomplete, seconds: 300);
 
-        _fleet.Publish("web@1", "active", "running");
+        _fleet.Publish(_fleet["web@1"], "active", "running");
 
         Assert.Equal(OperationPhase.Done, Advance(check).Phase);
     }
@@ -183,7 +182,7 @@ public sealed class OperationStagesTests
     private Operation Plan(OperationRequest request) =>
         Advance(new("1", request, OperationPhase.Running, [], [], _fleet.Now)) with { Revision = 1 };
 
-    private OperationAction Next(Operation operation) => OperationStages.Next(operation, _fleet.Snapshot, _fleet.State);
+    private OperationAction Next(Operation operation) => OperationStages.Next(operation, _fleet.Registry, _fleet.State);
 
     private Operation Advance(Operation operation) => Assert.IsType<OperationAction.Advance>(Next(operation)).Next;
 

@@ -1,5 +1,4 @@
 using Coreutil.Fleet.Engine;
-using Coreutil.Tests.Fleet.Scheduling;
 
 namespace Coreutil.Tests.Fleet.Engine;
 
@@ -10,7 +9,7 @@ public sealed class SettlingPeriodTests
     [InlineData(2, true)]
     public async Task The_period_begins_anew_after_an_outage(int laterTerm, bool isStillSettling)
     {
-        var fleet = new StillFleet();
+        var fleet = new SketchedCluster();
         var period = new SettlingPeriod(fleet.Writer, TimeSpan.FromSeconds(30), fleet.Time);
         await period.FollowAsync(new() { IsSettling = true }, term: 1, TestContext.Current.CancellationToken);
 

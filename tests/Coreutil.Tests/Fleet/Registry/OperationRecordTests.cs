@@ -4,7 +4,6 @@ using Coreutil.Fleet.Recovery;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
-using Coreutil.Tests.Fleet.Scheduling;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 
 namespace Coreutil.Tests.Fleet.Registry;
@@ -13,7 +12,7 @@ namespace Coreutil.Tests.Fleet.Registry;
 public sealed class OperationRecordTests
 {
     private static readonly Operation _operation = new("1", new(OperationKind.Restart), OperationPhase.Running, [], [], default);
-    private readonly StillFleet _fleet = new();
+    private readonly SketchedCluster _fleet = new();
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 

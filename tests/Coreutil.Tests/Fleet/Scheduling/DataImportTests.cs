@@ -8,7 +8,7 @@ public sealed class DataImportTests
 {
     private const string Earlier = "2025-01-01T00:00:00Z";
     private const string Later = "2025-02-01T00:00:00Z";
-    private readonly StillFleet _fleet = new();
+    private readonly SketchedCluster _fleet = new();
 
     [Theory]
     [InlineData("db@2.service", "Current")]
@@ -42,13 +42,13 @@ public sealed class DataImportTests
         Assert.Empty(ImportVolumes());
     }
 
-    private void Note(string machineId, string time, params string[] names) =>
-        _fleet.Change(machineId, machine => machine with { DataOf = machine.DataOf.AddRange(names.ToDictionary(name => name, _ => time)) });
+    private void Note(string machineId, string time, params string[] names) => _fleet.ChangeMachines(
+        machineId, machine => machine with { DataOf = machine.DataOf.AddRange(names.ToDictionary(name => name, _ => time)) });
 
     private string[] ImportVolumes()
     {
         var recording = new DataRecording(_fleet.State, _fleet.Now);
-        DataImport.AddTo(recording, _fleet.Snapshot.DataMarks);
+        DataImport.AddTo(recording, _fleet.Registry.DataMarks);
         var volumes = recording.State.Data.Records.Where(record => record.Kind == DataKind.Volume);
         return [.. volumes.SelectMany(record => record.Uses).Select(use => $"{use.Machine}/{use.Unit}/{use.Standing}")];
     }

@@ -7,7 +7,7 @@ namespace Coreutil.Tests.Fleet.Scheduling;
 // docs/reference/data.md, "Choose a copy".
 public sealed class DataOrdersTests
 {
-    private readonly StillFleet _fleet = new();
+    private readonly SketchedCluster _fleet = new();
 
     public DataOrdersTests() => _fleet.Add("db@1", Service("Sticky=true"), on: "m2");
 

@@ -9,7 +9,7 @@ namespace Coreutil.Tests.Fleet.Scheduling;
 // docs/reference/data.md, "Where a unit goes".
 public sealed class DataPullTests
 {
-    private readonly StillFleet _fleet = new();
+    private readonly SketchedCluster _fleet = new();
 
     [Theory]
     [InlineData("MachineMetadata=zone=a", "MachineMetadata=zone=b", true)]
@@ -103,7 +103,7 @@ public sealed class DataPullTests
     [Fact]
     public void A_unit_with_backups_goes_to_a_machine_with_restic()
     {
-        _fleet.Change("m1", machine => machine with { HasRestic = false });
+        _fleet.ChangeMachines("m1", machine => machine with { HasRestic = false });
 
         _fleet.Add("db", Service("Backup=vault"));
 

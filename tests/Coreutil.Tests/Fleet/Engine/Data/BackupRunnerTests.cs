@@ -3,7 +3,6 @@ using Coreutil.Fleet.Engine.Data;
 using Coreutil.Fleet.Engine.Runners;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Registry.Data;
-using Coreutil.Tests.Fleet.Scheduling;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 
 namespace Coreutil.Tests.Fleet.Engine.Data;
@@ -11,7 +10,7 @@ namespace Coreutil.Tests.Fleet.Engine.Data;
 // docs/reference/data-backups.md: which runs the engine begins, and which it gives up.
 public sealed class BackupRunnerTests
 {
-    private readonly StillFleet _fleet = new();
+    private readonly SketchedCluster _fleet = new();
     private readonly Steadiness _timers;
 
     public BackupRunnerTests()
@@ -45,7 +44,7 @@ public sealed class BackupRunnerTests
     [InlineData(11, true)]
     public void A_unit_that_stays_ill_gets_its_backup_ten_minutes_late(int minutes, bool begins)
     {
-        _fleet.Publish("db", "failed", "failed");
+        _fleet.Publish(_fleet["db"], "failed", "failed");
         _fleet.Keep(new("db.service") { OwedSince = _fleet.Now.AddMinutes(-minutes) });
 
         Assert.Equal(begins, ListBegun().Length > 0);
@@ -83,7 +82,7 @@ public sealed class BackupRunnerTests
     public async Task A_restore_fails_if_its_unit_is_not_up_in_five_minutes()
     {
         _fleet.Begin(new("1", DataRunKind.Restore, "db.service"), at: DataAction.Start);
-        _fleet.Publish("db", "activating", "start");
+        _fleet.Publish(_fleet["db"], "activating", "start");
         await PassAsync();
         Assert.Empty(_fleet.Written.Backups);
 
@@ -111,7 +110,7 @@ public sealed class BackupRunnerTests
     private async Task<OperationPass> PassAsync()
     {
         _timers.BeginPass(sight: 1);
-        var pass = new OperationPass(_fleet.State, new(_fleet.Snapshot), _timers);
+        var pass = new OperationPass(_fleet.State, new(_fleet.Registry), _timers);
         new BackupRunner(_fleet.Writer, _fleet.Time).Continue(pass);
         await pass.WriteAsync(TestContext.Current.CancellationToken);
         return pass;

@@ -1,6 +1,5 @@
 using Coreutil.Fleet.Engine.Data;
 using Coreutil.Fleet.Registry.Data;
-using Coreutil.Tests.Fleet.Scheduling;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
@@ -10,7 +9,7 @@ namespace Coreutil.Tests.Fleet.Engine.Data;
 public sealed class DataPlannerTests
 {
     private static readonly DataRequest _move = new("1", DataRunKind.Move, "db.service") { MachineId = "m3" };
-    private readonly StillFleet _fleet = new();
+    private readonly SketchedCluster _fleet = new();
 
     public DataPlannerTests() => _fleet.Add("db", Service("Backup=vault"), on: "m2");
 
@@ -66,7 +65,7 @@ public sealed class DataPlannerTests
     [InlineData(true, "^$")]
     public void An_older_machine_prevents_a_move_only_if_it_could_lead(bool isEngineDisabled, string refusal)
     {
-        _fleet.Change("m1", machine => machine with { Revision = 5, IsEngineDisabled = isEngineDisabled });
+        _fleet.ChangeMachines("m1", machine => machine with { Revision = 5, IsEngineDisabled = isEngineDisabled });
 
         Assert.Matches(refusal, Plan(_move).Refusal ?? "");
     }
@@ -85,7 +84,7 @@ public sealed class DataPlannerTests
     public void Only_a_member_gets_the_snapshot_of_a_unit_for_members(bool isMember, string refusal)
     {
         _fleet.Add("keys", Service("Backup=vault\nMembersOnly=true", "keys"));
-        _fleet.Change("m2", machine => machine with { IsMember = isMember });
+        _fleet.ChangeMachines("m2", machine => machine with { IsMember = isMember });
 
         Assert.Matches(refusal, Plan(new("1", DataRunKind.Restore, "db.service") { Source = "keys.service" }).Refusal ?? "");
     }
@@ -115,7 +114,7 @@ public sealed class DataPlannerTests
     [InlineData(DataRunKind.Move, false)]
     public void Only_a_restore_must_heal_a_failed_unit(DataRunKind kind, bool mustBeHealthy)
     {
-        _fleet.Publish("db", "failed", "failed");
+        _fleet.Publish(_fleet["db"], "failed", "failed");
 
         Assert.Equal(mustBeHealthy, Plan(_move with { Kind = kind }).Run!.Healthy.Contains("db.service"));
     }

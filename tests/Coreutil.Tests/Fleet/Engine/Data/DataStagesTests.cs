@@ -2,7 +2,6 @@ using Coreutil.Fleet.Engine.Data;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Registry.Data;
-using Coreutil.Tests.Fleet.Scheduling;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
@@ -13,7 +12,7 @@ public sealed class DataStagesTests
 {
     private static readonly DataRequest _move = new("1", DataRunKind.Move, "db.service") { MachineId = "m3" };
     private static readonly SecretVersion _secret = new("vault", "present");
-    private readonly StillFleet _fleet = new();
+    private readonly SketchedCluster _fleet = new();
 
     public DataStagesTests() => _fleet.Add("db", Service("Backup=vault\nBackupPause=7s\nBackupKeep=2d"), on: "m2");
 
@@ -111,7 +110,7 @@ public sealed class DataStagesTests
     [Fact]
     public void A_failed_download_on_the_target_gets_five_minutes_unless_it_is_final()
     {
-        _fleet.Add("db", Service($"Backup=vault\n{StillFleet.Download}"), on: "m2");
+        _fleet.Add("db", Service($"Backup=vault\n{SketchedCluster.Download}"), on: "m2");
         var record = _fleet.Begin(_move);
         var order = Assert.Single(new DataStages(record.Run!, _fleet.State).ListPreparations(record, _ => _secret));
 
@@ -160,7 +159,7 @@ public sealed class DataStagesTests
     {
         var record = _fleet.Begin(new("1", DataRunKind.Restore, "db.service"), at: DataAction.Start);
 
-        _fleet.Publish("db", "activating", "auto-restart");
+        _fleet.Publish(_fleet["db"], "activating", "auto-restart");
 
         Assert.NotNull(Assert.IsType<DataVerdict.Wait>(Judge(record)).Timeout);
     }
