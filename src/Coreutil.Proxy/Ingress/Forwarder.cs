@@ -16,12 +16,11 @@ internal sealed class Forwarder : IDisposable
     private readonly ServiceProvider _services = new ServiceCollection().AddLogging().AddHttpForwarder().BuildServiceProvider();
     private readonly IHttpForwarder _yarp;
     private readonly ForwarderRequestConfig _config;
-    private readonly TextCompression _compression;
+    private readonly TextCompression _compression = new();
 
     public Forwarder(TimeSpan silenceTimeout)
     {
         _yarp = _services.GetRequiredService<IHttpForwarder>();
-        _compression = new(_services);
         _config = new()
         {
             Version = HttpVersion.Version11,

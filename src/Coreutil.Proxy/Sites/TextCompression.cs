@@ -2,13 +2,12 @@ using System.IO.Compression;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.ResponseCompression;
-using Microsoft.Extensions.Options;
 using Microsoft.Net.Http.Headers;
 
 namespace Coreutil.Proxy.Sites;
 
 /// <summary>Tells ASP.NET's middleware which responses to compress, and how.</summary>
-internal sealed class TextCompression(IServiceProvider services) : IResponseCompressionProvider
+internal sealed class TextCompression : IResponseCompressionProvider
 {
     private const int FewestBytes = 512;
 
@@ -22,7 +21,12 @@ internal sealed class TextCompression(IServiceProvider services) : IResponseComp
         "application/wasm", "font/ttf", "font/otf",
     ];
 
-    private readonly ResponseCompressionProvider _codings = new(services, Options.Create(CreateOptions()));
+    // The first one wins among equal weights.
+    private static readonly Coding[] _codings =
+    [
+        new("br", output => new BrotliStream(output, new BrotliCompressionOptions { Quality = BrotliQuality }, true)),
+        new("gzip", output => new GZipStream(output, new ZLibCompressionOptions { CompressionLevel = GzipLevel }, true)),
+    ];
 
     /// <summary>Compresses what <paramref name="respond"/> writes. Each write is sent at once, so no stream is held back.</summary>
     public Task RunAsync(HttpContext http, Func<Task> respond)
@@ -58,8 +62,23 @@ internal sealed class TextCompression(IServiceProvider services) : IResponseComp
     public bool CheckRequestAcceptsCompression(HttpContext context) =>
         !HttpMethods.IsHead(context.Request.Method) && !HttpMethods.IsConnect(context.Request.Method);
 
-    public ICompressionProvider? GetCompressionProvider(HttpContext context) =>
-        context.Request.Headers.AcceptEncoding.Count == 0 ? null : _codings.GetCompressionProvider(context);
+    /// <summary>A star stands only for unnamed codings (RFC 9110, 12.5.3). ASP.NET's own choice lets it override a refusal.</summary>
+    public ICompressionProvider? GetCompressionProvider(HttpContext context)
+    {
+        if (!StringWithQualityHeaderValue.TryParseList(context.Request.Headers.AcceptEncoding, out var accepted))
+        {
+            return null;
+        }
+
+        var best = _codings.MaxBy(coding => WeightOf(coding.EncodingName))!;
+        double weight = WeightOf(best.EncodingName);
+        return weight > 0 && weight >= WeightOf("identity") ? best : null;
+
+        double WeightOf(string coding) => (Find(coding) ?? Find("*")) is { } entry ? entry.Quality ?? 1 : 0;
+
+        StringWithQualityHeaderValue? Find(string name) =>
+            accepted.FirstOrDefault(entry => entry.Value.Equals(name, StringComparison.OrdinalIgnoreCase));
+    }
 
     /// <summary>The middleware asks once, just before it sends the headers.</summary>
     public bool ShouldCompressResponse(HttpContext context)
@@ -100,15 +119,6 @@ internal sealed class TextCompression(IServiceProvider services) : IResponseComp
 
         return _otherTexts.Contains(type) || type.Split('+') is [_, "json" or "xml"];
     }
-
-    private static ResponseCompressionOptions CreateOptions() => new()
-    {
-        Providers =
-        {
-            new Coding("br", output => new BrotliStream(output, new BrotliCompressionOptions { Quality = BrotliQuality }, true)),
-            new Coding("gzip", output => new GZipStream(output, new ZLibCompressionOptions { CompressionLevel = GzipLevel }, true)),
-        },
-    };
 
     private sealed record Coding(string EncodingName, Func<Stream, Stream> Create) : ICompressionProvider
     {

@@ -18,6 +18,7 @@ public sealed class IngressCompressionTests : IAsyncDisposable
     [InlineData("gzip, br;q=0", "gzip")]
     [InlineData("zstd", null)]
     [InlineData(null, null)]
+    [InlineData("br;q=0,*", "gzip")]
     public async Task Text_gets_the_best_encoding_that_the_client_accepts(string? accepted, string? expected)
     {
         using var client = await StartAsync(version: 2, accepted, response => response.WriteAsync(_text));
