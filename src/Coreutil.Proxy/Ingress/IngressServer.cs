@@ -107,6 +107,9 @@ internal sealed class IngressServer(
             // The handshake has decoded punycode.
             ServerCertificateContext = _index!.CertificateOf(new HostString(client.ClientHelloInfo.ServerName).ToUriComponent())
                 ?? _selfSigned.Value,
+
+            // Kestrel's own list lacks HTTP/1.0, which would fail the handshake of a client that offers nothing else.
+            ApplicationProtocols = [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11, new("http/1.0")],
 #pragma warning disable CA5398 // The host's openssl.cnf has no effect on this program, so nothing else would exclude older versions.
             EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
 #pragma warning restore CA5398
