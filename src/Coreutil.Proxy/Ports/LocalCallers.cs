@@ -14,6 +14,16 @@ internal sealed class LocalCallers(TimeProvider time)
     private static readonly TimeSpan _refreshPause = TimeSpan.FromMilliseconds(100);
     private readonly Lock _lock = new();
     private Addresses? _known;
+    private long _listedAt;
+
+    /// <summary>Returns the address from which this machine would answer a caller.</summary>
+    public Func<string, int, IPAddress?> FindWayBack { get; init; } = LocalAddress.Towards;
+
+    public Func<Addresses> ListAddresses { get; init; } = () =>
+    {
+        var all = NetworkInterfaces.List();
+        return new(AddressesOf(all), AddressesOf(all.Where(one => ContainerBridges.Is(one.Name))));
+    };
 
     public async Task<bool> AdmitsAsync(IPEndPoint caller)
     {
@@ -22,7 +32,7 @@ internal sealed class LocalCallers(TimeProvider time)
             return true;
         }
 
-        var wayBack = LocalAddress.Towards($"{caller.Address}", caller.Port);
+        var wayBack = FindWayBack($"{caller.Address}", caller.Port);
         if (Read(_longestAge).Admit(caller.Address, wayBack))
         {
             return true;
@@ -41,18 +51,16 @@ internal sealed class LocalCallers(TimeProvider time)
     {
         lock (_lock)
         {
-            if (_known is null || time.GetElapsedTime(_known.Stamp) > longestAge)
+            if (_known is null || time.GetElapsedTime(_listedAt) > longestAge)
             {
-                long stamp = time.GetTimestamp();
-                var all = NetworkInterfaces.List();
-                _known = new(AddressesOf(all), AddressesOf(all.Where(one => ContainerBridges.Is(one.Name))), stamp);
+                (_listedAt, _known) = (time.GetTimestamp(), ListAddresses());
             }
 
             return _known;
         }
     }
 
-    private sealed record Addresses(HashSet<IPAddress> Own, HashSet<IPAddress> OfBridges, long Stamp)
+    internal sealed record Addresses(HashSet<IPAddress> Own, HashSet<IPAddress> OfBridges)
     {
         public bool Admit(IPAddress caller, IPAddress? wayBack) =>
             Own.Contains(caller) || (wayBack is not null && OfBridges.Contains(wayBack));

@@ -70,6 +70,45 @@ public sealed class BackendPoolTests
         Assert.True(_pool.IsDown);
     }
 
+    [Theory]
+    [InlineData(10, false)]
+    [InlineData(11, true)]
+    public void Clients_wait_ten_seconds_for_the_restart_of_the_only_instance(int seconds, bool isDown)
+    {
+        _pool.Replace([], isDraining: false);
+
+        _time.Advance(TimeSpan.FromSeconds(seconds));
+
+        Assert.Equal(isDown, _pool.IsDown);
+    }
+
+    [Fact]
+    public async Task An_instance_gets_its_turn_again_only_when_it_has_answered()
+    {
+        var other = new Backend("127.0.0.1:2", _ => { }, _time);
+        var answer = new TaskCompletionSource<bool>();
+        var waiting = _pool.UseAsync(_ => answer.Task, client: null, ProxyBench.Cancel);
+        _pool.Replace([_backend, other], isDraining: false);
+
+        Assert.Equal([other, other], [await ChooseAsync(), await ChooseAsync()]);
+        answer.SetResult(true);
+        await waiting;
+        Assert.NotSame(await ChooseAsync(), await ChooseAsync());
+
+        Task<Backend> ChooseAsync() => _pool.UseAsync(Task.FromResult, client: null, ProxyBench.Cancel);
+    }
+
+    [Fact]
+    public async Task A_refused_connection_is_tried_again()
+    {
+        var attempts = new Queue<Task<string>>([Task.FromException<string>(new UnreachableException()), Task.FromResult("connected")]);
+
+        var client = _pool.UseAsync(_ => attempts.Dequeue(), client: null, ProxyBench.Cancel);
+        _time.Advance(_poll);
+
+        Assert.Equal("connected", await client.Soon());
+    }
+
     /// <summary>Fails if the client gives up in this time.</summary>
     private async Task PassAsync(int seconds)
     {

@@ -16,6 +16,7 @@ public sealed class IngressSiteTests : IAsyncDisposable
     [InlineData("www.a.test", "exact")]
     [InlineData("a.test", "address.\n")]
     [InlineData("c.b.a.test", "address.\n")]
+    [InlineData("pr-1_b.a.test", "wildcard")]
     public async Task A_wildcard_covers_one_label_and_an_exact_host_goes_first(string host, string expected)
     {
         ProxyRoute[] routes =
@@ -62,6 +63,26 @@ public sealed class IngressSiteTests : IAsyncDisposable
         Assert.Equal(3, first.Distinct().Count());
         Assert.Equal(first, await VisitAsync(c, a, $"127.0.0.1:{FreePorts.Next()}", b));
         Assert.Matches(first.Replace("c", "[ab]", StringComparison.Ordinal), await VisitAsync(b, a));
+    }
+
+    [Fact]
+    public async Task A_redirect_to_https_names_the_port_of_the_ingress_if_the_client_has_named_one()
+    {
+        await _bench.StartAsync(new([new("a.test", "", AllowsHttp: false, [])], []));
+
+        Assert.Matches($"Location: https://a.test:{_bench.Https}/\r", await _bench.GetAsync("/", $"a.test:{_bench.Http}"));
+    }
+
+    [Theory]
+    [InlineData("a.test", " 200 ")]
+    [InlineData("www.a.test:8443", "Location: https://a.test:8443/\r")]
+    public async Task A_visitor_of_a_trusted_proxy_with_TLS_stays_on_that_port(string host, string expected)
+    {
+        var route = new ProxyRoute("a.test", "", AllowsHttp: false, [await ServeAsync("ok")]);
+        var redirect = route with { Host = "www.a.test", RedirectsTo = "a.test" };
+        await _bench.StartAsync(new([route, redirect], []) { TrustedProxies = ["127.0.0.1/32"] });
+
+        Assert.Matches(expected, await _bench.GetAsync("/", host, "X-Forwarded-Proto: https\r\n"));
     }
 
     /// <summary>Returns the letter of the instance for each of many clients.</summary>

@@ -198,4 +198,17 @@ public sealed class IngressTests : IAsyncDisposable
         Assert.Contains("{route=\"127.0.0.1\",status=\"5xx\"} 1\n", metrics, StringComparison.Ordinal);
         Assert.DoesNotContain("other.test", metrics, StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData("10.0.0.0/8", "Forwarded", "for=192.0.2.1", "")]
+    [InlineData("10.0.0.0/8", "Upgrade-Insecure-Requests", "1", "1")]
+    [InlineData("127.0.0.0/8", "X-Forwarded-For", "192.0.2.1, unknown", "127.0.0.1")]
+    [InlineData("127.0.0.0/8", "X-Forwarded-For", "192.0.2.1, ::ffff:192.0.2.2", "192.0.2.2")]
+    public async Task The_program_sees_only_what_the_caller_can_vouch_for(string trusted, string name, string value, string seen)
+    {
+        string echo = await _bench.ServeAsync(http => http.Response.WriteAsync($"<{http.Request.Headers[name]}>"));
+        await _bench.StartAsync(TableOf(echo) with { TrustedProxies = [trusted] });
+
+        Assert.EndsWith($"<{seen}>", await _bench.GetAsync("/", headers: $"{name}: {value}\r\n"), StringComparison.Ordinal);
+    }
 }

@@ -26,6 +26,8 @@ internal sealed class ProxyBench : IAsyncDisposable
 
     public IngressLimits Limits { get; set; } = new() { ClientTimeout = TimeSpan.FromMinutes(1) };
 
+    public string ControlPath => Path.Combine(_directory, "control");
+
     public List<Task> Proxies { get; } = [];
 
     public ConcurrentQueue<string> Log { get; } = new();
@@ -52,7 +54,7 @@ internal sealed class ProxyBench : IAsyncDisposable
     /// <summary>Starts a proxy, which takes over from an earlier one.</summary>
     public async Task StartAsync(ProxyTable? table)
     {
-        var options = new ProxyOptions($"{Proxies.Count}", Path.Combine(_directory, "control"))
+        var options = new ProxyOptions($"{Proxies.Count}", ControlPath)
         {
             Ingress = (new(IPAddress.Loopback, Http), new(IPAddress.Loopback, Https)),
             Limits = Limits,
@@ -66,7 +68,7 @@ internal sealed class ProxyBench : IAsyncDisposable
         Proxies.Add(proxy);
     }
 
-    public Task<ProxyStatus?> AskAsync(ProxyRequest request) => ControlConnection.AskAsync($"{_directory}/control", request, Cancel);
+    public Task<ProxyStatus?> AskAsync(ProxyRequest request) => ControlConnection.AskAsync(ControlPath, request, Cancel);
 
     /// <summary>Returns the endpoint of a new instance.</summary>
     public async Task<string> ServeAsync(RequestDelegate answer)

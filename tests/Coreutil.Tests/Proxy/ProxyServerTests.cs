@@ -76,4 +76,28 @@ public sealed class ProxyServerTests : IAsyncDisposable
             Assert.True(++attempt < 1000, "the port stays closed");
         }
     }
+
+    [Fact]
+    public async Task A_fleetd_that_ends_inside_a_table_leaves_the_last_one()
+    {
+        await _bench.StartAsync(TableOf(await _bench.ServeAsync(http => http.Response.WriteAsync("ok"))));
+        using var fleetd = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        await fleetd.ConnectAsync(new UnixDomainSocketEndPoint(_bench.ControlPath), Cancel);
+
+        await fleetd.SendAsync("""{"table":{"routes":["""u8.ToArray(), Cancel);
+        fleetd.Shutdown(SocketShutdown.Send);
+
+        Assert.NotNull(await _bench.AskAsync(new()));
+        Assert.EndsWith("ok", await _bench.GetAsync("/"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_control_file_of_a_killed_proxy_does_not_hinder_the_next_one()
+    {
+        await File.WriteAllTextAsync(_bench.ControlPath, "", Cancel);
+
+        await _bench.StartAsync(table: null);
+
+        Assert.NotNull(await _bench.AskAsync(new()));
+    }
 }

@@ -1,0 +1,41 @@
+using Coreutil.Proxy.Control;
+using static Coreutil.Tests.Proxy.ProxyBench;
+
+namespace Coreutil.Tests.Proxy;
+
+// docs/reference/metrics.md. The alerts of routes rest on these figures.
+public sealed class IngressMetricsTests : IAsyncDisposable
+{
+    private readonly ProxyBench _bench = new();
+
+    public ValueTask DisposeAsync() => _bench.DisposeAsync();
+
+    [Fact]
+    public async Task The_totals_count_only_5xx_as_errors_and_outlast_a_table()
+    {
+        var statuses = new Queue<int>([200, 404, 404, 500]);
+        await _bench.StartAsync(TableOf(await _bench.ServeAsync(http => Task.FromResult(http.Response.StatusCode = statuses.Dequeue()))));
+        while (statuses.Count > 0)
+        {
+            await _bench.GetAsync("/");
+        }
+
+        var served = Assert.Single((await _bench.AskAsync(new(WithTotals: true)))!.Totals);
+        var down = Assert.Single((await _bench.AskAsync(new(TableOf(), WithTotals: true)))!.Totals);
+
+        Assert.Equal(("127.0.0.1", 4, 1, true), (served.Route, served.Requests, served.Errors, served.HasInstance));
+        Assert.Equal(served with { HasInstance = false }, down);
+    }
+
+    [Fact]
+    public async Task A_redirect_does_not_look_like_a_route_without_instances()
+    {
+        var route = new ProxyRoute("a.test", "", AllowsHttp: true, []);
+        await _bench.StartAsync(new([route, route with { Host = "www.a.test", RedirectsTo = "a.test" }], []));
+
+        string[] lines = (await _bench.AskAsync(new(WithMetrics: true)))!.Metrics!.Split('\n');
+
+        string gauge = Assert.Single(lines, line => line.StartsWith("fleet_ingress_endpoints", StringComparison.Ordinal));
+        Assert.Equal("fleet_ingress_endpoints{route=\"a.test\"} 0", gauge);
+    }
+}

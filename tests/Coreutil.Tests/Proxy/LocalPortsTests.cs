@@ -1,0 +1,117 @@
+using System.Net;
+using System.Net.Sockets;
+using Coreutil.Proxy.Backends;
+using Coreutil.Proxy.Control;
+using Coreutil.Proxy.Ports;
+using Coreutil.Proxy.Sockets;
+using Coreutil.Tests.Shared;
+using static Coreutil.Tests.Proxy.ProxyBench;
+
+namespace Coreutil.Tests.Proxy;
+
+// The ports of Connect=, docs/reference/ingress.md.
+public sealed class LocalPortsTests : IDisposable
+{
+    private static readonly TimeSpan _poll = TimeSpan.FromMilliseconds(200);
+    private readonly TcpListener _database = new(IPAddress.Loopback, 0);
+    private readonly Listeners _listeners = new([]);
+    private readonly SteppedTime _time = new();
+    private readonly BackendSet _backends;
+    private readonly LocalPorts _ports;
+    private readonly ProxyPort _port;
+
+    public LocalPortsTests()
+    {
+        _database.Start();
+        _backends = new(_ => { }, _time);
+        _ports = new(_listeners, _backends, _time, CancellationToken.None);
+        _port = new(FreePorts.Next(), [$"{_database.LocalEndpoint}"]);
+        Apply(_port);
+    }
+
+    public void Dispose()
+    {
+        _listeners.Dispose();
+        _database.Dispose();
+    }
+
+    [Fact]
+    public void A_port_listens_only_on_loopback_or_on_its_own_address()
+    {
+        Assert.All(_listeners.All, socket => Assert.True(IPAddress.IsLoopback(((IPEndPoint)socket.LocalEndPoint!).Address)));
+
+        Apply(_port with { Address = "127.0.0.2" });
+
+        Assert.Equal($"127.0.0.2:{_port.Port}", $"{Assert.Single(_listeners.All).LocalEndPoint}");
+    }
+
+    [Fact]
+    public async Task A_removed_port_is_closed_and_its_connections_go_on()
+    {
+        await using var client = await ConnectAsync(_port.Port);
+        using var served = await _database.AcceptSocketAsync(Cancel).Soon();
+        var listener = _listeners.All.First();
+
+        Apply();
+        await served.SendAsync(new byte[1], Cancel);
+
+        Assert.Throws<ObjectDisposedException>(() => listener.LocalEndPoint);
+        Assert.Equal(1, await client.ReadAsync(new byte[1], Cancel).Soon());
+    }
+
+    [Fact]
+    public async Task A_broken_connection_does_not_look_like_the_end_of_an_answer()
+    {
+        await using var client = await ConnectAsync(_port.Port, "?");
+        using var served = await _database.AcceptSocketAsync(Cancel).Soon();
+        await served.ReceiveAsync(new byte[1], Cancel);
+
+        served.Close(timeout: 0);
+
+        await Assert.ThrowsAsync<IOException>(() => client.ReadAsync(new byte[1], Cancel).Soon());
+    }
+
+    [Fact]
+    public async Task A_client_is_let_go_if_no_instance_comes()
+    {
+        Apply(_port with { Endpoints = [] });
+        await using var client = await ConnectAsync(_port.Port);
+
+        await _time.PassUntilAsync(ReadToEndAsync(client), TimeSpan.FromSeconds(5));
+
+        Assert.True(_time.Now >= BackendPool.Timeout);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_replaced_proxy_stays_until_its_last_connection_or_its_timeout(bool timesOut)
+    {
+        using var timeout = new CancellationTokenSource();
+        await using var client = await ConnectAsync(_port.Port, "?");
+        using var served = await _database.AcceptSocketAsync(Cancel).Soon();
+        await served.ReceiveAsync(new byte[1], Cancel);
+
+        var draining = _ports.DrainAsync(timeout.Token);
+        await _time.PassAsync(_poll);
+        await _time.UntilAwaitedAsync(_poll);
+        Assert.False(draining.IsCompleted);
+
+        if (timesOut)
+        {
+            await timeout.CancelAsync();
+        }
+        else
+        {
+            served.Close(timeout: 0);
+        }
+
+        await _time.PassUntilAsync(draining, _poll);
+    }
+
+    private void Apply(params ProxyPort[] ports)
+    {
+        _backends.Replace(new([], ports));
+        Assert.Empty(_ports.Apply(ports));
+    }
+}
