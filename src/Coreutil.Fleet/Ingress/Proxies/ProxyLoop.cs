@@ -28,15 +28,21 @@ internal abstract partial class ProxyLoop(ProxyProcess process, RoutingView view
     {
         for (; ; await view.WaitAsync(cancel))
         {
-            try
-            {
-                await PassAsync(cancel);
-                Tell(process.Error);
-            }
-            catch (Exception failure) when (ExpectedFailure.Is(failure))
-            {
-                Tell(failure.Message);
-            }
+            await TryPassAsync(cancel);
+        }
+    }
+
+    /// <summary>Makes one pass, and leaves its failure in <see cref="Error"/>.</summary>
+    public async Task TryPassAsync(CancellationToken cancel)
+    {
+        try
+        {
+            await PassAsync(cancel);
+            Tell(process.Error);
+        }
+        catch (Exception failure) when (ExpectedFailure.Is(failure))
+        {
+            Tell(failure.Message);
         }
     }
 

@@ -57,9 +57,10 @@ internal sealed class CertificateBench : IAsyncDisposable
     {
         await Registry.RegisterMachineAsync(new() { Id = id, Ingress = new(80, 443, HasAcme: true) }, TimeSpan.FromDays(1), _stop.Token);
         var config = new IngressConfig { IsEnabled = true, AcmeUrl = new(_server.Url, path), AcmeEmail = email };
-        var store = new CertificateStore(Registry, Keys, Paths, new(new("the key of this test's secrets")), Time);
-        _loops.Add(new(config, id, Registry, store, Time, NullLogger.Instance));
+        _loops.Add(new(config, id, Registry, NewStore(), Time, NullLogger.Instance));
     }
+
+    public CertificateStore NewStore() => new(Registry, Keys, Paths, new(new("the key of this test's secrets")), Time);
 
     public async Task RestartAsync(string? email = null, string path = "directory")
     {

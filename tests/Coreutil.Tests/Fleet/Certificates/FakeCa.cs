@@ -27,6 +27,9 @@ internal sealed class FakeCa(TimeProvider time)
 
     public TimeSpan IssuingTime { get; set; }
 
+    /// <summary>The CA cannot reach the host, so each challenge becomes invalid.</summary>
+    public bool FailsValidation { get; set; }
+
     public bool DemandsBinding { get; set; }
 
     /// <summary>Null: the CA has no renewalInfo.</summary>
@@ -124,6 +127,10 @@ internal sealed class FakeCa(TimeProvider time)
         return step switch
         {
             "certificate" => order.Chain!,
+            "authorization" when order.IsValidated && FailsValidation => """
+                { "status": "invalid",
+                  "challenges": [{ "type": "dns-01" }, { "type": "http-01", "error": { "type": "dns", "detail": "no address" } }] }
+                """,
             "authorization" => $$"""
                 { "status": "{{validation}}",
                   "challenges": [{ "type": "http-01", "status": "{{validation}}", "url": "{{origin}}/challenge/{{id}}" }] }

@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Ingress.Certificates;
 using Coreutil.Fleet.Overview;
 using static Coreutil.Tests.Fleet.Certificates.CertificateBench;
 
@@ -223,6 +224,98 @@ public sealed class OrderTests : IAsyncDisposable
 
         Assert.Empty(Ca.Requests);
         Assert.Matches("^fleet orders no .* IP address.*=$", Assert.Single(RouteRows.Of(_bench.Registry.Snapshot)).Error);
+    }
+
+    [Fact]
+    public async Task A_failed_validation_shows_the_reason_of_the_CA_and_is_tried_again_later()
+    {
+        await _bench.StartAsync();
+        Ca.FailsValidation = true;
+
+        await _bench.UntilFailedAsync(seconds: 10);
+
+        Assert.Matches(@"^dns: no address \(next attempt", Assert.Single(RouteRows.Of(_bench.Registry.Snapshot)).Error);
+        Assert.Equal(Host, CertificateRules.FindFailedHost(Secret, _bench.Registry.Snapshot));
+        Assert.Null(CertificateRules.FindFailedHost("other", _bench.Registry.Snapshot));
+        Ca.FailsValidation = false;
+        await _bench.UntilIssuedAsync(seconds: 130);
+    }
+
+    [Fact]
+    public async Task A_bad_nonce_is_replaced_at_once_but_not_without_end()
+    {
+        await _bench.StartAsync();
+        Ca.Fail("account", 400, "badNonce", times: 21);
+
+        await _bench.PassAsync(TimeSpan.Zero);
+
+        Assert.Equal(20, Ca.Count("account"));
+        await _bench.UntilIssuedAsync(seconds: 10);
+    }
+
+    [Fact]
+    public async Task No_CA_can_pause_a_host_for_more_than_a_week()
+    {
+        await _bench.StartAsync();
+        Ca.Fail("account", 429, "rateLimited", retryAfter: 100_000_000);
+
+        await _bench.UntilFailedAsync();
+
+        Assert.Equal(_bench.Now.AddDays(7), _bench.Record.RetryAt);
+    }
+
+    [Fact]
+    public async Task A_URL_that_is_no_directory_is_explained()
+    {
+        await _bench.StartAsync();
+        Ca.Fail("directory", 200);
+
+        await _bench.UntilFailedAsync();
+
+        Assert.Matches("check acme_url", _bench.Record.Error);
+    }
+
+    [Fact]
+    public async Task A_damaged_account_is_explained()
+    {
+        await _bench.StartAsync();
+        await _bench.NewStore().WriteAsync(AcmeAccount.SecretName, "no key", CancellationToken.None);
+
+        await _bench.UntilFailedAsync();
+
+        Assert.Matches("acme-account is no EC key", _bench.Record.Error);
+    }
+
+    [Theory]
+    [InlineData("new", 1)]
+    [InlineData("finalize", 23)]
+    public async Task A_pause_and_an_open_order_outlast_their_route_for_a_while(string failing, int hours)
+    {
+        await _bench.StartAsync();
+        Ca.Fail(failing, 403);
+        await _bench.UntilFailedAsync();
+        await _bench.Registry.DestroyJobAsync("web.service", CancellationToken.None);
+
+        await _bench.PassAsync(TimeSpan.FromHours(hours));
+        Assert.NotNull(_bench.Record.RetryAt);
+
+        await _bench.PassAsync(TimeSpan.FromHours(1));
+        Assert.Empty(_bench.Registry.Snapshot.Certificates);
+    }
+
+    [Theory]
+    [InlineData(true, false, 0)]
+    [InlineData(true, true, 1)]
+    [InlineData(false, false, 1)]
+    public async Task An_ingress_leaves_the_orders_only_to_one_that_can_make_them(bool hasAcme, bool isLeaving, int attempts)
+    {
+        await _bench.StartAsync();
+        var first = Fleets.Machine("m1") with { IsNative = true, Ingress = new(80, 443, hasAcme), LeavesWith = isLeaving ? [] : null };
+        await _bench.Registry.RegisterMachineAsync(first, TimeSpan.FromDays(1), CancellationToken.None);
+
+        await _bench.PassAsync(TimeSpan.Zero);
+
+        Assert.Equal(attempts, _bench.Record.Attempts);
     }
 
     private async Task StartUntilFinalizedAsync()

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Coreutil.Fleet.Ingress.Certificates;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Tests.Fleet.Certificates;
 
@@ -146,6 +147,59 @@ public sealed class RenewalTests : IAsyncLifetime
         Assert.Equal(orders, Ca.Count("finalize"));
         Assert.EndsWith(path, _bench.Record.Issuer, StringComparison.Ordinal);
     }
+
+    [Fact]
+    public async Task A_rate_limit_does_not_turn_a_replacement_into_a_plain_order()
+    {
+        Suggest(1, 2);
+        await _bench.UntilIssuedAsync();
+        Ca.Fail("new", 429, "rateLimited");
+
+        await _bench.PassAsync(TimeSpan.FromDays(2));
+        await _bench.UntilFailedAsync();
+
+        Assert.Equal(["", FakeCa.CertificateId], Replaced);
+    }
+
+    [Fact]
+    public async Task Removing_the_secret_asks_for_a_new_certificate()
+    {
+        Suggest(70, 72);
+        await _bench.UntilIssuedAsync();
+
+        await _bench.Registry.RemoveSecretAsync(CertificateBench.Secret, CancellationToken.None);
+        await _bench.UntilIssuedAsync();
+
+        Assert.Equal(["", ""], Replaced);
+    }
+
+    [Fact]
+    public async Task The_cleanup_spares_a_version_that_has_become_the_current_one()
+    {
+        await _bench.UntilIssuedAsync();
+        var store = _bench.NewStore();
+        var current = Assert.Single(store.VersionsOf(CertificateBench.Secret));
+
+        await store.RemoveAsync([current], kept: [], CancellationToken.None);
+
+        Assert.Matches("BEGIN CERTIFICATE", await store.ReadAsync(current, CancellationToken.None));
+    }
+
+    [Fact]
+    public void A_certificate_for_half_an_hour_is_still_renewed_before_its_end()
+    {
+        var now = _bench.Now;
+        var record = new CertificateRecord { Received = now, RenewAt = now.AddMinutes(20), Expires = now.AddMinutes(30) };
+
+        Assert.Equal(now.AddMinutes(10), RenewalRules.Follow(record, new(now, now.AddHours(1)), chance: 0, now).RenewAt);
+    }
+
+    [Theory]
+    [InlineData("{}")]
+    [InlineData("""{"suggestedWindow":{"start":"soon","end":"2026-01-01T00:00:00Z"}}""")]
+    [InlineData("""{"suggestedWindow":{"start":"2026-01-01T00:00:00Z"}}""")]
+    public void A_window_needs_both_of_its_times(string response) =>
+        Assert.Null(RenewalRules.WindowOf(JsonNode.Parse(response)!.AsObject()));
 
     private void Suggest(int startDay, int endDay) => Ca.Window = (_bench.Now.AddDays(startDay), _bench.Now.AddDays(endDay));
 }

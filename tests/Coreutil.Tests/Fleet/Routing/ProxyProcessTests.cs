@@ -1,8 +1,5 @@
-using System.Net.Sockets;
-using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Ingress.Proxies;
 using Coreutil.Fleet.Jobs.Routes;
-using Coreutil.Proxy.Control;
 using Coreutil.Tests.Shared.Fleet;
 using static Coreutil.Tests.Proxy.ProxyBench;
 
@@ -11,62 +8,49 @@ namespace Coreutil.Tests.Fleet.Routing;
 // How fleetd keeps a proxy. The test answers on the control socket in its place.
 public sealed class ProxyProcessTests : IAsyncLifetime
 {
-    private readonly string _directory = Directory.CreateTempSubdirectory("keep").FullName;
-    private readonly Socket _control = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly SteppedTime _time = new();
-    private readonly List<string> _tables = [];
     private readonly MemoryUnitManager _manager;
-    private ProxyProcess _proxy;
-    private ProxyStatus _status = new("", Process: 1, []);
-    private Task _answering = Task.CompletedTask;
+    private readonly FakeProxy _fake;
+    private ProxyProcess _proxy = null!;
 
     public ProxyProcessTests()
     {
         _manager = new(_time);
-        _proxy = NewFleetd();
+        _fake = new(ProxyProcess.IngressRole, _manager, _time);
     }
 
-    public async ValueTask InitializeAsync()
-    {
-        await _proxy.KeepAsync(table: null, Cancel);
-        _status = _status with { Name = Assert.Single(await _manager.ReadLoadedUnitsAsync(Cancel)).Key };
-    }
+    public async ValueTask InitializeAsync() => _proxy = await _fake.StartUnitAsync();
 
-    public async ValueTask DisposeAsync()
-    {
-        _control.Dispose();
-        await _answering.EndAsync();
-        Directory.Delete(_directory, recursive: true);
-    }
+    public ValueTask DisposeAsync() => _fake.DisposeAsync();
 
     [Fact]
     public async Task Each_process_gets_each_table_once()
     {
-        _answering = AnswerAsync();
+        _fake.Listen();
         var last = TableOf("b:1");
         await _proxy.KeepAsync(TableOf("a:1"), Cancel);
         await _proxy.KeepAsync(TableOf("a:1"), Cancel);
         await _proxy.KeepAsync(last, Cancel);
 
-        _status = _status with { Process = 2 };
+        _fake.Status = _fake.Status with { Process = 2 };
         await _proxy.KeepAsync(last, Cancel);
 
-        Assert.Equal(["1 a:1", "1 b:1", "2 b:1"], _tables);
+        Assert.Equal(["1 a:1", "1 b:1", "2 b:1"], _fake.Received.Select(one => $"{one.Process} {one.Table.Routes[0].Endpoints[0]}"));
     }
 
     [Fact]
     public async Task A_failed_proxy_is_reported_and_starts_again_after_a_pause()
     {
-        _manager.Become(_status.Name, "failed", "failed");
+        _manager.Become(_fake.Status.Name, "failed", "failed");
         await _proxy.KeepAsync(table: null, Cancel);
         Assert.Matches("has ended", _proxy.Error);
-        Assert.False(_manager.IsActive(_status.Name));
+        Assert.False(_manager.IsActive(_fake.Status.Name));
 
         _time.Advance(TimeSpan.FromSeconds(10));
         await _proxy.KeepAsync(table: null, Cancel);
-        Assert.True(_manager.IsActive(_status.Name));
+        Assert.True(_manager.IsActive(_fake.Status.Name));
 
-        _answering = AnswerAsync();
+        _fake.Listen();
         await _proxy.KeepAsync(table: null, Cancel);
         Assert.Null(_proxy.Error);
     }
@@ -80,29 +64,33 @@ public sealed class ProxyProcessTests : IAsyncLifetime
         const string Earlier = "fleet-ingress-earlier.service";
         await _manager.LoadAsync(Earlier, text, Cancel);
         await _manager.StartAsync(Earlier, Cancel);
-        _answering = AnswerAsync();
+        _fake.Listen();
 
-        _proxy = NewFleetd();
+        _proxy = _fake.NewProcess();
         await _proxy.KeepAsync(table: null, Cancel);
 
-        Assert.Equal((continues, true), (_manager.IsActive(Earlier), _manager.IsActive(_status.Name)));
+        Assert.Equal((continues, true), (_manager.IsActive(Earlier), _manager.IsActive(_fake.Status.Name)));
     }
 
-    private ProxyProcess NewFleetd() => new(ProxyProcess.IngressRole, "", _directory, _manager, _time);
-
-    private async Task AnswerAsync()
+    [Fact]
+    public async Task The_end_of_the_ingress_leaves_the_proxy_of_Connect()
     {
-        _control.Bind(new UnixDomainSocketEndPoint($"{_directory}/proxy/ingress"));
-        _control.Listen();
-        while (true)
-        {
-            using var connection = new ControlConnection(await _control.AcceptAsync(Cancel));
-            if (await connection.ReadAsync(ProxyJson.Default.ProxyRequest, Cancel) is { Table: { } table })
-            {
-                _tables.Add($"{_status.Process} {table.Routes[0].Endpoints[0]}");
-            }
+        const string Other = "fleet-connect-1.service";
+        await _manager.LoadAsync(Other, ProxyUnit.Heading, Cancel);
 
-            await connection.WriteAsync(_status, ProxyJson.Default.ProxyStatus, Cancel);
-        }
+        await _fake.NewProcess().StopAsync(Cancel);
+
+        Assert.Equal([Other], (await _manager.ReadLoadedUnitsAsync(Cancel)).Keys);
+    }
+
+    [Fact]
+    public async Task A_unit_that_somebody_has_removed_comes_back()
+    {
+        await _manager.UnloadAsync(_fake.Status.Name, Cancel);
+        _time.Advance(TimeSpan.FromSeconds(10));
+
+        await _proxy.KeepAsync(table: null, Cancel);
+
+        Assert.True(_manager.IsActive(_fake.Status.Name));
     }
 }

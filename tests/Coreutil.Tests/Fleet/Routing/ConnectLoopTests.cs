@@ -1,0 +1,126 @@
+using Coreutil.Fleet.Ingress.Proxies;
+using Coreutil.Fleet.Jobs.Routes;
+using Coreutil.Fleet.Registry.Records;
+
+namespace Coreutil.Tests.Fleet.Routing;
+
+// Connect= in docs/reference/ingress.md. No port is opened, because the proxy is a fake.
+public sealed class ConnectLoopTests : IAsyncLifetime
+{
+    private static readonly TimeSpan _poll = TimeSpan.FromMilliseconds(100);
+    private static readonly Connection _database = new("db", 15432);
+    private static readonly Connection _cache = new("cache", 16379);
+    private readonly RoutingBench _bench = new("connect");
+    private readonly SteppedTime _time = new();
+    private readonly ConnectLoop _loop;
+
+    public ConnectLoopTests() => _loop = new(Proxy.NewProcess(), _bench.View, _time, _bench.Machine.Log);
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    private FakeProxy Proxy => _bench.Proxy;
+
+    public ValueTask InitializeAsync() => new(_bench.StartAsync());
+
+    public ValueTask DisposeAsync() => _bench.DisposeAsync();
+
+    [Fact]
+    public async Task A_port_leads_only_to_its_service_and_goes_with_its_last_unit()
+    {
+        await _bench.AddAsync("db");
+        _loop.Keep([_database, _database, _cache]);
+
+        await _bench.PassAsync(_loop);
+        Assert.Equal([$"15432 {_bench.Endpoint}", "16379 "], ListPorts());
+
+        _loop.Keep([_cache]);
+        await _bench.PassAsync(_loop);
+        Assert.Equal(["16379 "], ListPorts());
+
+        IEnumerable<string> ListPorts() => Proxy.Table.Ports.Select(port => $"{port.Port} {string.Concat(port.Endpoints)}").Order();
+    }
+
+    [Fact]
+    public async Task Clients_wait_for_the_successor_of_a_stopping_instance()
+    {
+        var withdrawal = new Withdrawal(_bench.Endpoint, WithdrawalReason.Stopping, TimeSpan.Zero);
+        await _bench.PublishAsync(await _bench.AddAsync("db") with { Endpoint = null, Withdrawal = withdrawal });
+        _loop.Keep([_database]);
+
+        await _bench.PassAsync(_loop);
+
+        Assert.True(Proxy.Table.Ports is [{ IsDraining: true, Endpoints: [] }]);
+    }
+
+    [Fact]
+    public async Task A_unit_waits_until_the_proxy_has_a_table_with_its_port()
+    {
+        _loop.Keep([_cache]);
+        await _bench.PassAsync(_loop);
+        _bench.Machine.Watch.OnBeatLost();
+
+        var opening = _loop.OpenAsync(_database, Cancel);
+        await _bench.PassAsync(_loop);
+        Assert.False(opening.IsCompleted || _loop.OpenAsync(_database, Cancel).IsCompleted);
+
+        _bench.Machine.Watch.OnBeat(_bench.Machine.Time.GetTimestamp());
+        await _bench.PassAsync(_loop);
+        await _time.PassUntilAsync(opening, _poll);
+        Assert.Equal(2, Proxy.Table.Ports.Length);
+    }
+
+    [Theory]
+    [InlineData("db", "in use")]
+    [InlineData("other", "leads to db")]
+    public async Task A_port_of_another_program_or_service_is_refused(string service, string reason)
+    {
+        Proxy.Status.PortErrors[_database.Listener] = "in use";
+        _loop.Keep([_database, _cache]);
+        await _bench.PassAsync(_loop);
+
+        var refusal = await Assert.ThrowsAsync<IOException>(() => _loop.OpenAsync(new(service, _database.Port), Cancel).Soon());
+
+        Assert.Matches(reason, refusal.Message);
+        await _loop.OpenAsync(_cache, Cancel).Soon();
+    }
+
+    [Fact]
+    public async Task A_unit_learns_why_the_proxy_cannot_be_kept()
+    {
+        _bench.Machine.Manager.Failures["ReadLoadedUnits"] = "no manager";
+        _loop.Keep([_database]);
+        await _bench.PassAsync(_loop);
+
+        var refusal = await Assert.ThrowsAsync<IOException>(() => _loop.OpenAsync(_database, Cancel).Soon());
+
+        Assert.Matches("no manager", refusal.Message);
+    }
+
+    [Fact]
+    public async Task A_new_fleetd_leaves_the_proxy_alone_until_it_knows_that_no_unit_needs_it()
+    {
+        var opening = _loop.OpenAsync(_database, Cancel);
+        var early = _loop.TryPassAsync(Cancel);
+        _loop.Keep([]);
+        await early.Soon();
+        Assert.False(opening.IsCompleted);
+        Assert.Equal((true, 0), (IsRunning(), Proxy.Received.Count));
+
+        _bench.Machine.Run(_loop.RunAsync);
+        await Eventually.IsTrueAsync(() => !IsRunning(), "the proxy goes on");
+
+        bool IsRunning() => _bench.Machine.Manager.IsActive(Proxy.Status.Name);
+    }
+
+    [Fact]
+    public async Task The_proxy_of_0_4_0_may_finish_its_connections()
+    {
+        const string Earlier = "fleet-connect-earlier.service";
+        await _bench.StartPredecessorAsync(Earlier, ProxyUnit.Heading);
+        _loop.Keep([_database]);
+
+        await _bench.PassAsync(_loop);
+
+        Assert.True(_bench.Machine.Manager.IsActive(Earlier));
+    }
+}
