@@ -50,6 +50,15 @@ public sealed class HostProgramTests : IDisposable
     }
 
     [Fact]
+    public async Task A_script_that_is_no_trial_is_applied_and_its_output_returned()
+    {
+        Install("nft", "read line; echo got $line");
+
+        Assert.Equal("got rule\n", await new Nft().RunAsync("rule\n", isTrial: false, Cancel));
+        Assert.Equal("--file -\n", Calls);
+    }
+
+    [Fact]
     public async Task A_failure_of_the_engine_is_no_missing_image()
     {
         Install("podman", "[ $1 = network ] || { echo database is locked >&2; exit 125; }");

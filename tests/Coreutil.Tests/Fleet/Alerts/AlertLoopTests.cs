@@ -8,7 +8,7 @@ using Coreutil.Tests.Fleet.Simulation;
 namespace Coreutil.Tests.Fleet.Alerts;
 
 // docs/reference/alerts.md, on three simulated machines.
-public sealed class AlertLoopTests : IDisposable
+public sealed partial class AlertLoopTests : IDisposable
 {
     private const string Routed = "Port=8080\nCheck=/up\nRoute=http://shop.test";
     private const string Failed = "FleetUnitFailed bad.service";

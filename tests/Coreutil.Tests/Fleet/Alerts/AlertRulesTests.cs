@@ -17,6 +17,7 @@ public sealed partial class AlertRulesTests
     private RestartHistory _restarts = new();
     private RegistrySnapshot _snapshot = RegistrySnapshot.Empty;
     private DateTimeOffset _now = DateTimeOffset.UnixEpoch;
+    private Fault[] _faults = [];
     private Alert[] _known = [];
 
     public AlertRulesTests() => Put(_machine);
@@ -225,6 +226,66 @@ public sealed partial class AlertRulesTests
     public void A_registry_without_a_fleetd_does_not_pass_for_healthy() =>
         Assert.Equal("FleetClusterDown", Assert.Single(AlertRules.Current(RegistrySnapshot.Empty, etcd: null)).Name);
 
+    [Fact]
+    public void The_restarts_of_a_unit_count_neither_after_its_stop_nor_after_a_new_start()
+    {
+        var unit = Fleets.Job("a.service", "m1");
+        Put(unit, _running with { Restarts = 1 });
+        Assert.Equal("", Find());
+        Put(unit with { TargetState = TargetState.Loaded }, new("loaded", "inactive", "dead") { Restarts = 9 });
+        Assert.Equal("", Find());
+        Put(unit, _running with { Restarts = 1 });
+        Assert.Equal("", Find());
+    }
+
+    [Fact]
+    public void The_failure_of_a_sockets_service_ends_with_its_next_start_or_with_a_stop()
+    {
+        Put(Fleets.Job("a.socket", "m1").With(new("01", "[Socket]\nListenStream=80\n")), _running);
+        var service = Fleets.Job("a.service", "m1", TargetState.Loaded);
+        Put(service, new("loaded", "failed", "failed"));
+        Assert.Equal("FleetUnitFailed a.service", Find());
+        Put(service, _running);
+        Assert.Equal("", Find());
+        Put(service with { StopId = "1" }, new("loaded", "failed", "failed"));
+        Assert.Equal("", Find());
+    }
+
+    [Fact]
+    public void A_lost_machine_does_not_keep_the_alert_of_another_ones_disk()
+    {
+        _snapshot = _snapshot with { Absent = _snapshot.Absent.Add("m2", new(IsGone: false, HasNotes: true)) };
+        Put(_machine with { Vitals = new([new("/srv", 1, 95, 10)], [], []) });
+        Assert.Equal("DiskAlmostFull m1:/srv, FleetMachineLost m2", Find());
+        Assert.Contains(_known, alert => alert.Cause == "/srv on m1 uses 95% of its space");
+        Put(_machine);
+        Assert.Equal("FleetMachineLost m2", Find());
+    }
+
+    [Fact]
+    public void The_machine_of_a_member_stays_missing_until_it_is_back_also_while_the_members_are_unknown()
+    {
+        _snapshot = _snapshot with { MemberMachines = _snapshot.MemberMachines.Add("2", "m2") };
+        _known = [AlertKind.MachineLost.Of("m2", "", "").Alert, AlertKind.MachineLost.Of("forgotten", "", "").Alert];
+        Assert.Equal("FleetMachineLost m2", Find());
+        Put(Fleets.Machine("m2"));
+        Assert.Equal("", Find());
+    }
+
+    [Theory]
+    [InlineData("pager", false, "AlertsNotDelivered")]
+    [InlineData("corrected", false, null)]
+    [InlineData("corrected", true, "FleetClusterDown")]
+    public void The_present_receiver_needs_a_sender_and_its_heartbeat(string secret, bool cannotLead, string? expected)
+    {
+        Put(_machine with { IsEngineDisabled = cannotLead });
+        var ledger = AlertLedger.Empty with { Setting = new("pager", _now), HeartbeatError = "refused" };
+
+        var alerts = AlertRules.Current(_snapshot with { AlertSetting = new(secret, _now), Alerts = ledger }, etcd: null);
+
+        Assert.Equal(expected, alerts.SingleOrDefault()?.Name);
+    }
+
     [GeneratedRegex(@"- alert: (\w+)")]
     private static partial Regex RuleName();
 
@@ -246,7 +307,8 @@ public sealed partial class AlertRulesTests
     {
         var overview = Survey.Of(_snapshot) with { Etcd = etcd };
         _restarts.Add(overview.Units, _now);
-        _known = [.. AlertRules.Find(new(_snapshot, overview, _now, _restarts, _known)).Select(fault => fault.Alert)];
+        _faults = AlertRules.Find(new(_snapshot, overview, _now, _restarts, _known));
+        _known = Array.ConvertAll(_faults, fault => fault.Alert);
         return string.Join(", ", _known.Select(alert => $"{alert.Name} {alert.Subject}".TrimEnd()).Order(StringComparer.Ordinal));
     }
 }

@@ -84,6 +84,42 @@ public sealed class AlertTrackerTests
         Assert.Equal(returned, Assert.Single(Look(60)).Alert.Since);
     }
 
+    [Fact]
+    public void A_silent_machine_holds_a_message_back_for_at_most_90_seconds()
+    {
+        Look(0, "a");
+
+        Assert.Empty(_tracker.FindMessage(_now.AddSeconds(90), isMachineSilent: true));
+        Assert.Single(_tracker.FindMessage(_now.AddSeconds(91), isMachineSilent: true));
+    }
+
+    [Fact]
+    public void A_failing_route_comes_first_and_waits_for_nothing()
+    {
+        Fault[] faults = [AlertKind.UnitRestartsOften.Of("a", "", ""), AlertKind.RouteFails.Of("a.test", "", "") with { Delay = default }];
+        _tracker.Observe(faults, new("pager", default), _now);
+
+        Assert.Equal(["a.test", "a"], _tracker.FindMessage(_now, isMachineSilent: true).Select(fired => fired.Alert.Subject));
+    }
+
+    [Fact]
+    public void A_new_receiver_hears_what_the_last_one_knew()
+    {
+        Deliver(Look(0, "a"));
+
+        _tracker.Observe([AlertKind.UnitRestartsOften.Of("a", "", "")], new("other", default), _now);
+
+        Assert.Single(_tracker.FindMessage(_now.AddMinutes(1)));
+    }
+
+    [Fact]
+    public void A_leader_whose_clock_was_ahead_does_not_silence_the_next_one()
+    {
+        _tracker.OnAttempt(_now.AddDays(1));
+
+        Assert.Single(Look(0, "a"));
+    }
+
     private FiredAlert[] Look(int seconds, params string[] subjects)
     {
         _now = _now.AddSeconds(seconds);

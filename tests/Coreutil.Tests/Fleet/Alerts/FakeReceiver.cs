@@ -12,6 +12,8 @@ internal sealed class FakeReceiver(TimeProvider time)
     /// <summary>Null: a message gets no response.</summary>
     public HttpStatusCode? Status { get; set; } = HttpStatusCode.NoContent;
 
+    public HttpStatusCode HeartbeatStatus { get; set; } = HttpStatusCode.OK;
+
     public bool IsAbsent { get; set; }
 
     /// <summary>The times of all messages with alerts, accepted or not.</summary>
@@ -31,7 +33,7 @@ internal sealed class FakeReceiver(TimeProvider time)
         if (request.Content is null)
         {
             Heartbeats++;
-            return new(HttpStatusCode.OK);
+            return new(HeartbeatStatus);
         }
 
         using var body = JsonDocument.Parse(await request.Content.ReadAsByteArrayAsync(cancel));

@@ -1,3 +1,4 @@
+using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Metrics;
@@ -118,6 +119,35 @@ public sealed class VitalsTests : IDisposable
         _time.Advance(TimeSpan.FromMinutes(58));
         Count(203, 0, process: 2);
         Assert.Equal(203, _traffic.Read(_time.GetUtcNow())[0].Requests.Sum());
+    }
+
+    [Fact]
+    public async Task Only_the_beginning_and_the_end_of_a_full_disk_are_published_at_once()
+    {
+        using var stop = new CancellationTokenSource();
+        var uses = new Queue<int>([50, 95, 96, 50]);
+        var loop = new VitalsLoop(
+            new() { StateDirectory = _directory }, () => [new("/", 1, uses.Dequeue(), 0), new("/srv", 1, 89, 0)], isMember: false, _time);
+        List<int> published = [];
+
+        var running = loop.RunAsync(() => published.Add(loop.Current.FullDisks.Length), stop.Token);
+        for (int pause = 0; pause < 3; pause++)
+        {
+            await _time.PassAsync(TimeSpan.FromSeconds(15));
+        }
+
+        await _time.UntilAwaitedAsync(TimeSpan.FromSeconds(15));
+        await stop.CancelAsync();
+        await running.EndAsync();
+        Assert.Equal([1, 0], published);
+    }
+
+    [Fact]
+    public void A_route_that_was_removed_and_added_between_two_looks_counts_from_zero()
+    {
+        Count(100, 0);
+
+        Assert.True(Count(5, 5));
     }
 
     /// <summary>Returns true if the route fails after these totals.</summary>

@@ -30,6 +30,7 @@ public sealed class PortFilterTests : IAsyncDisposable
     private readonly MemoryUnitManager _manager;
     private readonly LocalUnits _units;
     private Container? _container;
+    private bool _hasIngress = true;
 
     public PortFilterTests()
     {
@@ -193,7 +194,7 @@ public sealed class PortFilterTests : IAsyncDisposable
     public void The_ports_of_sshd_come_from_its_files()
     {
         Directory.CreateDirectory($"{_directory}/sshd.d");
-        File.WriteAllText($"{_directory}/sshd", "#Port 1\nport 2200\nListenAddress fd00::2\nListenAddress [::]:2201\n");
+        File.WriteAllText($"{_directory}/sshd", "#Port 1\nPort 70000\nport 2200\nListenAddress fd00::2\nListenAddress [::]:2201\n");
         File.WriteAllText($"{_directory}/sshd.d/own.conf", "ListenAddress 10.0.0.1:2202");
 
         Assert.Equal([22, 2200, 2201, 2202], SshPorts.Read($"{_directory}/sshd").Order());
@@ -209,6 +210,89 @@ public sealed class PortFilterTests : IAsyncDisposable
         Assert.Matches("has not read yet", (await Assert.ThrowsAsync<IOException>(() => closing)).Message);
     }
 
+    [Fact]
+    public async Task A_changed_table_comes_back_and_a_change_of_another_one_costs_one_listing()
+    {
+        var filter = await StartAsync(_on);
+        await CloseAsync(filter, 5432);
+        var (table, calls) = (_nft.Table, _nft.Calls);
+
+        _nft.Change(table);
+        await CloseAsync(filter, 5432);
+        await CloseAsync(filter, 5432);
+        Assert.Equal(calls + 1, _nft.Calls);
+
+        _nft.Change("without rules");
+        await CloseAsync(filter, 5432);
+        Assert.Equal(table, _nft.Table);
+    }
+
+    [Fact]
+    public async Task A_failing_disk_keeps_no_unit_from_starting_and_the_table_is_saved_later()
+    {
+        var filter = await StartAsync(_on);
+        Directory.Delete(_directory);
+        await File.WriteAllTextAsync(_directory, "no directory", _stop.Token);
+
+        await CloseAsync(filter, 5432);
+        Assert.Matches("set ports .*{ 5432 }", _nft.Table);
+
+        File.Delete(_directory);
+        Directory.CreateDirectory(_directory);
+        await CloseAsync(filter, 5432);
+        Assert.True(FilterRecord.IsIn(_directory));
+    }
+
+    [Fact]
+    public async Task Without_the_option_a_machine_says_at_once_that_it_could_not_filter()
+    {
+        _nft.Failure = "not supported";
+        var filter = await StartAsync(PrivatePorts.Off);
+
+        _running.Add(filter.RunAsync(_stop.Token));
+
+        await Eventually.IsTrueAsync(() => filter.State.Error == "not supported", "the failure is not published");
+    }
+
+    [Fact]
+    public async Task Without_an_ingress_port_80_is_closed_like_any_other()
+    {
+        _hasIngress = false;
+
+        await CloseAsync(await StartAsync(_on), 80);
+
+        Assert.Matches("set ports .*{ 80 }", _nft.Table);
+    }
+
+    [Fact]
+    public async Task A_store_that_has_lost_the_setting_opens_no_new_port()
+    {
+        await CloseAsync(await StartAsync(_on), 5432);
+        var emptied = new FakeKeys();
+        await new RosterStore(emptied, _paths).WriteAsync(_own, _stop.Token);
+        var watch = NewWatch();
+        _running.Add(watch.RunAsync(emptied, _http, _paths, TimeProvider.System, _stop.Token));
+
+        await CloseAsync(NewFilter(watch), 6379);
+
+        Assert.Matches("set ports .*6379", _nft.Table);
+    }
+
+    [Fact]
+    public async Task A_machine_that_leaves_removes_its_table_unless_nft_fails()
+    {
+        var filter = await StartAsync(_on);
+        await CloseAsync(filter, 5432);
+
+        _nft.Failure = "out of memory";
+        await filter.StopAsync(_stop.Token);
+        Assert.True(FilterRecord.IsIn(_directory));
+
+        _nft.Failure = null;
+        await filter.StopAsync(_stop.Token);
+        Assert.Equal((null, false), (_nft.Table, FilterRecord.IsIn(_directory)));
+    }
+
     private static string TextOf(string command, int port) => $"[Service]\nExecStart={command}\n\n[X-Fleet]\nPort={port}\n";
 
     private static RosterWatch NewWatch() => new(new("/fleet/", _own, IsClosed: true, []));
@@ -218,7 +302,7 @@ public sealed class PortFilterTests : IAsyncDisposable
 
     private PortFilter NewFilter(RosterWatch watch)
     {
-        var config = new FleetConfig { StateDirectory = _directory, Ingress = new() { IsEnabled = true } };
+        var config = new FleetConfig { StateDirectory = _directory, Ingress = new() { IsEnabled = _hasIngress } };
         return new(config, watch, new(_manager, _units, _ => _container), _nft, _time, NullLogger.Instance);
     }
 

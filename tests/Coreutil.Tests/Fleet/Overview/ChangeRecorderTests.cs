@@ -129,6 +129,23 @@ public sealed class ChangeRecorderTests : IAsyncLifetime
         Assert.Equal(4, _machine.Log.Count("Change by"));
     }
 
+    [Fact]
+    public async Task Two_machines_that_write_at_the_same_moment_lose_no_change()
+    {
+        var (slow, fast) = (Recorder(), Recorder());
+        Add(slow, "stop");
+        Add(fast, "start");
+        _machine.Keys.Writing = (_, cancel) =>
+        {
+            _machine.Keys.Writing = null;
+            return fast.FlushAsync(cancel);
+        };
+
+        await slow.FlushAsync(Cancel);
+
+        Assert.Equal(["ann@n1 start", "ann@n1 stop"], Recorded.Order());
+    }
+
     private static void Add(ChangeRecorder recorder, string what, string by = "ann@n1") =>
         recorder.Add(new(recorder.Now, "a.service", "", what, by));
 

@@ -131,6 +131,19 @@ public sealed class SurveyTests
         Assert.Equal(waiting, absences.Units.Length);
     }
 
+    [Theory]
+    [InlineData(TargetState.Launched, "active", "restarting")]
+    [InlineData(TargetState.Launched, "failed", "failed")]
+    [InlineData(TargetState.Loaded, "deactivating", "stopping")]
+    public void A_unit_that_keeps_crashing_is_not_running_between_two_crashes(TargetState target, string active, string state)
+    {
+        var snapshot = Snapshot(Fleets.Job("a.service", "m1", target));
+        var published = new PublishedState("a.service", "m1", new("loaded", active, ""), "00") { IsInCrashLoop = true };
+        var states = snapshot.StatesByUnit.Add("a.service", RegistrySnapshot.Sorted<PublishedState>().Add("m1", published));
+
+        Assert.Equal(state, Assert.Single(Survey.Of(snapshot with { StatesByUnit = states }).Units).State);
+    }
+
     private static RegistrySnapshot Snapshot(params Job[] jobs)
     {
         var cluster = Fleets.ClusterOf([Fleets.Machine("m1", "disk=ssd"), Fleets.Machine("m2", "disk=ssd"), Fleets.Machine("m3")], jobs);

@@ -637,7 +637,7 @@ public sealed partial class FleetApiTests : IAsyncLifetime
             NoFiles(),
             new(NoFiles(), own: null, () => Task.FromResult<RegistrySnapshot?>(null)),
             new(() => _machine.Registry.Snapshot, images: null!, _forwarder, machineId, _ => true),
-            new(ground: null!),
+            NewAlertSetup(),
             NewLocalSurvey(machineId)),
         _ => Task.FromResult(_isAvailable),
         _machine.Log);
