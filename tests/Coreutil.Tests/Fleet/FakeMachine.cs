@@ -47,11 +47,14 @@ internal sealed class FakeMachine : IAsyncDisposable
         Publisher = new(Registry, Watch, Manager, Units, Containers, Health, Runs, Repairs, Retries, Id, Ttl, Time, Log);
     }
 
-    public AgentLoop NewAgent(TimeSpan? fence = null) => new(
+    public AgentLoop NewAgent(TimeSpan? fence = null, IPortFilter? filter = null) => new(
         Registry, Watch, Manager, Units, Publisher, new(Registry, Publisher, fence is null ? null : new(Registry, Units, Id, fence.Value), Id),
         new(Watch, Manager, Units, Health, Publisher, Runs, new(Registry, Health, inspector: null, Id, Time, Log), Time, Log),
         _files, Runs, Repairs, Retries,
-        new(Manager, Units, Path.Combine(_directory, "stopped")), Known, new(Id, fence), Time, Log);
+        new(Manager, Units, Path.Combine(_directory, "stopped")), Known, new(Id, fence), Time, Log)
+    {
+        Filter = filter,
+    };
 
     /// <summary>agent_ttl.</summary>
     public static TimeSpan Ttl { get; } = TimeSpan.FromSeconds(30);
@@ -146,4 +149,22 @@ internal sealed class FakeMachine : IAsyncDisposable
     }
 
     public void RemoveFiles() => Directory.Delete(_directory, recursive: true);
+
+    public string PathOf(string file) => Path.Combine(_directory, file);
+
+    /// <summary>Creates a launched unit in the registry, and schedules it to this machine.</summary>
+    public async Task<DesiredUnit> ScheduleAsync(string name, string text)
+    {
+        var file = new StoredUnit(UnitText.HashOf(text), text);
+        await Registry.CreateJobAsync(name, file, TargetState.Launched, CancellationToken.None);
+        await Registry.ScheduleAsync(name, Id, CancellationToken.None);
+        return new(name, file.Hash, TargetState.Launched);
+    }
+
+    /// <summary>Loads a unit as the agent does.</summary>
+    public async Task<LocalUnit> LoadAsync(string name, string text = Text)
+    {
+        await Manager.LoadAsync(name, text, CancellationToken.None);
+        return Units.Add(name, text);
+    }
 }

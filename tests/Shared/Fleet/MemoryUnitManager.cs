@@ -30,6 +30,21 @@ internal sealed class MemoryUnitManager(TimeProvider time) : IUnitManager
     /// <summary>Called just before the states are read.</summary>
     public Action? OnReadingStates { get; set; }
 
+    /// <summary>The processes of each unit. The main one is the first.</summary>
+    public ImmutableArray<int> ProcessIds { get; set; } = [];
+
+    /// <summary>The configured environment of each unit.</summary>
+    public Dictionary<string, string> Variables { get; } = [];
+
+    /// <summary>Why units are down, by their names.</summary>
+    public Dictionary<string, UnitEnd> Ends { get; } = [];
+
+    /// <summary>The last run of each service.</summary>
+    public LastRun LastRun { get; set; }
+
+    /// <summary>True if a condition has skipped the last start of each service.</summary>
+    public bool WasSkipped { get; set; }
+
     public bool IsActive(string name) => _units.TryGetValue(name, out var unit) && unit.State.ActiveState == "active";
 
     /// <summary>Changes the state of a unit, as if the unit had done this by itself.</summary>
@@ -91,17 +106,17 @@ internal sealed class MemoryUnitManager(TimeProvider time) : IUnitManager
     {
         await Pauses.GetValueOrDefault("ReadEnd", Task.CompletedTask).WaitAsync(cancel);
         ThrowIfFailing("ReadEnd");
-        return UnitEnd.Unknown;
+        return Ends.GetValueOrDefault(name, UnitEnd.Unknown);
     }
 
-    public Task<ImmutableArray<int>> ReadProcessesAsync(string name, CancellationToken cancel) => Task.FromResult<ImmutableArray<int>>([]);
+    public Task<ImmutableArray<int>> ReadProcessesAsync(string name, CancellationToken cancel) => Task.FromResult(ProcessIds);
 
     public Task<ImmutableDictionary<string, string>> ReadEnvironmentAsync(string service, CancellationToken cancel) =>
-        Task.FromResult(ImmutableDictionary<string, string>.Empty);
+        Task.FromResult(Variables.ToImmutableDictionary());
 
-    public Task<LastRun> ReadLastRunAsync(string service, CancellationToken cancel) => Task.FromResult(default(LastRun));
+    public Task<LastRun> ReadLastRunAsync(string service, CancellationToken cancel) => Task.FromResult(LastRun);
 
-    public Task<bool> WasSkippedAsync(string name, DateTimeOffset requested, CancellationToken cancel) => Task.FromResult(false);
+    public Task<bool> WasSkippedAsync(string name, DateTimeOffset requested, CancellationToken cancel) => Task.FromResult(WasSkipped);
 
     public Task<TimerTimes> ReadTimerAsync(string timer, CancellationToken cancel) => Task.FromResult(default(TimerTimes));
 

@@ -6,7 +6,7 @@ namespace Coreutil.Fleet.Agent.Inspection;
 /// Finds the cgroup that a backup freezes. For a container that is its own group, and not that of its client. <c>docker pause</c> would
 /// use the same group, but its thaw needs dockerd, and it leaves a container unhealthy until its next check.
 /// </summary>
-internal sealed class FreezerGroups(Workloads workloads)
+internal sealed class FreezerGroups(Workloads workloads, string proc = "/proc")
 {
     /// <summary>Returns null if the unit does not run.</summary>
     /// <exception cref="IOException">The unit runs, and cannot be frozen.</exception>
@@ -20,9 +20,9 @@ internal sealed class FreezerGroups(Workloads workloads)
     };
 
     /// <summary>A group without the name may have other processes too, such as fleetd.</summary>
-    private static string Find(int pid, string unit, Predicate<string> isOwn)
+    private string Find(int pid, string unit, Predicate<string> isOwn)
     {
-        var groups = new ControlGroupMounts().GroupsOf(pid).Where(group => group.Controllers is "" or "freezer");
+        var groups = new ControlGroupMounts(proc).GroupsOf(pid).Where(group => group.Controllers is "" or "freezer");
         foreach (string[] parts in groups.OrderBy(group => group.Controllers.Length).Select(group => group.Directory.Split('/')))
         {
             if (Array.FindLastIndex(parts, isOwn) is >= 0 and var own)

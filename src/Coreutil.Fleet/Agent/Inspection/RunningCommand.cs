@@ -16,13 +16,19 @@ internal sealed class RunningCommand(Process process, PseudoTerminal? terminal, 
 
     /// <summary>Returns the exit code after all output has been sent. In every other case it ends the command.</summary>
     /// <exception cref="IOException">The client has left, or the unit has ended.</exception>
-    public static async Task<int> RunAsync(
+    public static Task<int> RunAsync(
         EnterRequest request, WindowSize? size, ExecChannel channel, TimeProvider time, CancellationToken cancel)
     {
-        using var terminal = size is null ? null : new PseudoTerminal(size);
-
         // This path stays valid when an upgrade replaces the binary.
-        var start = new ProcessStartInfo("/proc/self/exe", [EnterRequest.Program])
+        return RunThroughAsync(["/proc/self/exe", EnterRequest.Program], request, size, channel, time, cancel);
+    }
+
+    /// <param name="helper">The command line of the program that reads the request, and becomes the command.</param>
+    internal static async Task<int> RunThroughAsync(
+        string[] helper, EnterRequest request, WindowSize? size, ExecChannel channel, TimeProvider time, CancellationToken cancel)
+    {
+        using var terminal = size is null ? null : new PseudoTerminal(size);
+        var start = new ProcessStartInfo(helper[0], helper[1..])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,

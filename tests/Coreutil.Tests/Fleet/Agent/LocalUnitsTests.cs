@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Agent;
+using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Tests.Shared.Fleet;
 using Coreutil.Units.Files;
 
@@ -163,6 +164,21 @@ public sealed class LocalUnitsTests : IDisposable
         _ = units.LaunchAsync(Unit, Cancel);
         Assert.False((await NewUnits().ReadAsync(Cancel))[Unit].NeedsStart);
     }
+
+    // The agent unloads each of its units that has no order.
+    [Theory]
+    [InlineData(ProxyUnit.Heading)]
+    [InlineData("# fleetd runs this unit for Backup=.\n")]
+    public async Task The_helpers_of_fleetd_are_no_units_of_the_agent(string heading)
+    {
+        await _manager.LoadAsync(Unit, heading + FakeMachine.Text, Cancel);
+
+        Assert.Empty(await NewUnits().ReadAsync(Cancel));
+    }
+
+    [Fact]
+    public void The_state_of_a_unit_with_a_container_does_not_depend_on_its_manager_alone() =>
+        Assert.False(NewUnits().Recognise(Unit, "[Service]\nExecStart=/bin/docker run --name app image\n").IsPlain);
 
     private LocalUnits NewUnits() => new(_manager, new(Record), new SpecifierContext { HostName = "host" });
 }

@@ -101,6 +101,19 @@ public sealed class UnitHealthTests : IAsyncDisposable
         Assert.Null(_machine.Keys["/a"]);
     }
 
+    [Fact]
+    public async Task A_key_is_renewed_only_twice_without_a_new_look_at_its_unit()
+    {
+        ObserveLater(_machine.Units.Recognise(Name, "[Service]\nExecStart=/a\n[X-Fleet]\nAnnounce=/a\nAnnouncePort=1\n"));
+
+        foreach (bool exists in (bool[])[true, true, true, true, false])
+        {
+            _machine.Time.Advance(FakeMachine.Ttl / 3);
+            await _machine.Health.RenewAsync(TestContext.Current.CancellationToken);
+            Assert.Equal(exists, _machine.Keys["/a"] is not null);
+        }
+    }
+
     private string? ObserveLater(LocalUnit unit, Container? container = null)
     {
         _machine.Time.Advance(TimeSpan.FromSeconds(1));

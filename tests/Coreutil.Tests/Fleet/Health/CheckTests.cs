@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Coreutil.Core.Linux;
+using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Health;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
@@ -197,6 +198,102 @@ public sealed class CheckTests
     [InlineData("", 5)]
     public void Only_a_unit_with_its_own_times_needs_a_newer_fleetd(string setting, int revision) =>
         Assert.Equal(revision, new StoredUnit("", $"[X-Fleet]\nPort=auto\n{Routed}\n{setting}\n").NeededRevision);
+
+    [Fact]
+    public async Task A_port_without_a_check_passes_when_it_accepts_a_connection()
+    {
+        using var program = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        program.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        var url = new Uri($"tcp://{program.LocalEndPoint}");
+
+        Assert.Equal(new(CheckOutcome.NoAnswer, "connection refused"), await AskAsync(url, ""));
+        program.Listen();
+        Assert.Equal(new(CheckOutcome.Passed), await AskAsync(url, ""));
+    }
+
+    [Fact]
+    public void A_program_without_requests_is_not_stalled() => Assert.False(new PortState([]).IsStalled);
+
+    [Theory]
+    [InlineData("192.0.2.1", "192.0.2.1:40000")]
+    [InlineData("2001:db8::1", "[2001:db8::1]:40000")]
+    public void Proxies_use_the_published_port_and_an_inspection_the_inner_one(string host, string address)
+    {
+        var named = new ContainerReference(ContainerEngine.Docker, "c");
+        var container = new Container("c", "running", null, 0, [new("0.0.0.0", 9000, 90, "tcp"), new("0.0.0.0", 40000, 80, "tcp")]);
+
+        var endpoint = UnitEndpoint.Of(named, new("a.service", "m1", default, "00") { Container = container }, host, 80);
+
+        Assert.Equal(new(address, new("a.service", named, 80)), endpoint);
+    }
+
+    [Fact]
+    public async Task The_pass_of_an_earlier_run_does_not_count()
+    {
+        await using var machine = new FakeMachine();
+        var checks = new HttpChecks(_time, simulated: _ => null);
+        var target = TargetOf(_machine, Routed);
+        checks.Follow("a.service", target);
+        machine.Run(checks.RunAsync);
+
+        Assert.Null(checks.Follow("a.service", target).Trouble);
+        Assert.Equal(TroubleCode.CheckPending, checks.Follow("a.service", target with { Restarts = 1 }).Trouble?.Code);
+    }
+
+    [Fact]
+    public async Task A_program_that_reads_no_check_is_found_frozen()
+    {
+        using var program = new TcpListener(IPAddress.Loopback, 0);
+        program.Start();
+        using var visitor = await SendAsync(program);
+        var url = new Uri($"http://{program.LocalEndpoint}");
+        var target = TargetOf(url, Routed) with { Timeout = TimeSpan.Zero, Port = new("a.service", Container: null, url.Port) };
+
+        await CheckUntilAsync(target, verdict => verdict.Withdrawal == WithdrawalReason.Frozen);
+    }
+
+    [Fact]
+    public async Task A_program_that_answers_after_its_timeout_passes_late()
+    {
+        await using var program = await LoopbackServer.StartAsync(http => Task.Delay(30, http.RequestAborted));
+
+        await CheckUntilAsync(TargetOf(program.Url, Routed) with { Timeout = TimeSpan.Zero }, verdict => verdict.PassesLate);
+    }
+
+    [Fact]
+    public async Task A_check_does_not_count_if_a_backup_has_frozen_the_unit_meanwhile()
+    {
+        var (requests, looks) = (0, 0);
+        await using var program = await LoopbackServer.StartAsync(http =>
+        {
+            http.Response.StatusCode = 500;
+            return Task.Delay(++requests == 1 ? 0 : Timeout.Infinite, http.RequestAborted);
+        });
+        await using var machine = new FakeMachine();
+        var checks = new HttpChecks(_time) { IsExcused = _ => Interlocked.Increment(ref looks) == 2 };
+        var target = TargetOf(program.Url, Routed);
+        checks.Follow("a.service", target);
+
+        machine.Run(checks.RunAsync);
+        await Eventually.IsTrueAsync(() => looks == 2, "the backup is not considered after the answer");
+        await _time.PassUntilAsync(Eventually.IsTrueAsync(() => requests == 2, "no check follows"), TimeSpan.FromSeconds(1));
+
+        Assert.Equal(TroubleCode.CheckPending, checks.Follow("a.service", target).Trouble?.Code);
+    }
+
+    private static async Task CheckUntilAsync(CheckTarget target, Func<HealthVerdict, bool> isReached)
+    {
+        await using var machine = new FakeMachine();
+        var checks = new HttpChecks(machine.Time, new(machine.Manager, machine.Containers));
+        machine.Run(checks.RunAsync);
+        await Eventually.IsTrueAsync(IsReachedLater, "the verdict does not come");
+
+        bool IsReachedLater()
+        {
+            machine.Time.Advance(TimeSpan.FromSeconds(1));
+            return isReached(checks.Follow("a.service", target, isInherited: true));
+        }
+    }
 
     private static CheckTarget TargetOf(Uri url, string settings)
     {

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Agent.Inspection;
+using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 
 namespace Coreutil.Tests.Fleet.Inspection;
@@ -7,6 +8,8 @@ namespace Coreutil.Tests.Fleet.Inspection;
 public sealed class DataMeterTests : IDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("data").FullName;
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     public void Dispose() => Directory.Delete(_root, recursive: true);
 
@@ -26,5 +29,42 @@ public sealed class DataMeterTests : IDisposable
         Directory.CreateSymbolicLink($"{_root}/link", "private");
 
         Assert.Equal(expected, await new DataMeter(() => null).MeasureAsync(new(DataKind.Path, $"{_root}/{name}"), cancel));
+    }
+
+    [Theory]
+    [InlineData("full", true)]
+    [InlineData("full/.hidden", true)]
+    [InlineData("empty", false)]
+    [InlineData("missing", false)]
+    public async Task Any_file_counts_as_data(string name, bool expected)
+    {
+        CreateFullAndEmpty();
+
+        Assert.Equal(expected, await new DataMeter(() => null).HasFilesAsync(new(DataKind.Path, $"{_root}/{name}"), Cancel));
+    }
+
+    [Theory]
+    [InlineData("full", true)]
+    [InlineData("empty", false)]
+    [InlineData("missing", false)]
+    [InlineData("broken", null)]
+    public async Task A_volume_counts_as_empty_only_if_its_engine_has_answered(string volume, bool? expected)
+    {
+        CreateFullAndEmpty();
+        string script = $@"if [ $2 = ls ]; then printf 'full\nempty\nbroken\n'; else ls -d {_root}/$6; fi";
+        var meter = new DataMeter(() => new(ContainerEngine.Docker, ["/bin/sh", "-c", script, "engine"]));
+
+        Assert.Equal(expected, await meter.HasFilesAsync(new(DataKind.Volume, volume), Cancel));
+    }
+
+    [Fact]
+    public async Task Without_an_engine_a_volume_does_not_count_as_empty() =>
+        Assert.Null(await new DataMeter(() => null).HasFilesAsync(new(DataKind.Volume, "rows"), Cancel));
+
+    private void CreateFullAndEmpty()
+    {
+        Directory.CreateDirectory($"{_root}/empty");
+        Directory.CreateDirectory($"{_root}/full");
+        File.WriteAllText($"{_root}/full/.hidden", "");
     }
 }
