@@ -14,7 +14,12 @@ public sealed class IngressMetricsTests : IAsyncDisposable
     public async Task The_totals_count_only_5xx_as_errors_and_outlast_a_table()
     {
         var statuses = new Queue<int>([200, 404, 404, 500]);
-        await _bench.StartAsync(TableOf(await _bench.ServeAsync(http => Task.FromResult(http.Response.StatusCode = statuses.Dequeue()))));
+        string instance = await _bench.ServeAsync(http =>
+        {
+            http.Response.StatusCode = statuses.Dequeue();
+            return Task.CompletedTask;
+        });
+        await _bench.StartAsync(TableOf(instance));
         while (statuses.Count > 0)
         {
             await _bench.GetAsync("/");
