@@ -33,6 +33,10 @@ public sealed record ContainerSupplies(
 internal sealed class ContainerCommands(UnitFile file, ApplicationSettings settings, UnitPaths paths, ContainerSupplies supplies)
 {
     private const int UsualStopSeconds = 10;
+
+    /// <summary>A year stands for "no limit", for which Podman 4 documents no value.</summary>
+    private const int LongestStopSeconds = 365 * 24 * 3600;
+
     private const int EngineSeconds = 20;
 
     // The scripts get the container's name as $0, and the client as their arguments. A missing container is not worth a line in the log.
@@ -301,11 +305,10 @@ internal sealed class ContainerCommands(UnitFile file, ApplicationSettings setti
         }
 
         flags.AddRange(LogFlags());
-        string timeout = file.Value("Service", "TimeoutStopSec") ?? "";
-        if (_container.One("StopTimeout") is null && TimeSpanText.TryParse(timeout, out var span) && span?.TotalSeconds >= 1)
+        if (_container.One("StopTimeout") is null && StopTime.FindTimeout(file) is { TotalSeconds: >= 1 } timeout)
         {
             // The engine must end the container before the unit manager gives up on the engine.
-            flags.Add(new("--stop-timeout", $"{(int)span.Value.TotalSeconds - 1}"));
+            flags.Add(new("--stop-timeout", $"{(int)Math.Min(timeout.TotalSeconds - 1, LongestStopSeconds)}"));
         }
 
         if (paths.Port is { } port && _container.HasOwnNetwork)

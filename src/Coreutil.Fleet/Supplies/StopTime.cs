@@ -1,7 +1,7 @@
 using Coreutil.Fleet.Registry;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Fleet.Agent;
+namespace Coreutil.Fleet.Supplies;
 
 /// <summary>Calculates how long a stop can take by the unit's own settings (systemd.service(5), TimeoutStopSec=).</summary>
 public static class StopTime
@@ -18,15 +18,15 @@ public static class StopTime
         }
 
         int steps = 1 + file.ListValues(Section, "ExecStop").Count() + file.ListValues(Section, "ExecStopPost").Count();
-        var limit = Limit(file);
+        var limit = FindTimeout(file) ?? _usual;
         return limit < Holds.Forever / steps ? limit * steps : Holds.Forever;
     }
 
-    /// <summary>Zero and infinity mean "no limit".</summary>
-    private static TimeSpan Limit(UnitFile file)
+    /// <summary>Returns null if the unit sets none. Zero and infinity mean "no limit".</summary>
+    public static TimeSpan? FindTimeout(UnitFile file)
     {
         string? text = file.Options.LastOrDefault(option => option is { Section: Section, Name: "TimeoutStopSec" or "TimeoutSec" })?.Value;
-        return text is null || !TimeSpanText.TryParse(text, out var span) ? _usual
+        return text is null || !TimeSpanText.TryParse(text, out var span) ? null
             : span is { } limit && limit > TimeSpan.Zero ? limit
             : Holds.Forever;
     }
