@@ -112,10 +112,95 @@ public sealed class ContainerFileTests : IDisposable
         Assert.Equal($"{_root}/{expected}", await ContainerPaths.ResolveAsync(api, $"{_root}/{word}", Cancel));
     }
 
-    private UnitFile Convert(string lines)
+    [Theory]
+    [InlineData("web.container", "Network=back", "web systemd-web")]
+    [InlineData("web.container", "Network=back\nContainerName=front\nNetworkAlias=web", "web front")]
+    [InlineData("web.container", "Network=host", "")]
+    [InlineData("web@.container", "Network=back", "web")]
+    [InlineData("web@1.container", "Network=back", "web")]
+    public void A_container_has_the_names_of_its_file_on_a_named_network(string name, string lines, string aliases) =>
+        Assert.Equal(aliases, string.Join(' ', Convert(lines, name).Values(ContainerSection.Stored, "NetworkAlias")));
+
+    [Theory]
+    [InlineData("Volume=old:/a\nVolume=\nVolume=new:/a", ContainerSection.Stored, "Volume", "new:/a")]
+    [InlineData("Volume=data.volume:/a:ro", ContainerSection.Stored, "Volume", "systemd-data:/a:ro")]
+    [InlineData("Volume=%S/web:/a", ContainerSection.Stored, "Volume", "%S/web:/a")]
+    [InlineData("EnvironmentFile=\"/etc/my web\"", ContainerSection.Stored, "EnvironmentFile", "\"/etc/my web\"")]
+    [InlineData("[Service]\nEnvironmentFile=-/etc/web", "Service", "EnvironmentFile", "-/etc/web")]
+    [InlineData("[Unit]\nAfter=db.container\nAfter=back.network", "Unit", "After", "db.service")]
+    public void A_line_keeps_the_meaning_that_it_has_in_Quadlet(string lines, string section, string key, string expected) =>
+        Assert.Equal(expected, Assert.Single(Convert(lines).ListValues(section, key)));
+
+    [Fact]
+    public void A_dependency_on_a_service_beside_the_file_stays()
+    {
+        File.WriteAllText($"{_root}/db.service", "");
+
+        Assert.Equal("db.service", Convert("[Unit]\nRequires=db.service").Value("Unit", "Requires"));
+    }
+
+    [Fact]
+    public void The_last_name_in_the_file_of_a_volume_counts()
+    {
+        File.WriteAllText($"{_root}/data.volume", "[Volume]\nDriver=local\nVolumeName=old\nVolumeName=new\n");
+
+        Assert.Equal("new:/a", Convert("Volume=data.volume:/a").Value(ContainerSection.Stored, "Volume"));
+    }
+
+    [Fact]
+    public void Another_command_keeps_the_image_the_secrets_and_the_machine_but_no_port()
+    {
+        var server = Convert("[X-Fleet-Image]\nDigest=a\n[Service]\nType=notify\n[X-Fleet]\nPort=80\nCredential=k\nMachineOf=db.service");
+
+        var run = OtherCommand.Apply("web.service", server, "sh -c 'a b'");
+
+        Assert.Equal(["Image", "Digest", "Credential", "MachineOf", "Exec", "HealthCmd"], run.Options.Select(option => option.Name));
+        Assert.Equal(["sh", "-c", "a b"], ContainerSection.Of("web.service", run)!.All("Exec"));
+    }
+
+    [Theory]
+    [InlineData("Service", "migrate")]
+    [InlineData(ContainerSection.Stored, " ")]
+    [InlineData(ContainerSection.Stored, "echo 'a")]
+    public void Another_command_is_refused_where_the_server_would_run_instead(string section, string command) =>
+        Assert.Throws<FleetApiException>(() => OtherCommand.Apply("web.service", new([new(section, "User", "app")]), command));
+
+    [Theory]
+    [InlineData("web.container", "web.service", "web.container")]
+    [InlineData("web.container web.service", "web.service", "web.service")]
+    [InlineData("web.container", "web.timer", "web.timer")]
+    public void A_container_stands_only_for_a_service_without_a_file(string present, string unit, string expected)
+    {
+        Array.ForEach(present.Split(' '), name => File.WriteAllText($"{_root}/{name}", ""));
+
+        Assert.Equal($"{_root}/{expected}", ContainerPaths.FileOf($"{_root}/{unit}"));
+    }
+
+    [Theory]
+    [InlineData("web@.service", "web.service")]
+    [InlineData("web.container.service", "web.container")]
+    public async Task The_file_of_a_container_gives_way_only_to_a_unit_of_its_whole_name(string stored, string expected)
+    {
+        var api = new FakeFleetApi();
+        api.Add(stored, "inactive", "[Service]\nExecStart=/bin/web\n");
+        File.WriteAllText($"{_root}/web.container", "");
+
+        Assert.Equal($"{_root}/{expected}", await ContainerPaths.ResolveAsync(api, $"{_root}/web.container", Cancel));
+    }
+
+    [Fact]
+    public void The_unreadable_file_of_a_volume_does_not_count_as_missing()
+    {
+        using var locked = File.Open($"{_root}/data.volume", FileMode.Create, FileAccess.Write, FileShare.None);
+        locked.SetLength(1L << 30);
+
+        Assert.Throws<FleetApiException>(() => Convert("Volume=data.volume:/a"));
+    }
+
+    private UnitFile Convert(string lines, string name = "web.container")
     {
         string text = $"[Container]\nImage=web\n{lines}\n";
-        File.WriteAllText($"{_root}/web.container", text);
-        return ContainerFile.Convert($"{_root}/web.container", text);
+        File.WriteAllText($"{_root}/{name}", text);
+        return ContainerFile.Convert($"{_root}/{name}", text);
     }
 }

@@ -21,6 +21,9 @@ public sealed class ComposeProjectTests : IDisposable
     [InlineData("`secrets`:{`key`:{`environment`:`UNSET`}}", "secrets.key")]
     [InlineData("`secrets`:{`a/b`:{`content`:`1`}}", "secrets.a/b")]
     [InlineData("`secrets`:{`key`:{`file`:`/a`}},`configs`:{`key`:{`file`:`/b`}}", "configs.key")]
+    [InlineData("`networks`:{`back`:{`internal`:true}}", "networks.back.internal")]
+    [InlineData("`volumes`:{`data`:{`driver`:`local`,`driver_opts`:{`device`:`/srv`}}}", "volumes.data.driver_opts")]
+    [InlineData("`version`:`3`,`networks`:{`a`:{`driver`:`bridge`},`b`:{`driver`:`overlay`}}", "networks.b.driver")]
     public void A_declaration_that_would_mean_something_else_is_refused(string keys, string named) =>
         Assert.Equal(named, Assert.Single(Translate(Web, keys).Refusals).Key);
 
@@ -43,6 +46,11 @@ public sealed class ComposeProjectTests : IDisposable
     [InlineData("web", "`image`:`localhost/app`", "Image=localhost/app")]
     [InlineData("shop-db", "`image`:`own`", "Image=docker.io/own\nPull=missing")]
     [InlineData("db", "`image`:`postgres`,`pull_policy`:`always`", "Image=docker.io/postgres")]
+    [InlineData("web", "`image`:`registry:5000/app`", "Image=registry:5000/app")]
+    [InlineData("cache", "`image`:`team/redis:7`", "Image=docker.io/team/redis:7\nPull=missing")]
+    [InlineData("metrics", "`image`:`redis-exporter`", "Image=docker.io/redis-exporter")]
+    [InlineData("db", "`build`:{`context`:`.`}", "Image=localhost/shop-db")]
+    [InlineData("Web", "`build`:{`context`:`.`}", "Image=localhost/shop-web")]
     public void An_image_names_its_registry_and_only_a_database_stays_on_its_version(string name, string keys, string lines) =>
         Assert.Equal($"[Container]\n{lines}", Read(Translate($"`{name}`:{{{keys}}}"), $"{name}.container").Split("\n\n")[0]);
 
@@ -50,6 +58,9 @@ public sealed class ComposeProjectTests : IDisposable
     [InlineData("no", "no")]
     [InlineData("on-failure:3", "on-failure")]
     [InlineData("unless-stopped", "always")]
+    [InlineData("on-failure", "on-failure")]
+    [InlineData("any", "always")]
+    [InlineData("none", "no")]
     public void A_service_keeps_its_restart_policy(string policy, string expected) =>
         Assert.Matches($"\nRestart={expected}\n", Read(Translate($"`web`:{{`image`:`app`,`restart`:`{policy}`}}"), "web.container"));
 
@@ -125,6 +136,10 @@ public sealed class ComposeProjectTests : IDisposable
     [InlineData("`depends_on`:{`web`:{`restart`:true}}", "depends_on.web.restart")]
     [InlineData("`ports`:[{`target`:3000}]", "ports[0]")]
     [InlineData("`ports`:[{`target`:70,`app_protocol`:`http`}]", "ports[0]")]
+    [InlineData("`restart`:`on-failure:3`", "restart")]
+    [InlineData("`healthcheck`:{`interval`:`5m`}", "healthcheck.interval")]
+    [InlineData("`healthcheck`:{`test`:[`CMD-SHELL`,`redis-cli -a hunter2`]}", "healthcheck.test")]
+    [InlineData("`ports`:[{`target`:70,`published`:`443`,`protocol`:`tcp`}]", "ports[0]")]
     public void A_key_that_needs_a_second_look_gets_a_note(string keys, string named)
     {
         var plan = Translate($"{Web},`api`:{{`image`:`app`,{keys}}}");
@@ -132,6 +147,68 @@ public sealed class ComposeProjectTests : IDisposable
         Assert.Empty(plan.Refusals);
         Assert.Contains($"services.api.{named}", plan.Notes.Select(note => note.Key));
     }
+
+    [Theory]
+    [InlineData("shop/site", "./site:/a:ro", "becomes read-only.*all users of the machine can read it")]
+    [InlineData("shop/data", "dir-data:/a", "becomes a named volume")]
+    [InlineData("shop-data", "/shop-data:/a", "means a path of the machine")]
+    public void A_mount_that_changes_its_meaning_gets_a_note(string source, string volume, string notes)
+    {
+        Directory.CreateDirectory($"{_root}/shop");
+        File.WriteAllText($"{_root}/shop/site", "");
+
+        var plan = Translate($"`web`:{{`image`:`app`,`volumes`:[{{`type`:`bind`,`source`:`~/{source}`,`target`:`/a`}}]}}");
+
+        Assert.Contains($"{volume}\n", Read(plan, "web.container"), StringComparison.Ordinal);
+        Assert.Matches(notes, string.Join(' ', plan.Notes));
+    }
+
+    [Theory]
+    [InlineData("/etc")]
+    [InlineData("~/missing")]
+    public void A_path_that_the_checkout_lacks_is_not_uploaded(string source)
+    {
+        Directory.CreateDirectory($"{_root}/.git");
+
+        var plan = Translate($"`web`:{{`image`:`app`,`volumes`:[{{`type`:`bind`,`source`:`{source}`,`target`:`/a`,`read_only`:true}}]}}");
+
+        Assert.Matches("\nVolume=/", Read(plan, "web.container"));
+    }
+
+    [Fact]
+    public void A_volume_without_its_data_and_a_service_without_a_restart_policy_get_notes() =>
+        Assert.Equal(["volumes.data", "services.web"], Translate(Web, "`volumes`:{`data`:{}}").Notes.Select(note => note.Key));
+
+    [Fact]
+    public void An_anonymous_volume_does_not_take_the_name_of_a_declared_one()
+    {
+        var plan = Translate("`web`:{`image`:`app`,`volumes`:[{`type`:`volume`,`target`:`/data`}]}", "`volumes`:{`web-data`:{}}");
+
+        Assert.Equal("services.web.volumes[0]", Assert.Single(plan.Refusals).Key);
+    }
+
+    [Theory]
+    [InlineData("`depends_on`:{`web`:{}}", "`scale`:1", "`scale`:1")]
+    [InlineData("`scale`:1", "`volumes`:[{`type`:`volume`,`target`:`/data`}]", "`scale`:1")]
+    [InlineData("`scale`:1", "`scale`:1", "`depends_on`:{`api`:{`condition`:`service_completed_successfully`}}")]
+    public void The_others_follow_a_server_that_waits_for_nothing_and_best_has_data(string api, string web, string last)
+    {
+        var plan = Translate($"`api`:{{`image`:`app`,{api}}},`web`:{{`image`:`app`,{web}}},`last`:{{`image`:`app`,{last}}}");
+
+        Assert.Contains("MachineOf=web.service\n", Read(plan, "api.container"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_service_that_is_scaled_to_nothing_gets_no_instance() =>
+        Assert.Matches("\nInstances=0\n", Read(Translate($"{Web},`api`:{{`image`:`app`,`scale`:0}}"), "api@.container"));
+
+    [Fact]
+    public void Two_builds_without_names_stay_two_images() =>
+        Assert.Equal(["shop-api", "shop-web"], Translate("`api`:{`build`:{}},`web`:{`build`:{}}").BuiltImages.Keys);
+
+    [Fact]
+    public void No_route_is_proposed_for_a_database() =>
+        Assert.DoesNotMatch("Route=", Read(Translate("`files`:{`image`:`minio`,`ports`:[{`target`:9000}]}"), "files.container"));
 
     private static string Read(ImportPlan plan, string name)
     {

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Coreutil.Applets.Fleetctl.Import;
 using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Core.CommandLine;
+using Coreutil.Tests.Fleet.Quadlets;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Tests.Applets.Fleetctl.Import;
@@ -114,6 +115,27 @@ public sealed class ImportTests : IDisposable
     [InlineData("`environment`:{`USE_AUTH`:`true`},`command`:[`true`]", "Exec=true\nEnvironment=USE_AUTH=true")]
     [InlineData("`environment`:{`KEY_FILE`:`/run/secrets/a`}", "Environment=KEY_FILE=/run/secrets/a")]
     [InlineData("`environment`:{`UPSTREAM`:`web`,`UNSET`:null}", "Environment=UPSTREAM=web")]
+    [InlineData("`cap_add`:[`CHOWN`,`KILL`],`cap_drop`:[`ALL`]", "AddCapability=CHOWN\nAddCapability=KILL\nDropCapability=ALL")]
+    [InlineData("`read_only`:true,`init`:true,`stop_signal`:`SIGINT`", "ReadOnly=true\nRunInit=true\nStopSignal=SIGINT")]
+    [InlineData("`deploy`:{`resources`:{`limits`:{`pids`:9,`memory`:`1048576`,`cpus`:2}}}", "PidsLimit=9\nMemory=1m\nPodmanArgs=--cpus=2")]
+    [InlineData("`labels`:{`a`:`1%`},`logging`:{`options`:{`b`:`2`}},`sysctls`:{`c`:`3`}", "Label=a=1%%\nLogOpt=b=2\nSysctl=c=3")]
+    [InlineData("`working_dir`:`/%h/$$A/@B@`", "WorkingDir=/%%h/$$A/@@B@@")]
+    [InlineData("`ulimits`:{`nofile`:{`soft`:1,`hard`:2}}", "Ulimit=nofile=1:2")]
+    [InlineData("`stop_grace_period`:`500ms`", "StopTimeout=1")]
+    [InlineData("`security_opt`:[`no-new-privileges`,`seccomp:unconfined`]", "NoNewPrivileges=true\nSeccompProfile=unconfined")]
+    [InlineData("`network_mode`:`bridge`,`extra_hosts`:[`db=192.0.2.1`]", "AddHost=db:192.0.2.1")]
+    [InlineData("`networks`:{`host`:null,`back`:{`aliases`:[`web`,`api`]}}", "Network=host-net\nNetwork=back\nNetworkAlias=api")]
+    [InlineData("`ports`:[{`mode`:`ingress`,`target`:1,`published`:`2`,`protocol`:`tcp`}]", "PublishPort=2:1")]
+    [InlineData("`ports`:[{`target`:80,`protocol`:`udp`}]", "PublishPort=80/udp")]
+    [InlineData("`secrets`:[{`source`:`a`,`target`:`b`}]", "Secret=@APP@-a,target=/run/secrets/b")]
+    [InlineData("`secrets`:[{`source`:`a`,`target`:`/etc/b`}]", "Secret=@APP@-a,target=/etc/b")]
+    [InlineData("`command`:[`[`,`a`]", "Exec=\"[\" a")]
+    [InlineData("`healthcheck`:{`timeout`:`5s`,`start_period`:`2m`}", "HealthTimeout=5s\nHealthStartPeriod=2m")]
+    [InlineData("`healthcheck`:{`interval`:`2m`,`retries`:0}", "HealthInterval=30s\nHealthRetries=12")]
+    [InlineData("`healthcheck`:{`test`:[`CMD-SHELL`,`a\\\\.b`]}", "HealthCmd=[\"/bin/sh\", \"-c\", \"a\\\\.b\"]")]
+    [InlineData("`volumes`:[{`type`:`volume`,`source`:`v1`,`target`:`/c`,`read_only`:true,`consistency`:`cached`}]", "Volume=v1:/c:ro")]
+    [InlineData("`volumes`:[{`type`:`bind`,`source`:`/a`,`target`:`/c`,`read_only`:true,`bind`:{`selinux`:`z`}}]", "Volume=/a:/c:ro,z")]
+    [InlineData("`volumes`:[{`type`:`bind`,`source`:`/dev`,`target`:`/c`,`bind`:{`propagation`:`slave`}}]", "Volume=/dev:/c:slave", true)]
     public async Task A_key_becomes_its_setting(string keys, string lines, bool hasData = false)
     {
         await ImportAsync(Web(keys));
@@ -151,6 +173,13 @@ public sealed class ImportTests : IDisposable
     [InlineData("`volumes`:[{`type`:`bind`,`source`:`/a:b`,`target`:`/c`}]", "volumes[0]")]
     [InlineData("`volumes`:[{`type`:`bind`,`source`:`~/new`,`target`:`/c`,`read_only`:true}]", "volumes[0]")]
     [InlineData("`volumes`:[{`type`:`bind`,`source`:`~/a`,`target`:`/a`},{`type`:`bind`,`source`:`~/a/b`,`target`:`/b`}]", "volumes[0]")]
+    [InlineData("`ipc`:`container:db`", "ipc")]
+    [InlineData("`blkio_config`:{`weight`:1,`weight_device`:[]}", "blkio_config")]
+    [InlineData("`networks`:{`x-net`:{`priority`:1}}", "networks.x-net.priority")]
+    [InlineData("`entrypoint`:[`app`,`--password`],`command`:[`hunter2`]", "command")]
+    [InlineData("`volumes`:[{`type`:`volume`,`source`:`a`,`target`:`/c`,`volume`:{`subpath`:`b`}}]", "volumes[0].volume.subpath")]
+    [InlineData("`volumes`:[{`type`:`bind`,`source`:`data`,`target`:`/c`}]", "volumes[0]")]
+    [InlineData("`a\\u001bb`:1", "a?b")]
     public async Task A_key_that_cannot_be_carried_over_is_named_and_nothing_is_written(string keys, string named)
     {
         var run = await ImportAsync(Web(keys));
@@ -272,6 +301,36 @@ public sealed class ImportTests : IDisposable
 
         Assert.False(Path.Exists($"{_home}/out"));
         Assert.Empty(File.ReadAllText($"{_home}/conf/site"));
+    }
+
+    [Fact]
+    public async Task A_check_with_a_password_runs_from_the_secret_beside_the_other_variables()
+    {
+        await ImportAsync(Web("`environment`:{`A`:`a$$b`},`healthcheck`:{`test`:[`CMD`,`redis-cli`,`-a`,`x y`]}"));
+
+        var variables = EnvironmentText.ParseFile(Read("fleet-secrets/web.env")).Select(variable => $"{variable.Key}={variable.Value}");
+        Assert.Equal(["A=a$b", "FLEET_HEALTH_COMMAND=redis-cli -a 'x y'"], variables);
+        Assert.Contains("HealthCmd=sh -c \"$$FLEET_HEALTH_COMMAND\" || exit 1\n", Read("web.container"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_message_for_broken_JSON_does_not_quote_it()
+    {
+        var run = await ImportAsync("{`PASSWORD`:\ntopsecret}");
+
+        Assert.StartsWith("Error importing: line 2 of standard input is not JSON\n", run.Error, StringComparison.Ordinal);
+        Assert.DoesNotMatch("topsecret", run.Error);
+    }
+
+    [Theory]
+    [InlineData("", false)]
+    [InlineData("compose.yaml out", false)]
+    [InlineData("out", true)]
+    public async Task An_import_needs_one_directory_and_a_pipe(string words, bool isTerminal)
+    {
+        var context = EngineCommands.Silent with { IsInputTerminal = isTerminal, OpenBytes = () => (Stream.Null, Stream.Null) };
+
+        Assert.Equal(2, await ImportCommand.RunAsync(context, words.Split(' '), _home, TestContext.Current.CancellationToken));
     }
 
     private static string Web(string keys) =>

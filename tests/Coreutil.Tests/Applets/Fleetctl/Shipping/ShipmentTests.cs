@@ -199,6 +199,20 @@ public sealed class ShipmentTests : IDisposable
     [InlineData("ExecStartPre=+/bin/build\nExecStart=~/none", "", "^WARNING: .* is not in the upload")]
     [InlineData("BindPaths=/opt:~/bin\nExecStart=~/bin/none", "", "^WARNING: .* is not in the upload")]
     [InlineData("ExecStart=~/1/run\n[X-Fleet]\nFetch=./app/bin dir=%i", "", "^$")]
+    [InlineData("ExecStartPost=~/none", "", "^a.service: .* is not in the upload")]
+    [InlineData("ExecStopPost=~/none", "", "^WARNING: .* is not in the upload")]
+    [InlineData("ExecStart=+~/none", "", "^a.service: .* is not in the upload")]
+    [InlineData("ExecStart=~/none\nExecStart=\nExecStart=/bin/true", "", "^$")]
+    [InlineData("ExecStartPre=-~/none\nExecStart=~/bin/plain", "", "^a.service: .* not executable")]
+    [InlineData("ExecStartPre=/bin/chmod +x /srv/a\nExecStart=~/bin/plain", "", "^a.service: .* not executable")]
+    [InlineData("ExecStartPre=/bin/cat ~/bin/plain\nExecStart=~/bin/plain", "", "^a.service: .* not executable")]
+    [InlineData("ExecStartPre=/bin/sed -i s/.$// ~/bin/run\nExecStartPre=/bin/true\nExecStart=~/bin/run", "#!/bin/sh\r\n", "^WARNING")]
+    [InlineData("BindReadOnlyPaths=/opt:~/bin\nExecStart=~/bin/none", "", "^WARNING: .* is not in the upload")]
+    [InlineData("ExecStart=~/bin/run", "#!/usr/bin/env -S perl -w\r\n", "^WARNING: .* CRLF")]
+    [InlineData("ExecStart=~/lib/run\n[X-Fleet]\nFetch=./app/bin dir=lib", "#!/bin/sh\n", "^$")]
+    [InlineData("ExecStart=~/lib/plain\n[X-Fleet]\nFetch=./app/bin/plain dir=lib", "", "^$")]
+    [InlineData("ExecStart=~/inner\n[X-Fleet]\nFetch=./app/bin/plain format=tar", "", "^$")]
+    [InlineData("ExecStart=~/library\n[X-Fleet]\nFetch=./a.zip dir=lib", "", "^a.service: .* is not in the upload")]
     public void Only_a_program_that_cannot_start_is_refused(string lines, string script, string expected)
     {
         Write("app/bin/plain", "a.zip");
@@ -324,6 +338,19 @@ public sealed class ShipmentTests : IDisposable
         var second = await Assert.ThrowsAsync<FleetApiException>(() => shipment.UploadAsync(Cancel));
 
         Assert.Contains("was lost before others had a copy", second.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_upload_for_one_unit_has_only_its_own_paths()
+    {
+        Write("other", "web");
+        using var shipment = Create(files: null);
+        shipment.Pack(UnitWith("./other"), _root, Cancel);
+        var web = shipment.Pack(UnitWith("./web"), _root, Cancel);
+
+        var refusal = await Assert.ThrowsAsync<FleetApiException>(() => shipment.UploadAsync(web, Cancel));
+
+        Assert.Equal($"cannot ship ./web: {UploadRule.NeedsFleetd}", refusal.Message);
     }
 
     private static UnitFile UnitWith(string line) => new([new("X-Fleet", "Fetch", line)]);
