@@ -111,6 +111,57 @@ public sealed class DiskSpaceTests : IDisposable
         Assert.Equal("12|12|1", Left);
     }
 
+    [Fact]
+    public async Task A_long_transfer_makes_room_again_when_the_disk_has_filled()
+    {
+        await FillAsync();
+        _capacity = 1L << 40;
+        var announce = _space.BeginTransfer($"{_bench.CacheDirectory}/not/yet", Cancel);
+        await announce(Block);
+        await announce(DiskSpace.Step);
+        Assert.Equal("123|123|123", Left);
+
+        _capacity = DiskSpace.Reserve;
+        await announce(Block);
+
+        Assert.Equal("|3|3", Left);
+    }
+
+    [Fact]
+    public async Task A_download_that_cannot_fit_removes_nothing()
+    {
+        await FillAsync();
+
+        await _space.BeginTransfer(_bench.CacheDirectory, Cancel)(2 * _capacity);
+
+        Assert.Equal("123|123|123", Left);
+    }
+
+    [Fact]
+    public async Task Each_of_two_disks_gets_its_reserve_back()
+    {
+        await FillAsync();
+        (_capacity, _hasTwoDisks) = (DiskSpace.Reserve, true);
+        _ = _space.RunAsync(_bench.Time, Cancel);
+
+        await PassIntervalAsync();
+
+        Assert.Equal("|3|3", Left);
+    }
+
+    [Fact]
+    public async Task A_broken_disk_does_not_end_the_watch()
+    {
+        await FillAsync();
+        _capacity = DiskSpace.Reserve;
+        _space.Add(_bench.Root, _ => throw new IOException("broken"));
+        var watching = _space.RunAsync(_bench.Time, Cancel);
+
+        await PassIntervalAsync();
+
+        Assert.False(watching.IsCompleted);
+    }
+
     private DiskSize Measure(string directory) =>
         new(_hasTwoDisks && directory == _bench.CacheDirectory ? 1 : _capacity, _capacity - Files.Sum(file => file.Length));
 

@@ -67,6 +67,13 @@ public sealed class DownloadProxyTests
         Assert.Equal((isDirect, !isDirect), (!direct.Requests.IsEmpty, !proxy.Requests.IsEmpty));
     }
 
+    [Theory]
+    [InlineData("127.0.0.1", "")]
+    [InlineData("localhost", "")]
+    [InlineData("192.0.2.7", "a.test 192.0.2.7")]
+    public void Loopback_and_an_address_among_names_need_no_proxy(string server, string list) =>
+        Assert.True(IsDirect(server, lower: list, upper: null));
+
     private static bool IsDirect(string server, string? lower, string? upper)
     {
         var variables = new Dictionary<string, string?> { ["no_proxy"] = lower, ["NO_PROXY"] = upper };

@@ -229,6 +229,7 @@ public sealed class FetchArchiveTests : IDisposable
     [InlineData("s", "10", "0,3", "damaged")]
     [InlineData("s", "10", "9223372036854775807,4", "damaged")]
     [InlineData("../s", "10", "0,4", "contains \"..\"")]
+    [InlineData("s", "10", "0,4,6", "damaged")]
     public Task A_sparse_file_has_the_same_limits(string name, string size, string map, string cause)
     {
         var records = new Dictionary<string, string> { ["GNU.sparse.name"] = name, ["GNU.sparse.size"] = size, ["GNU.sparse.map"] = map };

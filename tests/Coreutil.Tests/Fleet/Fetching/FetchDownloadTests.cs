@@ -156,4 +156,8 @@ public sealed class FetchDownloadTests : IDisposable
 
         Assert.Equal("xxx"u8.ToArray(), file.ToArray());
     }
+
+    [Fact]
+    public void An_address_of_IPv6_keeps_its_brackets_and_its_port() =>
+        Assert.Equal("[::1]:8080", ExactUrl.Of(new("http://[::1]:8080/app")).Authority);
 }

@@ -138,6 +138,14 @@ public sealed class FetchFormatTests : IDisposable
         await AssertRefusedAsync(Serve("tool", [], format), "damaged");
     }
 
+    [Fact]
+    public Task A_program_with_a_filter_of_xz_is_refused()
+    {
+        const string Filtered = "/Td6WFoAAAD/EtlBAgEEACEBDADWfBivAQAGcHJvZ3JhbQAAAAEXBx6kYbsGcp56AQAAAAAAWVo=";
+
+        return AssertRefusedAsync(Serve("tool", Convert.FromBase64String(Filtered), "xz"), "unusual compression");
+    }
+
     private FetchItem Serve(string path, byte[] content, string format) => _bench.Serve(path, content) with { Format = format };
 
     private async Task AssertRefusedAsync(FetchItem item, string cause) =>

@@ -15,6 +15,8 @@ public sealed class FetchLoginTests : IDisposable
     [InlineData("token abc", "Authorization: token abc")]
     [InlineData("PRIVATE-TOKEN: abc", "PRIVATE-TOKEN: abc")]
     [InlineData("abc\nAccept: application/octet-stream\n", "Accept: application/octet-stream")]
+    [InlineData("Accept: */*\r\nX-Key: abc\r\n", "X-Key: abc")]
+    [InlineData("me:pw \r\n", "Authorization: Basic bWU6cHcg")]
     public async Task A_secret_is_a_password_a_token_or_headers(string secret, string header)
     {
         _bench.Secret = secret;

@@ -66,6 +66,51 @@ public sealed class TarHeadersTests
         Assert.Equal(regions, file.Regions!);
     }
 
+    [Theory]
+    [InlineData("ustar\0", "lib/name")]
+    [InlineData("ustar ", "name")]
+    public void Only_ustar_has_a_prefix_of_the_name(string magic, string expected) =>
+        Assert.Equal(expected, Read(Header('0', size: 0, (257, magic), (345, "lib"))).Name);
+
+    [Theory]
+    [InlineData('\0', "name", true)]
+    [InlineData('7', "name", true)]
+    [InlineData('0', "name/", false)]
+    public void An_old_kind_of_entry_is_a_file_unless_it_ends_with_a_slash(char type, string name, bool isFile)
+    {
+        var header = new TarHeaders(new MemoryStream(Header(type, size: 0, (0, name)))).Next()!;
+
+        Assert.Equal(isFile ? TarType.File : TarType.Directory, header.Type);
+    }
+
+    [Theory]
+    [InlineData('g')]
+    [InlineData('V')]
+    [InlineData('D')]
+    public void The_content_of_an_entry_that_is_no_file_is_skipped(char type)
+    {
+        var headers = new TarHeaders(new MemoryStream([.. Header(type, size: 4), .. Block((0, "text")), .. Header('0', size: 7)]));
+
+        headers.Next();
+
+        Assert.Equal(7, headers.Next()!.File.Length);
+    }
+
+    [Fact]
+    public void The_oldest_map_of_pax_has_two_records_for_each_region()
+    {
+        const string First = "23 GNU.sparse.offset=2\n25 GNU.sparse.numbytes=1\n";
+        const string Second = "23 GNU.sparse.offset=5\n25 GNU.sparse.numbytes=4\n";
+
+        var file = Read([.. Records($"21 GNU.sparse.size=9\n{First}{Second}"), .. Header('0', size: 5)]);
+
+        Assert.Equal([(2, 1), (5, 4)], file.Regions!);
+    }
+
+    [Fact]
+    public void An_archive_that_ends_between_two_entries_is_not_whole() =>
+        Assert.Throws<EndOfStreamException>(() => new TarHeaders(Stream.Null).Next());
+
     private static TreeFile Read(byte[] tar) => new TarHeaders(new MemoryStream(tar)).Next()!.File;
 
     private static byte[] Records(string text) => [.. Header('x', text.Length), .. Block((0, text))];

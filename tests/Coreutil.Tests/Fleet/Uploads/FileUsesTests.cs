@@ -33,6 +33,39 @@ public sealed class FileUsesTests
         Assert.Equal(earlier, string.Join(' ', uses.Earlier.Select(sum => sum[0])));
     }
 
+    [Fact]
+    public void The_uploads_of_the_newest_deployment_are_the_last_to_go()
+    {
+        var registry = RegistrySnapshot.Empty;
+        foreach (byte number in (byte[])[1, 2, 3])
+        {
+            string sum = $"{number:D64}";
+            var step = new DeployStep("web.service", To: sum, [], TargetState.Launched, RunsOnce: false, From: null);
+            var plan = new DeployPlan(default, new(1, 1, default, default), [step]);
+            registry = registry with
+            {
+                UnitFiles = registry.UnitFiles.Add(sum, FileNaming(sum)),
+                Deployments = registry.Deployments.Add(number, new(number, plan, new(OperationPhase.Done, 0, 0))),
+            };
+        }
+
+        Assert.Equal("321", string.Concat(FileUses.Of(registry).Earlier.Select(sum => sum[^1])));
+    }
+
+    [Fact]
+    public void An_upload_counts_with_any_options_and_a_download_does_not()
+    {
+        string text = $"""
+            [X-Fleet]
+            Fetch=https://example.com/a sha256:{1:D64}
+            Fetch=cluster:b sha256:{2:D64} dir=%i
+            Fetch=cluster:c \
+              sha256:{3:D64}
+            """;
+
+        Assert.Equal("23", string.Concat(FileUses.ItemsOf(text).Select(item => item.Sha256[^1])));
+    }
+
     private static string FileNaming(string sum) =>
         RegistryJson.WriteUnit(new(sum, $"[X-Fleet]\nFetch={FetchItem.UploadPrefix}web sha256:{sum}\n"));
 }

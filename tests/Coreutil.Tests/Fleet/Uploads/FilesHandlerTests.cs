@@ -8,6 +8,8 @@ using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Tests.Etcd.Client;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Tests.Fleet.Uploads;
@@ -151,7 +153,7 @@ public sealed class FilesHandlerTests : IAsyncLifetime
     {
         await UploadAsync(_api, _content);
         var job = Fleets.Job("web.service", on: home);
-        string text = $"[X-Fleet]\nFetch=cluster:app sha256:{(namesFile ? _sum : new('0', 64))}\n";
+        string text = $"[X-Fleet]\nFetch=cluster:lib sha256:{1:D64}\nFetch=cluster:app sha256:{(namesFile ? _sum : new('0', 64))}\n";
         var empty = RegistrySnapshot.Empty;
         _registry = empty with
         {
@@ -222,6 +224,76 @@ public sealed class FilesHandlerTests : IAsyncLifetime
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => copying.Soon());
     }
+
+    [Fact]
+    public async Task A_cancelled_check_does_not_take_a_file_for_damaged()
+    {
+        await UploadAsync(_api, _content);
+        _time.Advance(OwnFiles.Hold);
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => _member.KeepAsync(_sum, new(canceled: true)));
+
+        Assert.Single(_member.Store.List());
+    }
+
+    [Fact]
+    public async Task A_machine_without_files_confirms_no_copy()
+    {
+        _answer = new FilesHandler(OfWorker, own: null, () => Task.FromResult(_registry)).AnswerAsync;
+
+        await AssertRefusedAsync(Remote.KeepAsync(_sum, Cancel), "keeps no files");
+        await AssertRefusedAsync(Remote.FindLengthAsync(_sum, Cancel), "status 409");
+    }
+
+    [Fact]
+    public async Task A_copy_may_take_long_while_its_member_answers()
+    {
+        var copied = new TaskCompletionSource();
+        _answer = http => http.Request.Method == "HEAD" ? Task.CompletedTask : copied.Task;
+        var copying = Remote.KeepAsync(_sum, Cancel);
+
+        await _time.PassAsync(_timeout);
+        copied.SetResult();
+
+        Assert.Null(await Record.ExceptionAsync(() => copying.Soon()));
+    }
+
+    [Fact]
+    public async Task A_download_that_breaks_off_is_a_failure_of_its_member()
+    {
+        _answer = http =>
+        {
+            http.Response.ContentLength = _content.Length;
+            return http.Response.WriteAsync("pro", http.RequestAborted);
+        };
+
+        var failure = await Assert.ThrowsAsync<FetchException>(() => OfWorker.DownloadAsync(Item, Stream.Null, Cancel).Soon());
+
+        Assert.Matches("the copy from .* has failed", failure.Message);
+    }
+
+    [Theory]
+    [InlineData(null, 403)]
+    [InlineData("worker:password", 204)]
+    public async Task A_worker_may_pass_on_an_upload_only_with_an_external_etcd(string? credentials, int status)
+    {
+        await UploadAsync(_api, _content);
+        var http = new DefaultHttpContext { Request = { Method = "POST", Path = $"/fleet/v1/x-files/{_sum}/keep" } };
+        http.Features.Set(new Host("worker", "127.0.0.1", 1, "", IsWorker: true, EtcdCredentials: credentials));
+
+        // The server marks a worker's connection under a key of its own, so each key finds this mark.
+        var marks = new Dictionary<object, object?>(EqualityComparer<object>.Create((_, _) => true, _ => 0)) { [""] = "read-only" };
+        await using var connection = new DefaultConnectionContext { Items = marks };
+        http.Features.Set<IConnectionItemsFeature>(connection);
+
+        await _answer(http);
+
+        Assert.Equal(status, http.Response.StatusCode);
+    }
+
+    [Fact]
+    public Task A_file_that_has_just_gone_is_a_failure_of_its_member() =>
+        Assert.ThrowsAsync<UploadException>(() => _member.OpenAsync(_sum, Cancel));
 
     private static Task UploadAsync(IFilesApi files, byte[] content) =>
         files.UploadAsync(_sum, new MemoryStream(content), content.Length, Cancel);

@@ -199,7 +199,7 @@ public sealed class OwnFilesTests : IDisposable
     [Fact]
     public async Task A_unit_file_is_refused_until_a_majority_has_its_upload()
     {
-        StoredUnit[] units = [new("00", $"[X-Fleet]\nFetch=cluster:app sha256:{SumOf("v1")}\n")];
+        StoredUnit[] units = [new("00", TextNaming("v1"))];
         Assert.Matches("needs a fleetd", await EnforceAsync(files: null));
         Assert.Matches("never uploaded", await EnforceAsync(Cluster));
 
@@ -230,6 +230,150 @@ public sealed class OwnFilesTests : IDisposable
 
         await AssertRefusedAsync(replicating.Soon(), cause);
     }
+
+    [Fact]
+    public async Task A_file_that_no_rollback_needs_gives_way_first()
+    {
+        await StoreAsync("v1", "v2", "v3");
+        _uses = new([], [SumOf("v3"), SumOf("v1")]);
+        _time.Advance(OwnFiles.Hold);
+
+        await StoreAsync("v4");
+
+        Assert.Equal(["v1", "v3", "v4"], Contents);
+    }
+
+    [Fact]
+    public async Task Nothing_gives_way_at_the_limit_while_etcd_is_away()
+    {
+        _uses = null;
+        await StoreAsync("v1", "v2", "v3");
+        _time.Advance(OwnFiles.Hold);
+
+        await AssertRefusedAsync(StoreAsync("v4"), "cannot read from etcd");
+
+        Assert.Equal(["v1", "v2", "v3"], Contents);
+    }
+
+    [Fact]
+    public async Task A_second_upload_of_a_file_needs_no_room_and_renews_its_hold()
+    {
+        await StoreAsync("v1", "v2", "v3");
+        _time.Advance(OwnFiles.Hold);
+
+        await StoreAsync("v1");
+
+        Assert.Equal(["v1", "v2", "v3"], Contents);
+        Assert.Equal(2, (await _first.ListSpareAsync(Cancel)).Length);
+    }
+
+    [Fact]
+    public async Task A_spare_file_stays_if_a_deployment_has_asked_for_it_meanwhile()
+    {
+        await StoreAsync("v1", "v2");
+        _time.Advance(OwnFiles.Hold);
+        var spare = await _first.ListSpareAsync(Cancel);
+
+        await _first.KeepAsync(SumOf("v1"), Cancel);
+        Array.ForEach(spare, file => file.Remove());
+
+        Assert.Equal(["v1"], Contents);
+    }
+
+    [Fact]
+    public async Task After_a_restart_each_finished_file_counts_as_new()
+    {
+        await StoreAsync("v1");
+        File.WriteAllText($"{_root}/first/uploads/running.part", "v");
+        _time.Advance(FileCare.Patience);
+
+        Assert.Equal([new StoredFile(SumOf("v1"), 2, TimeSpan.Zero)], new FileStore($"{_root}/first", _time).List());
+    }
+
+    [Fact]
+    public async Task No_other_user_can_read_an_upload()
+    {
+        await StoreAsync("v1");
+
+        Assert.Equal(Disk.Private, File.GetUnixFileMode(_first.Store.Location));
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(_first.Store.PathOf(SumOf("v1"))));
+    }
+
+    [Fact]
+    public async Task Damage_that_keeps_the_date_is_found_after_a_minute()
+    {
+        await StoreAsync("v1");
+        string path = _first.Store.PathOf(SumOf("v1"));
+        var written = File.GetLastWriteTimeUtc(path);
+
+        Damage("v1");
+        File.SetLastWriteTimeUtc(path, written);
+
+        Assert.False(await _first.Store.TryUseAsync(SumOf("v1"), Cancel));
+    }
+
+    [Theory]
+    [InlineData("v1", false, "v0 v1")]
+    [InlineData("v1 v2", false, "v0 v1 v2")]
+    [InlineData("v10000", false, "v10000")]
+    [InlineData("v10000", true, "v0")]
+    public async Task A_member_copies_what_it_lacks_and_makes_room_only_for_a_current_file(string own, bool isCurrent, string expected)
+    {
+        await StoreAsync(own.Split(' '));
+        await _second.StoreAsync(SumOf("v0"), StreamOf("v0"), 2, Cancel);
+        _uses = isCurrent ? new([SumOf("v0")], []) : new([], [SumOf("v0")]);
+        _time.Advance(OwnFiles.Hold);
+
+        _ = new FileCare(_first, new FakeKeys(_time), new("/fleet"), _time, NullLogger.Instance).RunAsync(Cancel);
+        await _time.UntilAwaitedAsync(FileCare.Patience);
+
+        Assert.Equal(expected.Split(' '), Contents);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_unit_file_lets_a_member_copy_its_missing_upload_at_once(bool isStoredBefore)
+    {
+        await StoreAsync("v1");
+        await _second.StoreAsync(SumOf("v2"), StreamOf("v2"), 2, Cancel);
+        var (keys, paths) = (new FakeKeys(_time), new RegistryKeys("/fleet"));
+        var care = new FileCare(_first, keys, paths, _time, NullLogger.Instance);
+        _ = care.RunAsync(Cancel);
+        await _time.UntilAwaitedAsync(FileCare.Patience);
+        _uses = new([SumOf("v1"), SumOf("v2")], []);
+        string unit = RegistryJson.WriteUnit(new("00", TextNaming("v1", "v2")));
+
+        await keys.SetAsync($"{paths.Units}/00", isStoredBefore ? unit : "", new(), Cancel);
+        _ = care.WatchAsync(Cancel);
+        await keys.SetAsync($"{paths.Units}/01", isStoredBefore ? "" : unit, new(), Cancel);
+        await _time.PassAsync(TimeSpan.FromSeconds(2));
+        await _time.UntilAwaitedAsync(FileCare.Patience);
+
+        Assert.Equal(["v1", "v2"], Contents);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Each_upload_of_each_file_is_demanded_unless_a_stored_unit_has_it(bool hasUnit)
+    {
+        await StoreAsync("v1");
+        var (job, empty) = (Fleets.Job("web.service"), RegistrySnapshot.Empty);
+        var registry = empty with
+        {
+            Jobs = hasUnit ? empty.Jobs.Add(job.Name, job) : empty.Jobs,
+            UnitFiles = empty.UnitFiles.Add(job.Unit.Hash, RegistryJson.WriteUnit(new(job.Unit.Hash, TextNaming("lost")))),
+        };
+        StoredUnit[] units = [new("01", TextNaming("v1")), new("02", TextNaming("v1", "lost"))];
+
+        string? refusal = await UploadRule.EnforceAsync(Cluster, units, _ => Task.FromResult(registry), Cancel);
+
+        Assert.Equal(hasUnit, refusal is null);
+    }
+
+    private static string TextNaming(params string[] contents) =>
+        $"[X-Fleet]\n{string.Concat(contents.Select(content => $"Fetch=cluster:{content} sha256:{SumOf(content)}\n"))}";
 
     private static string SumOf(string content) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(content)));
 
