@@ -91,6 +91,32 @@ public sealed class EngineCareTests : IDisposable
         Assert.Single(_engine.CallsOf("ps"));
     }
 
+    [Fact]
+    public async Task The_care_goes_on_after_the_engine_was_stopped()
+    {
+        await LoadAsync(_unit);
+        _engine.Answer("ps", "fail the daemon is stopped");
+
+        await PassAsync(times: 2);
+
+        Assert.Equal(1, _log.Count("the daemon is stopped"));
+    }
+
+    [Fact]
+    public async Task An_image_that_cannot_come_back_holds_up_no_other()
+    {
+        var lost = SettingsOf("Image=example.com/lost");
+        await LoadAsync(lost);
+        await LoadAsync(_unit);
+        _engine.Images.Uses.Keep([lost, _unit]);
+        _engine.Prune();
+        _engine.Answer("pull example.com/lost", "fail denied");
+
+        await PassAsync();
+
+        Assert.Contains($"{_unit.Image!.OwnTag} {FakeEngine.Pulled}", _engine.Tags);
+    }
+
     private async Task LoadAsync(ApplicationSettings unit)
     {
         await _engine.Images.ProvideAsync(unit, TestContext.Current.CancellationToken);

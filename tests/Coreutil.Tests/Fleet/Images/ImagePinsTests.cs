@@ -176,6 +176,95 @@ public sealed class ImagePinsTests : IAsyncLifetime
         Assert.Contains(cause, refusal.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Two_tags_of_one_image_are_each_looked_up()
+    {
+        await PinAsync("Image=web:1");
+        await PinAsync("Image=web:2", "worker.service");
+
+        Assert.Equal(2, _fleetd.Engine.CallsOf("pull").Length);
+    }
+
+    [Fact]
+    public async Task A_copy_of_a_stored_file_loses_its_image_with_another_tag()
+    {
+        string old = FakeEngine.DigestOf('a');
+
+        var image = await PinAsync($"Image=a.test/web:2\n[{PinnedImage.Section}]\nImage=a.test/web:1\nDigest={old}\nConfig={old}");
+
+        Assert.Equal(FakeEngine.Digest, image.Name.Digest);
+        Assert.Empty(image.Uploads);
+    }
+
+    [Fact]
+    public async Task A_local_image_does_not_stand_for_that_of_the_registry_in_the_next_unit()
+    {
+        Build(_docker, "example.com/web:latest");
+        await PinAsync("Image=example.com/web\nPull=never");
+
+        Assert.Empty((await PinAsync("Image=example.com/web", "worker.service")).Uploads);
+    }
+
+    [Fact]
+    public async Task A_local_image_is_saved_for_the_processor_of_each_unit()
+    {
+        Build(_docker, "web:latest");
+        await PinAsync(Local);
+        Build(_docker, "web:latest", "arm64");
+        _fleetd.Cluster = [_fleetd.Machine with { Architecture = "arm64" }];
+
+        var image = await PinAsync(Local, "worker.service");
+
+        Assert.Equal("arm64", image.Architecture);
+        Assert.Equal(4, _pins.Parcels.Count());
+    }
+
+    [Fact]
+    public async Task Each_path_that_the_file_does_not_keep_gets_its_warning()
+    {
+        _fleetd.Engine.Describe("'Config': { 'Volumes': { '/a': {}, '/b': {}, '/c': {} } }");
+
+        await PinAsync("Volume=own:/a\nTmpfs=/tmp\n[X-Fleet]\nImageVolumes=");
+
+        Assert.Matches("^.* in /b,.*\n.* in /c,.*$", _warnings.ToString());
+    }
+
+    [Fact]
+    public async Task A_shipment_uploads_the_image_of_its_unit()
+    {
+        Build(_docker, "web:latest");
+        File.WriteAllText($"{_docker.Root}/web.container", "");
+        using var shipment = new Shipment(_fleetd.Api, Silent) { Pins = _pins };
+        var file = await shipment.PrepareAsync(new(Unit, $"{_docker.Root}/web.container", Stored(Local)), Cancel);
+
+        // This fleetd takes no files.
+        var refusal = await Assert.ThrowsAsync<FleetApiException>(() => shipment.UploadAsync(file, Cancel));
+
+        Assert.StartsWith("cannot ship localhost/web:latest", refusal.Message, StringComparison.Ordinal);
+        Assert.True(shipment.HasParcels);
+    }
+
+    [Fact]
+    public async Task A_local_image_is_pinned_before_the_cluster_has_an_engine()
+    {
+        Build(_docker, "web:latest");
+        _fleetd.Cluster = [];
+
+        Assert.NotEmpty((await PinAsync(Local)).Uploads);
+    }
+
+    [Fact]
+    public async Task A_stored_unit_with_an_open_tag_has_no_image_to_keep()
+    {
+        var api = new FakeFleetApi();
+        api.Add(Unit, "inactive", Stored("Pull=missing").Serialise());
+        using var pins = new ImagePins(api, Silent, pushesAll: false) { Engines = [] };
+
+        var refusal = await Assert.ThrowsAsync<FleetApiException>(() => pins.PinAsync(Unit, Stored("Pull=missing"), Cancel));
+
+        Assert.StartsWith("only fleetd can look up", refusal.Message, StringComparison.Ordinal);
+    }
+
     private static void Build(FakeEngine engine, string tag, string architecture = "amd64")
     {
         string config = $$"""

@@ -52,6 +52,29 @@ public sealed class MachineEngineTests : IDisposable
         await Assert.ThrowsAsync<EngineException>(() => Create().Use().RunAsync(["ps"], TestContext.Current.CancellationToken));
     }
 
+    [Fact]
+    public void The_other_engine_does_not_step_in_for_the_one_that_was_used_last()
+    {
+        Install("docker socket podman");
+        Create().Use();
+        Create("podman").Use();
+
+        File.Delete($"{_root}/podman");
+
+        Assert.Throws<EngineException>(() => Create().Use());
+    }
+
+    [Fact]
+    public async Task A_cancelled_call_ends_its_program_and_is_no_failure_of_the_engine()
+    {
+        using var stop = new CancellationTokenSource();
+        var call = new EngineClient(ContainerEngine.Docker, ["sleep"]).RunAsync(["600"], stop.Token);
+
+        await stop.CancelAsync();
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call.Soon());
+    }
+
     private void Install(string files) => Array.ForEach(files.Split(' '), name => File.WriteAllText($"{_root}/{name}", ""));
 
     private MachineEngine Create(string? setting = null) =>

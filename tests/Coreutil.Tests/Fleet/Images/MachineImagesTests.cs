@@ -173,6 +173,7 @@ public sealed class MachineImagesTests : IDisposable
     [InlineData("Exec=other", 1)]
     [InlineData("Image=web:2", 2)]
     [InlineData("HealthCmd=[\"/check\", \"now\"]", 2)]
+    [InlineData("ReadOnly=true", 2)]
     public async Task A_trial_is_repeated_only_for_another_image_or_question(string lines, int trials)
     {
         _engine.Tag(SettingsOf(lines).Image!.OwnTag, "present");
@@ -249,6 +250,91 @@ public sealed class MachineImagesTests : IDisposable
 
         Assert.Equal(["/data", "odd", "/a:b"], image.Volumes);
         Assert.Matches("fleet-machine=m1 .*=none --tmpfs=/data localhost/", Assert.Single(_engine.CallsOf("create")));
+    }
+
+    [Fact]
+    public async Task A_present_image_needs_neither_the_registry_nor_its_login()
+    {
+        _engine.Tag(SettingsOf("").Image!.OwnTag, "present");
+
+        await ProvideAsync(WithLogin);
+
+        Assert.Empty(_engine.CallsOf("pull"));
+    }
+
+    [Fact]
+    public async Task A_second_instance_learns_what_the_trial_of_the_first_has_found()
+    {
+        _engine.Describe("'Config': { 'Volumes': { '/data': {} } }");
+        _engine.Answer("container inspect", "echo json-file");
+        await ProvideAsync("");
+
+        Assert.True(await ProvideAsync("") is { HasEndlessLog: true, Volumes: ["/data"] });
+    }
+
+    [Fact]
+    public async Task Podman_tells_the_volumes_without_a_trial()
+    {
+        using var podman = new FakeEngine(ContainerEngine.Podman);
+        podman.Describe("'Config': { 'Volumes': { '/data': {} } }");
+
+        var image = await podman.Images.ProvideAsync(SettingsOf(""), Cancel);
+
+        Assert.Equal(["/data"], image.Volumes);
+        Assert.Empty(podman.CallsOf("create"));
+    }
+
+    [Fact]
+    public async Task What_a_unit_has_just_found_is_no_longer_old()
+    {
+        var present = EngineContent.Of([SettingsOf("Network=back")]);
+        _engine.Images.Uses.FindSurplus(present);
+        _engine.Time.Advance(TimeSpan.FromDays(7));
+
+        await ProvideAsync("Network=back");
+
+        Assert.Empty(_engine.Images.Uses.FindSurplus(present).All);
+    }
+
+    [Fact]
+    public async Task An_image_that_was_only_looked_up_gets_cleaned_too()
+    {
+        _engine.Images.Uses.Keep([]);
+        _engine.Images.Uses.FindSurplus(new([], [], []));
+
+        await _engine.Images.ResolveAsync(_uploaded.Name, login: null, Cancel);
+
+        Assert.True(_engine.Images.Uses.NeedsCare);
+        Assert.True(_engine.Images.Engine.WasUsed);
+    }
+
+    [Fact]
+    public async Task A_load_that_the_engine_refuses_is_tried_again()
+    {
+        _engine.Answer("load", "cat >/dev/null; echo loading >&2; fail no space left");
+        var unit = SettingsOf(_uploaded.AddTo(Stored("")));
+
+        var failure = await Assert.ThrowsAsync<FetchException>(() => _engine.Images.ProvideAsync(unit, Cancel));
+
+        Assert.Matches("says \"no space left\"", failure.Message);
+        Assert.False(failure.IsFinal);
+    }
+
+    [Fact]
+    public async Task The_archive_for_the_engine_names_the_tag_and_each_layer_in_its_order()
+    {
+        var image = _uploaded with { Uploads = [.. "c212".Select(digit => new string(digit, 64))] };
+        _engine.Answer("load", $"tar -x; cat blobs/sha256/* >contents; echo {image.OwnTag} loaded >>tags");
+
+        await _engine.Images.ProvideAsync(SettingsOf(image.AddTo(Stored(""))), Cancel);
+
+        Assert.Matches($@"Config"": \S+/c+"".*""{image.OwnTag}"".*\[\S+/2+"", \S+/1+"", \S+/2+""\]", Read("manifest.json"));
+        Assert.Matches(@"""config"": {[^}]*:c+"", ""size"": 2 }.*\[{[^}]*:2+"".*:1+"".*:2+""", Read("contents"));
+        Assert.Contains($"\"{image.OwnTag}\"", Read("index.json"), StringComparison.Ordinal);
+        Assert.NotEmpty(Read("oci-layout"));
+        Assert.Equal("{}", Read($"blobs/sha256/{image.Uploads[1]}"));
+
+        string Read(string name) => File.ReadAllText($"{_engine.Root}/{name}");
     }
 
     private Task<ProvidedImage> ProvideAsync(string lines) => _engine.Images.ProvideAsync(SettingsOf(lines), Cancel);

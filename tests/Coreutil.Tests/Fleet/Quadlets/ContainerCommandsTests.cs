@@ -35,6 +35,21 @@ public sealed class ContainerCommandsTests
     [InlineData("AddDevice=/no/needed -/no/optional -/dev/null:/dev/a", "--device|/no/needed|--device|/dev/null:/dev/a|IMAGE")]
     [InlineData("StopTimeout=5\n[Service]\nTimeoutStopSec=1min", "never|--name|systemd-web_1|--stop-timeout|5|IMAGE")]
     [InlineData("Exec=\"a\\nb\"", "IMAGE|a\nb")]
+    [InlineData("Entrypoint=/bin/app\nExec=old\nExec=new", "--entrypoint|/bin/app|IMAGE|new")]
+    [InlineData("HealthCmd=CMD check", "--health-cmd|check|IMAGE")]
+    [InlineData("HealthCmd=[\"CMD-SHELL\", \"a || b\"]", "--health-cmd|a || b|IMAGE")]
+    [InlineData("HealthInterval=1s\nHealthRetries=2", "--health-interval|1s|--health-retries|2|IMAGE")]
+    [InlineData("HealthStartPeriod=3s\nHealthTimeout=4s", "--health-start-period|3s|--health-timeout|4s|IMAGE")]
+    [InlineData("Memory=1g\nPidsLimit=9\nStopSignal=SIGINT", "--memory|1g|--pids-limit|9|--stop-signal|SIGINT|IMAGE")]
+    [InlineData("AddCapability=chown kill\nRunInit=1", "--cap-add|chown|--cap-add|kill|--init|IMAGE")]
+    [InlineData("PublishPort=1:2\nPublishPort=3:4\nPublishPort=1:2", "--publish|1:2|--publish|3:4|IMAGE")]
+    [InlineData("Volume=old:/a\nVolume=\nVolume=data-%i:/a b", "web_1|--volume|data-1:/a b|IMAGE")]
+    [InlineData("Environment=A=1 B=%N\nEnvironment=A=%n", "--env|A=web@1.service|--env|B=web@1|IMAGE")]
+    [InlineData("EnvironmentFile=/a /b\nPodmanArgs=--cpus 2", "--env-file|/a|--env-file|/b|--cpus|2|IMAGE")]
+    [InlineData("ReadOnly=yes\nTmpfs=/run:size=1m", "--read-only|--tmpfs|/tmp:exec,mode=1777|")]
+    [InlineData("HealthCmd=\"a\" \"b\"", "--health-cmd|\"a\" \"b\"|IMAGE")]
+    [InlineData("Exec=$A\n[Service]\nEnvironment=B=2 A=1", "IMAGE|1")]
+    [InlineData("[X-Fleet]\nConnect=db=shop-db:5432", "--add-host|db:")]
     public void Docker_gets_what_the_key_means_to_Podman(string lines, string expected) =>
         Assert.Contains(expected, Show(Load(Stored(lines), ContainerEngine.Docker)), StringComparison.Ordinal);
 
@@ -42,6 +57,7 @@ public sealed class ContainerCommandsTests
     [InlineData("[X-Fleet]\nPort=80", "--publish|10.0.0.1:20001:80|--name|systemd-web_1|--env|PORT=80|IMAGE|80")]
     [InlineData("[X-Fleet]\nPort=auto", "--publish|10.0.0.1:20001:20001|--name|systemd-web_1|--env|PORT=20001|IMAGE|20001")]
     [InlineData("Network=host\n[X-Fleet]\nPort=auto", "--name|systemd-web_1|--network|host|--env|PORT=20001|IMAGE|20001")]
+    [InlineData("Environment=PORT=1\n[X-Fleet]\nPort=80", "--publish|10.0.0.1:20001:80|--name|systemd-web_1|--env|PORT=80|IMAGE|80")]
     public void The_port_is_published_on_the_machines_address(string lines, string expected)
     {
         string loaded = Load(Stored($"Exec=$PORT\n{lines}"), ContainerEngine.Docker, port: 20001);
@@ -56,6 +72,8 @@ public sealed class ContainerCommandsTests
     [InlineData("LogDriver=journald", true, false)]
     [InlineData("LogOpt=max-size=1g", true, false)]
     [InlineData("PodmanArgs=--log-driver syslog", true, false)]
+    [InlineData("PodmanArgs=--log-opt=max-size=1g", true, false)]
+    [InlineData("PodmanArgs=--tty", true, true)]
     public void The_log_gets_a_bound_unless_the_file_or_the_engine_has_chosen(string lines, bool isEndless, bool getsBound)
     {
         string loaded = Load(Stored(lines), ContainerEngine.Docker, image: new() { HasEndlessLog = isEndless });
@@ -180,6 +198,12 @@ public sealed class ContainerCommandsTests
     [InlineData("Notify=true", "NotifyAccess", "all")]
     [InlineData("Notify=true\n[Service]\nType=oneshot", "Type", "oneshot")]
     [InlineData("HealthCmd=check\n[Service]\nType=oneshot", "ExecStartPost", null)]
+    [InlineData("", "KillMode", "mixed")]
+    [InlineData("", "RestartSec", "2")]
+    [InlineData("", "SyslogIdentifier", "%N")]
+    [InlineData("HealthCmd=none", "ExecStartPost", null)]
+    [InlineData("HealthCmd=check\n[X-Fleet]\nOnce=true", "ExecStartPost", null)]
+    [InlineData("Notify=true\n[Service]\nType=oneshot", "NotifyAccess", null)]
     public void The_service_has_the_settings_that_its_container_needs(string lines, string setting, string? expected) =>
         Assert.Equal(expected, ValuesOf(Load(Stored(lines), ContainerEngine.Podman), setting).LastOrDefault());
 
@@ -242,6 +266,58 @@ public sealed class ContainerCommandsTests
         Assert.Matches("engine network connect +--alias=web back systemd-web_1$", steps[^1]);
         Assert.Equal("start|--attach|systemd-web_1", Show(loaded));
     }
+
+    [Fact]
+    public void Podman_joins_all_networks_at_once_and_keeps_no_log_of_its_own() => Assert.Matches(
+        "^run .* --log-driver none .* --network front --network back ",
+        string.Join(' ', ArgumentsOf(Load(Stored("Network=front\nNetwork=back"), ContainerEngine.Podman))));
+
+    [Fact]
+    public void A_container_of_Docker_stops_before_its_engine() =>
+        Assert.Contains("\nAfter=docker.service\n", Load(Stored(""), ContainerEngine.Docker), StringComparison.Ordinal);
+
+    [Fact]
+    public void The_file_of_secrets_follows_the_own_files_and_leaves_other_variables()
+    {
+        var file = Stored("Environment=A=1\nEnvironmentFile=/own");
+
+        string loaded = Load(file, ContainerEngine.Docker, secrets: new([], ["KEY"], "/secrets"));
+
+        Assert.EndsWith("--env-file|/own|--env|A=1|--env-file|/secrets|IMAGE", Show(loaded), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("false", "ExecStartPost", HealthScripts.ReportStart)]
+    [InlineData("false", "ExecStop", HealthScripts.Report)]
+    [InlineData("healthy", "ExecStopPost", HealthScripts.Report)]
+    public void A_failed_check_is_reported_while_its_container_exists(string notify, string setting, string script)
+    {
+        string loaded = Load(Stored($"HealthCmd=check\nNotify={notify}"), ContainerEngine.Docker);
+
+        Assert.StartsWith($"-/bin/sh -c {CommandWords.Quote(script)}", ValuesOf(loaded, setting)[0], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_image_with_the_check_has_no_variables_and_lasts_for_one_run()
+    {
+        var file = Stored("HealthCmd=[\"/check\", \"$PORT\"]\nEntrypoint=/app\nExec=serve\nEnvironment=A=1\n[X-Fleet]\nPort=80");
+        string copy = SettingsOf(file).Container!.TagWithCheck;
+
+        string loaded = Load(file, ContainerEngine.Docker, 20001, new(["B"], ["C"], "/secrets"), new() { LacksShell = true });
+
+        Assert.Collection(
+            ValuesOf(loaded, "ExecStartPre")[^4..],
+            step => Assert.Matches($" rmi --no-prune .* {copy} ", step),
+            step => Assert.Matches(@" create +--name=systemd-web_1 +--pull=never +--entrypoint=/app \S+/web:\w+ serve$", step),
+            step => Assert.Matches($" commit .*/check.*80.* systemd-web_1 {copy}$", step),
+            step => Assert.Matches(" rm +--volumes systemd-web_1$", step));
+        Assert.Equal([copy, "serve"], ArgumentsOf(loaded)[^2..]);
+        Assert.Matches($" rmi --no-prune .* {copy} ", ValuesOf(loaded, "ExecStopPost")[^1]);
+    }
+
+    [Fact]
+    public void Instances_do_not_share_the_image_with_the_check() =>
+        Assert.NotEqual(SettingsOf("").Container!.TagWithCheck, ContainerSection.Of("web@2.service", Stored(""))!.TagWithCheck);
 
     private static string[] ValuesOf(string loaded, string setting) =>
         [.. new UnitFile([.. UnitFileReader.Read(loaded).Options.Select(placed => placed.Option)]).Values("Service", setting)];

@@ -1,6 +1,7 @@
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Tests.Fleet.Images;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Tests.Fleet.Quadlets;
@@ -59,6 +60,24 @@ public sealed class EngineCleanupTests : IDisposable
         var failure = await Assert.ThrowsAsync<EngineException>(() => TryAsync("create) echo no space left >&2; exit 1"));
 
         Assert.Matches("^cannot unpack .*no space left", failure.Message);
+    }
+
+    [Fact]
+    public async Task Only_the_old_images_and_networks_of_fleet_go_and_none_by_force()
+    {
+        using var engine = new FakeEngine();
+        engine.Tag($"{PinnedImage.OwnPrefix}db:1", "own");
+        engine.Tag("localhost/db:1", "foreign");
+        engine.Answer($"network ls --filter=label={MachineImages.OwnLabel} ", "echo own");
+        engine.Answer("rmi", "fail the image is in use");
+        var care = new EngineCare(engine.Images, "m1", engine.Time, NullLogger.Instance);
+
+        await care.PassAsync(engine.Client, Cancel);
+        engine.Time.Advance(TimeSpan.FromDays(7));
+        await care.PassAsync(engine.Client, Cancel);
+
+        Assert.Equal([$"rmi {PinnedImage.OwnPrefix}db:1"], engine.CallsOf("rmi"));
+        Assert.Equal(["network rm own"], engine.CallsOf("network rm"));
     }
 
     private Task<ProvidedImage> TryAsync(string answer) => new ImageTrial(Engine(answer), "m1").RunAsync(

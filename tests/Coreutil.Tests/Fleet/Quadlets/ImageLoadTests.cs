@@ -62,6 +62,14 @@ public sealed class ImageLoadTests : IUploadSource, IDisposable
         Assert.Contains(cause, failure.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_part_gets_the_tag_of_the_unit_only_after_its_check()
+    {
+        await LoadAsync("1 2 1", $"tar -xC {_directory} manifest.json");
+
+        Assert.Contains($"\"{_image.OwnTag}-partial\"", File.ReadAllText($"{_directory}/manifest.json"), StringComparison.Ordinal);
+    }
+
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     Task<long> IUploadSource.ReadLengthAsync(FetchItem item, CancellationToken cancel) => Task.FromResult(1L);

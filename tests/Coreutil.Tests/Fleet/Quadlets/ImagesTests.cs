@@ -110,6 +110,26 @@ public sealed class ImagesTests
         Assert.Contains("Pull it with --platform linux/amd64", failure.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Each_content_of_one_name_has_a_tag_of_its_own()
+    {
+        PinnedImage[] versions =
+        [
+            new(_uploaded.Name),
+            new(_uploaded.Name with { Registry = "example.com" }),
+            new(_uploaded.Name with { Digest = $"sha256:{new string('a', 64)}" }),
+            new(_uploaded.Name with { Digest = $"sha256:{new string('b', 64)}" }),
+            _uploaded,
+            _uploaded with { Uploads = _uploaded.Uploads.SetItem(0, new('d', 64)) },
+        ];
+
+        Assert.Distinct(versions.Select(version => version.OwnTag));
+    }
+
+    [Fact]
+    public void A_file_that_is_pinned_again_has_only_the_new_layers() =>
+        Assert.Equal<string>(_uploaded.Uploads, PinnedImage.Read(_uploaded.AddTo(_uploaded.AddTo(Stored(""))))!.Uploads);
+
     private static LocalImage OnArm64(string engine) =>
         new(_uploaded.Name, new(ContainerEngine.Docker, ["sh", "-ec", engine]), new("id", "arm64", default, [], []));
 

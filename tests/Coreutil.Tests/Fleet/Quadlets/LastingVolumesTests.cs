@@ -60,6 +60,8 @@ public sealed class LastingVolumesTests : IDisposable
     [InlineData("[X-Fleet]\nImageVolumes=discard", true)]
     [InlineData("[X-Fleet]\nOnce=true\nImageVolumes=discard", true)]
     [InlineData("PodmanArgs=--image-volume=ignore", false)]
+    [InlineData("PodmanArgs=--tmpfs=/data:size=1m", false)]
+    [InlineData("[X-Fleet]\nOnce=true\nImageVolumes=keep", false)]
     public void Other_paths_get_no_lasting_volume_and_only_discard_deletes(string lines, bool deletes)
     {
         Assert.Empty(Choose(lines));
@@ -70,11 +72,24 @@ public sealed class LastingVolumesTests : IDisposable
     [InlineData("Volume=own:/data/sub\nTmpfs=/dat", "/data /tmp")]
     [InlineData("PodmanArgs=--workdir /data", "/data /tmp")]
     [InlineData("ReadOnly=true", "/data")]
+    [InlineData("Volume=own:/srv/${PLACE}\nVolume=more:/./tmp", "/data")]
     public void A_declared_path_needs_a_volume_unless_the_file_mounts_that_very_path(string lines, string expected)
     {
         string[] declared = ["/data", "/data/", "/tmp", "relative", "/a:b", "/$HOME"];
 
         Assert.Equal(expected.Split(' '), ImageVolumes.FindUnmounted(SettingsOf(lines).Container!, declared));
+    }
+
+    [Fact]
+    public void Similar_paths_of_one_unit_keep_their_own_volumes()
+    {
+        var volumes = new LastingVolumes($"{_directory}/new");
+        string[] first = volumes.Choose(Unit, SettingsOf(""), ["/a/b", "/a-b"]);
+
+        string[] second = volumes.Choose(Unit, SettingsOf($"Image=web:2\n{Keep}"), ["/a/b", "/a-b"]);
+
+        Assert.NotEqual(first[0].Split(':')[0], first[1].Split(':')[0]);
+        Assert.Equal(first, second);
     }
 
     private string[] Choose(string lines, string unit = Unit) =>

@@ -85,6 +85,10 @@ public sealed class LoadedTextTests
     [InlineData("User=www-data", null)]
     [InlineData("ExecStart=$FETCH_DIRECTORY/rclone mount files: /mnt", null)]
     [InlineData("ExecStartPre=/bin/mount /data", null)]
+    [InlineData("User=0", "-/cache/tree")]
+    [InlineData("User=%i", "-/cache/tree")]
+    [InlineData("Environment=MODE=mount", "-/cache/tree")]
+    [InlineData("ExecStart=/usr/bin/podman run web\nExecStop=/bin/true", null)]
     public void Root_sees_the_downloads_read_only_unless_that_would_hide_its_mounts(string lines, string? paths) =>
         Assert.Equal(paths, ReadOnlyPathsOf($"[Service]\n{lines}\n[X-Fleet]\nOnce=true\n{_fetch} dir=app\n"));
 

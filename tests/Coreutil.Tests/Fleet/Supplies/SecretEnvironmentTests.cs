@@ -12,6 +12,8 @@ public sealed class SecretEnvironmentTests
     [InlineData("A", "\uFEFFpw\r\n", "A=\"pw\"\n")]
     [InlineData("A", "one\ntwo\n", "A=\"one\ntwo\n\"\n")]
     [InlineData(null, "\uFEFF# ours\r\nA=$x\r\nB='1 \"'", "A=\"\\$x\"\nB=\"1 \\\"\"\n")]
+    [InlineData("A", " pw \n", "A=\" pw \"\n")]
+    [InlineData("A", "one\ntwo", "A=\"one\ntwo\"\n")]
     public void A_value_is_quoted_without_what_an_editor_has_added(string? name, string value, string expected) =>
         Assert.Equal(expected, SecretEnvironment.Format(new(name, "key"), Encoding.UTF8.GetBytes(value)));
 
@@ -21,6 +23,8 @@ public sealed class SecretEnvironmentTests
     [InlineData(null, "A=1\nhidden", 1, "line 2 of the secret key")]
     [InlineData(null, @"A=hidden\b", 1, "the backslash would be lost")]
     [InlineData(null, "export A=hidden", 1, "remove \"export\"")]
+    [InlineData("A", "hidden\uFDD0", 1, "not UTF-8 text")]
+    [InlineData("A", "ä", 65_535, "128 KiB")]
     public void A_refusal_names_the_cause_and_not_the_value(string? name, string part, int count, string reason)
     {
         byte[] value = Encoding.UTF8.GetBytes(string.Concat(Enumerable.Repeat(part, count)));
@@ -51,4 +55,8 @@ public sealed class SecretEnvironmentTests
     [InlineData(null, "FFFE41003D0070")] // UTF-16 that ends inside a character.
     public void Bytes_that_are_no_text_are_refused_and_not_replaced(string? name, string hex) =>
         Assert.Throws<InvalidDataException>(() => SecretEnvironment.Format(new(name, "key"), Convert.FromHexString(hex)));
+
+    [Fact]
+    public void A_carriage_return_stays_out_of_the_file_of_the_engine() =>
+        Assert.Empty(SecretEnvironment.Divide(SecretEnvironment.Format(new("A", "key"), "a\rb"u8.ToArray())).ForEngine);
 }

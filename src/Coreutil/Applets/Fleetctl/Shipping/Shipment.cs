@@ -12,15 +12,16 @@ namespace Coreutil.Applets.Fleetctl.Shipping;
 /// <param name="pushesImages">The images of registries come from the local engine too.</param>
 internal sealed class Shipment(IFleetApi api, AppletContext context, bool pushesImages = false) : IDisposable
 {
-    private readonly ImagePins _images = new(api, context, pushesImages);
     private readonly PackedPaths _paths = new(context);
     private readonly HashSet<string> _delivered = new(StringComparer.Ordinal);
 
     public FleetdRevision Revision { get; } = new(api);
 
+    public ImagePins Pins { get; init; } = new(api, context, pushesImages);
+
     public bool HasParcels => Parcels.Any();
 
-    private IEnumerable<Parcel> Parcels => _paths.Parcels.Concat(_images.Parcels);
+    private IEnumerable<Parcel> Parcels => _paths.Parcels.Concat(Pins.Parcels);
 
     /// <summary>Returns the directory where a unit file's paths begin. An instance that links to its template has that one's.</summary>
     public static string DirectoryOf(string unitPath)
@@ -38,7 +39,7 @@ internal sealed class Shipment(IFleetApi api, AppletContext context, bool pushes
     {
         await Revision.RequireAsync(unit.File, cancel);
         var packed = _paths.PackToRun(unit.Name, unit.File, DirectoryOf(unit.Path), cancel);
-        return await _images.PinAsync(unit.Name, packed, cancel);
+        return await Pins.PinAsync(unit.Name, packed, cancel);
     }
 
     /// <summary>Completes when a majority of the members has all that was packed.</summary>
@@ -51,7 +52,7 @@ internal sealed class Shipment(IFleetApi api, AppletContext context, bool pushes
 
     public void Dispose()
     {
-        _images.Dispose();
+        Pins.Dispose();
         _paths.Dispose();
     }
 
