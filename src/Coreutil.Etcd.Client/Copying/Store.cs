@@ -13,6 +13,9 @@ internal sealed record Store(RpcClient Client, long Revision, DescribeResponse? 
 
     public bool IsCoreutil => Details is not null;
 
+    /// <summary>Clients without a login get the role guest, if it exists.</summary>
+    public bool AdmitsGuests => IsCoreutil && Accounts.IsOn;
+
     public static async Task<Store> OpenAsync(RpcClient client, CancellationToken cancel)
     {
         long revision = await ReadRevisionAsync(client, cancel);

@@ -110,13 +110,12 @@ public sealed class StoreCopy
     /// <summary>The role guest keeps its name in coreutil only if it had that effect in the source.</summary>
     private Accounts WithoutNewGuests(Accounts accounts)
     {
-        bool admitsGuests = _source.IsCoreutil && accounts.IsOn;
-        if (!accounts.Roles.ContainsKey(Guest) || admitsGuests == _target.IsCoreutil)
+        if (!accounts.Roles.ContainsKey(Guest) || _source.AdmitsGuests == _target.IsCoreutil)
         {
             return accounts;
         }
 
-        if (admitsGuests)
+        if (_source.AdmitsGuests)
         {
             _report.Notes.Add("Clients must log in now, because upstream etcd does not give the role guest to those without a login");
             return accounts;

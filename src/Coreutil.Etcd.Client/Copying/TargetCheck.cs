@@ -62,7 +62,7 @@ internal static class TargetCheck
     public static async Task DemandProtectionAsync(Store source, Store target, CancellationToken cancel)
     {
         const string Otherwise = "switch its authentication on, or give --allow-open";
-        bool hasGuests = source.IsCoreutil && target.IsCoreutil && source.Accounts.Roles.ContainsKey(StoreCopy.Guest);
+        bool hasGuests = source.AdmitsGuests && target.IsCoreutil && source.Accounts.Roles.ContainsKey(StoreCopy.Guest);
         if ((source.Accounts.IsOn || target.Accounts.IsOn) && !hasGuests)
         {
             return;
