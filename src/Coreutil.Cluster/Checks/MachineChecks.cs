@@ -29,7 +29,7 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
             .. others.SelectMany(results => results),
             .. OfDirectories(storeDirectory, fleet),
             .. OfSideFeatures(fleet),
-            await CheckEngineAsync(cancel),
+            await CheckEngineAsync(new(fleet), cancel),
             .. store.Own.IsWorker ? [] : (CheckResult[])[CheckRules.OfBackup(ReadBackupAge(), place.Applet)],
         ];
     }
@@ -154,9 +154,8 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
             : new("cluster", Level.Critical, "the cluster does not list this machine: start fleetd, or see its log");
     }
 
-    private async Task<CheckResult> CheckEngineAsync(CancellationToken cancel)
+    internal static async Task<CheckResult> CheckEngineAsync(MachineEngine choice, CancellationToken cancel)
     {
-        var choice = new MachineEngine(fleet);
         if (choice.Find() is not { } engine)
         {
             return choice.Chosen is { } missing

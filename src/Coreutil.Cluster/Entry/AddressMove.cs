@@ -1,4 +1,5 @@
 using Coreutil.Cluster.Join;
+using Coreutil.Fleet.Hosts;
 
 namespace Coreutil.Cluster.Entry;
 
@@ -10,8 +11,7 @@ internal static class AddressMove
     public static async Task AskAsync(
         ClusterDirectory cluster, ClusterMember wanted, bool daemonsRun, bool tellsItself, CancellationToken cancel)
     {
-        // The answer at the old address is this machine's own only while it has that address, and its daemons run.
-        if (cluster.Roster is { } known && (!daemonsRun || known.HasLostAddress()) && await HostProbe.ShowsKeyAsync(known.Own, cancel))
+        if (cluster.Roster is { } known && MayBeCopy(known, daemonsRun) && await HostProbe.ShowsKeyAsync(known.Own, cancel))
         {
             throw new JoinException(
                 $"a machine with the same key runs at {known.Own.Address}, so this one is a copy: "
@@ -35,4 +35,7 @@ internal static class AddressMove
             // The start reports it if the cluster does not take the address then.
         }
     }
+
+    /// <summary>The answer at the old address is this machine's own only while it has that address, and its daemons run.</summary>
+    internal static bool MayBeCopy(RosterFile known, bool daemonsRun) => !daemonsRun || known.HasLostAddress();
 }

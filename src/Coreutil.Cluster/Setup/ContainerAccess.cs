@@ -41,9 +41,9 @@ internal static class ContainerAccess
 
     /// <summary>Tells what the setting of this or an earlier run has opened.</summary>
     /// <exception cref="SetupException">A bridge exists, and its port is closed.</exception>
-    public static async Task ReportAsync(Action<string> report, CancellationToken cancel)
+    public static async Task ReportAsync(string variablesFile, Action<string> report, CancellationToken cancel)
     {
-        if (VariableLines.Get(VariableLines.Read(InstalledServices.StoreVariables), Variable) is not { Length: > 0 } names)
+        if (VariableLines.Get(VariableLines.Read(variablesFile), Variable) is not { Length: > 0 } names)
         {
             return;
         }

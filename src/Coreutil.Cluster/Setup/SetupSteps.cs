@@ -216,7 +216,7 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
 
         if (_cluster.Etcd is null)
         {
-            await ContainerAccess.ReportAsync(report, cancel);
+            await ContainerAccess.ReportAsync(InstalledServices.StoreVariables, report, cancel);
         }
     }
 

@@ -1,11 +1,16 @@
 using System.Net;
+using System.Net.Security;
 using Coreutil.Cluster.Join;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
+using Coreutil.Http;
 using Coreutil.Tests.Etcd.Server;
 using Coreutil.Tests.Shared;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Https;
 
 namespace Coreutil.Tests.Cluster;
 
@@ -47,6 +52,24 @@ public abstract class PreparedMember : IAsyncDisposable
     }
 
     protected static async Task<string> RefusalOfAsync(Task work) => (await Assert.ThrowsAsync<JoinException>(() => work)).Message;
+
+    /// <summary>Opens a port that shows the certificate of a machine, and whose answers come from the test.</summary>
+    private protected static Task<HttpServer> StandInAsync(ClusterDirectory machine, int port, Func<(int Status, string Body)> answer)
+    {
+        var certificate = ClusterCertificates.Read(File.ReadAllText(machine.Tls.CertificateFile));
+        var tls = new TlsHandshakeCallbackOptions
+        {
+            OnConnection = _ => ValueTask.FromResult(new SslServerAuthenticationOptions { ServerCertificate = certificate }),
+        };
+        return HttpServer.StartAsync(
+            kestrel => kestrel.Listen(IPAddress.Loopback, port, listen => listen.UseHttps(tls)), AnswerAsync, Cancel);
+
+        Task AnswerAsync(HttpContext http)
+        {
+            (http.Response.StatusCode, string body) = answer();
+            return http.Response.WriteAsync(body, http.RequestAborted);
+        }
+    }
 
     protected ClusterMember MachineNamed(string name) =>
         new() { Name = name, Address = IPAddress.Loopback, Port = FreePorts.NextRow(4), RootSocket = Etcd.Url };

@@ -1,4 +1,5 @@
 using System.Net;
+using Coreutil.Applets.Membership;
 using Coreutil.Cluster.Checks;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Node;
@@ -62,6 +63,7 @@ public sealed class CheckTests : IAsyncDisposable
     [InlineData("/var/cache/fleet", Level.Warning)]
     [InlineData("/variable", Level.Ok)]
     [InlineData("/var/my cache/a", Level.Ok)]
+    [InlineData("/var", Level.Warning)]
     public void The_nearest_mount_decides_about_programs(string directory, Level level)
     {
         const string Mounts = "a / ext4 rw 0 0\nb /var ext4 rw 0 0\nb /var ext4 rw,noexec 0 0\nc /var/my\\040cache ext4 rw 0 0\n";
@@ -99,7 +101,7 @@ public sealed class CheckTests : IAsyncDisposable
             new() { Id = "b", PublicIp = "ready", IsMember = true, HasRestic = true },
             new() { Id = "c", PublicIp = "worker" },
         ];
-        var cluster = Fleets.ClusterOf(machines, job);
+        var cluster = Fleets.ClusterOf(machines, job, Fleets.Job("plain.service"));
 
         var results = MachineChecks.OfRestic(
             new() { Machines = cluster.Machines, Jobs = cluster.Jobs, ClusterBackupSecret = clusterSecret });
@@ -137,6 +139,31 @@ public sealed class CheckTests : IAsyncDisposable
 
         Assert.Matches("lacks fencing", CheckRules.OfProtection(fenced, Protection.None, hasMember: false).Text);
         Assert.Equal(Level.Ok, CheckRules.OfProtection(fenced, fenced.Protection, hasMember: false).Level);
+    }
+
+    [Theory]
+    [InlineData("", 0)]
+    [InlineData("Port=80", 1)]
+    public void A_second_address_that_is_public_matters_once_any_unit_has_a_port(string setting, int warnings)
+    {
+        string text = $"[Service]\nExecStart=/a\n[X-Fleet]\n{setting}\n";
+        var job = Job.Planned("web.service", new(UnitText.HashOf(text), text), TargetState.Launched);
+        var registry = new RegistrySnapshot { Jobs = Fleets.ClusterOf([], job, Fleets.Job("plain.service")).Jobs };
+        var roster = new Roster([], isClosed: true) { PrivatePorts = PrivatePorts.Off };
+
+        var results = PortRules.Check(new(roster, registry, Members: []), ["10.0.0.1", "203.0.113.1"], "setup");
+
+        Assert.Equal(warnings, results.Count(result => result.IsAdvice));
+    }
+
+    [Fact]
+    public void The_worst_result_gives_the_summary_and_the_exit_code()
+    {
+        var output = new SharedText();
+        CheckResult[] results = [new("disk", Level.Ok, ""), new("clock", Level.Warning, ""), new("ports", Level.Critical, "")];
+
+        Assert.Equal(2, CheckCommand.Report(Context(output, TextWriter.Null), "setup", results, isJson: false));
+        Assert.Matches("^CRITICAL: ports, clock\n", $"{output}");
     }
 
     private static MemberView View() => new(new("a", "10.0.0.1", 2379, ""), default, "", Protection.None, []);

@@ -103,6 +103,8 @@ public sealed class AddressTests : IAsyncDisposable
     [InlineData("127.0.0.1", "10.0.0.9", 0, "cannot reach this one")]
     [InlineData("::", "10.0.0.9", 0, "cannot reach this one")]
     [InlineData("0.0.0.0", "10.0.0.9", 0, "cannot reach this one")]
+    [InlineData("10.0.0.4", "::ffff:127.0.0.1", 3000, null)]
+    [InlineData("::ffff:0.0.0.0", "10.0.0.9", 0, "cannot reach this one")]
     public void An_address_must_lead_to_no_other_machine(string wanted, string caller, int portOfOther, string? refusal)
     {
         Host[] running = portOfOther == 0 ? [] : [new("other", wanted, portOfOther, "")];

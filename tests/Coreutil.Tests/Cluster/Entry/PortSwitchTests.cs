@@ -103,6 +103,77 @@ public sealed class PortSwitchTests : IAsyncLifetime
         Assert.Equal((true, $"{_on}"), (running.IsCanceled, _reports[1]));
     }
 
+    [Fact]
+    public async Task A_new_network_does_not_open_the_ports()
+    {
+        var wanted = _on with { Allowed = "10.0.0.0/8" };
+        await Store.WriteAsync(_on, Cancel);
+        await PublishAsync(new(Applied: wanted.Mark));
+
+        await _time.PassUntilAsync(CommandOf(new(IsOn: null, wanted.Allowed)).ApplyAsync(Cancel), _retry);
+
+        Assert.Equal([$"{wanted}"], _reports);
+    }
+
+    [Fact]
+    public async Task A_machine_that_is_down_lets_the_ports_stay_open_but_not_be_closed()
+    {
+        Assert.False(await CommandOf(new(IsOn: false, null)).ApplyAsync(Cancel).Soon());
+
+        Assert.Matches("stay open: .*does not answer", (await Assert.ThrowsAsync<JoinException>(() => ApplyAsync(_on))).Message);
+    }
+
+    [Fact]
+    public async Task A_machine_behind_a_router_needs_only_one_of_the_networks_that_the_command_allows()
+    {
+        var wanted = _on with { Allowed = "10.1.0.0/16,10.2.0.0/16" };
+        await PublishAsync(new(Applied: wanted.Mark, Source: "10.2.0.1"));
+
+        await ApplyAsync(wanted);
+
+        Assert.Equal([$"{wanted}"], _reports);
+    }
+
+    [Fact]
+    public async Task A_machine_has_a_moment_to_notice_that_nft_was_installed()
+    {
+        await PublishAsync(new(Error: "no nft"));
+        var command = CommandOf(new(IsOn: true, null)).ApplyAsync(Cancel);
+        await _time.UntilAwaitedAsync(TimeSpan.FromMilliseconds(500));
+
+        await PublishAsync(new(Applied: _on.Mark));
+        await _time.PassUntilAsync(command, _retry);
+
+        Assert.True(await command);
+    }
+
+    [Fact]
+    public async Task A_machine_whose_fleetd_is_ending_is_named_and_not_awaited()
+    {
+        var ending = new MachineState { Id = "a", IsNative = true, PortFilter = new(), LeavesWith = [] };
+        await _etcd.SetAsync(_paths.MachineObject("a"), RegistryJson.WriteMachine(ending));
+        await Store.WriteAsync(_on, Cancel);
+
+        await ApplyAsync(_on);
+
+        Assert.Matches("^warning: .*does not answer", _reports[0]);
+    }
+
+    [Fact]
+    public async Task A_node_outlasts_an_outage_of_the_store_and_tells_it_once()
+    {
+        await _etcd.StopAsync();
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
+
+        var running = CommandOf(new(IsOn: true, null)).RunAsync(stop.Token);
+        await _time.PassAsync(_retry);
+        await _time.UntilAwaitedAsync(_retry);
+        await stop.CancelAsync();
+        await running.EndAsync();
+
+        Assert.Single(_reports);
+    }
+
     private async Task ExpectWaitAsync(PrivatePorts present, PrivatePorts wanted)
     {
         await Store.WriteAsync(present, Cancel);

@@ -88,6 +88,34 @@ public sealed class ClusterDirectoryTests : PreparedMember
         Assert.Matches("no longer has the address", await RefusalOfAsync(check));
     }
 
+    [Fact]
+    public void A_machine_whose_daemons_run_may_be_a_copy_once_it_lacks_its_address()
+    {
+        Assert.False(AddressMove.MayBeCopy(Files.Roster!, daemonsRun: true));
+
+        LoseAddress();
+
+        Assert.True(AddressMove.MayBeCopy(Files.Roster!, daemonsRun: true));
+    }
+
+    [Fact]
+    public void A_node_that_has_joined_founds_no_cluster_of_its_own()
+    {
+        var config = new DaemonSettings(Member, Files).Over(Etcd.Config);
+
+        Assert.Equal((true, "a=url"), (config.JoinsExistingCluster, config.InitialCluster));
+    }
+
+    [Fact]
+    public void A_node_that_has_always_been_alone_opens_no_port_for_others()
+    {
+        var settings = new DaemonSettings(Member, Files, isOpen: false);
+
+        Assert.Empty(settings.Over(Etcd.Config).ListenPeerUrls);
+        Assert.Equal([Etcd.Url], settings.ListenersOfFleet(Etcd.Url));
+        Assert.Equal(["public_ip", "tls_key_file", "roster_file"], settings.OfFleet().Keys);
+    }
+
     /// <summary>No machine has this address (RFC 5737), and nothing connects to it.</summary>
     private IPAddress LoseAddress()
     {

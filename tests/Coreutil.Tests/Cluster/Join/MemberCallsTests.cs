@@ -1,10 +1,11 @@
-using System.Net.Security;
+using System.Net.Sockets;
+using System.Text.Json;
+using Coreutil.Cluster.Checks;
 using Coreutil.Cluster.Entry;
 using Coreutil.Cluster.Join;
+using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Settings;
 using Coreutil.Http;
-using Microsoft.AspNetCore.Hosting;
-using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Server.Kestrel.Https;
 
 namespace Coreutil.Tests.Cluster.Join;
 
@@ -16,6 +17,8 @@ public sealed class MemberCallsTests : PreparedMember
     [InlineData(404, "", "no member has confirmed.*needs release 0.4.0")]
     [InlineData(503, "no quorum", "no member has confirmed.*no quorum")]
     [InlineData(409, "never", "^node: 127.0.0.1 refuses: never")]
+    [InlineData(403, "", "needs release 0.4.0")]
+    [InlineData(200, "eNo room\nfailed\n", "^No room\n.*not complete")]
     public async Task A_machine_has_not_left_until_a_member_confirms_it(int status, string body, string reason)
     {
         await StartAsync();
@@ -55,20 +58,78 @@ public sealed class MemberCallsTests : PreparedMember
             AddressMove.AskAsync(files, MachineNamed("moved"), daemonsRun, tellsItself: true, Cancel);
     }
 
-    private Task<HttpServer> ServeAsync(int status, string body = "")
+    [Fact]
+    public async Task A_member_that_is_down_is_passed_over()
     {
-        var certificate = ClusterCertificates.Read(File.ReadAllText(Files.Tls.CertificateFile));
-        var tls = new TlsHandshakeCallbackOptions
-        {
-            OnConnection = _ => ValueTask.FromResult(new SslServerAuthenticationOptions { ServerCertificate = certificate }),
-        };
-        return HttpServer.StartAsync(
-            kestrel => kestrel.Listen(Member.Address, Member.ApiPort, listen => listen.UseHttps(tls)), AnswerAsync, Cancel);
+        await StartAsync();
+        await AddWorkerAsync();
+        var (files, down) = (FilesOf("w"), MachineNamed("down").AsHost("down", MachineKey.Make()));
+        await File.WriteAllTextAsync(files.RosterPath, (files.Roster! with { Members = [down, Store.Own] }).ToJson(), Cancel);
+        await using var fleetd = await ServeAsync(200, "done\n");
 
-        Task AnswerAsync(HttpContext http)
-        {
-            http.Response.StatusCode = status;
-            return http.Response.WriteAsync(body, http.RequestAborted);
-        }
+        var run = await ProgramRun.OfAsync($"node leave --data-dir {Etcd.Root}/w");
+
+        Assert.Equal((0, Stage.Left), (run.Code, files.Stage));
+    }
+
+    [Fact]
+    public async Task A_certificate_of_the_CA_does_not_make_a_member()
+    {
+        await StartAsync();
+        await AddWorkerAsync();
+        File.Delete(Files.Tls.CertificateFile);
+        Files.Prepare(Member, "removed", Prefix);
+        await using var fleetd = await ServeAsync(200, "done\n");
+
+        Assert.Matches("no member has confirmed", (await ProgramRun.OfAsync($"node leave --data-dir {Etcd.Root}/w")).Error);
+    }
+
+    [Theory]
+    [InlineData(false, "Ok protection")]
+    [InlineData(true, "Warning protection")]
+    public async Task The_check_of_a_worker_takes_from_the_member_what_concerns_a_worker(bool hasFence, string protection)
+    {
+        await StartAsync();
+        await AddWorkerAsync();
+        var view = new MemberView(Store.Own, default, "", new(["/config"], hasFence ? TimeSpan.FromSeconds(7) : null), ["closed"]);
+        await using var fleetd = await ServeAsync(200, JsonSerializer.Serialize(view, JoinJson.Default.MemberView));
+
+        string[] results = await CheckWorkerAsync();
+
+        Assert.All(["Warning ports", "Critical ports", "Warning clock", protection], result => Assert.Contains(result, results));
+        Assert.DoesNotContain("Warning backup", results);
+    }
+
+    [Fact]
+    public async Task The_check_warns_of_a_member_that_has_open_ports_and_fails()
+    {
+        await StartAsync();
+        await AddWorkerAsync();
+        using var peerPort = new TcpListener(Member.Address, Member.PeerPort);
+        peerPort.Start();
+        await using var fleetd = await ServeAsync(503);
+
+        Assert.Contains("Warning ports", await CheckWorkerAsync());
+    }
+
+    [Fact]
+    public async Task The_check_of_a_member_misses_the_protected_keys_of_another_one()
+    {
+        await StartAsync();
+        await AddWorkerAsync();
+        FilesOf("w").Begin(Member);
+        var view = new MemberView(Store.Own, default, "", new(["/config"], null), []);
+        await using var fleetd = await ServeAsync(200, JsonSerializer.Serialize(view, JoinJson.Default.MemberView));
+
+        Assert.Contains("Warning protection", await CheckWorkerAsync());
+    }
+
+    private Task<HttpServer> ServeAsync(int status, string body = "") => StandInAsync(Files, Member.ApiPort, () => (status, body));
+
+    private async Task<string[]> CheckWorkerAsync()
+    {
+        var fleet = new FleetConfig { MachineId = "w", StateDirectory = Etcd.Root, FetchDirectory = Etcd.Root, ContainerEngine = "none" };
+        var results = await new MachineChecks(Place with { Files = FilesOf("w") }, Etcd.Data, fleet, Time).RunAsync(Cancel).Soon();
+        return [.. results.Select(result => $"{result.Level} {result.Check}")];
     }
 }

@@ -38,6 +38,20 @@ public sealed class RemovalPlanTests
     public void Data_that_is_about_to_move_is_no_obstacle() =>
         Assert.Equal("", Plan(_strict, [Fleets.Job("other.service", on: "w", demands: ["Sticky=true"])], movesData: true));
 
+    [Fact]
+    public void Shared_data_is_strict_and_current_if_it_is_so_for_one_of_its_units()
+    {
+        var guest = _strict with { Unit = "guest.service", IsStrict = false, Standing = DataStanding.BegunEmpty };
+        var data = DataCatalog.Empty
+            .With(new(DataKind.Volume, "a"), [_strict with { Machine = "a" }])
+            .With(new(DataKind.Volume, "db"), [guest, _strict]);
+
+        var loss = Assert.Single(DataLoss.Find(new() { Data = data }, "w", "w"));
+
+        Assert.True(loss.IsStrict);
+        Assert.Matches("the current copy.*guest.service db.service", loss.Text);
+    }
+
     private static string Plan(
         DataUse use, Job[]? jobs = null, bool isForced = false, HostState state = HostState.Present, bool movesData = false)
     {

@@ -19,6 +19,10 @@ public sealed class InstalledServicesTests : PreparedMember
     [InlineData("fleet", "FLEET_LISTEN=unix:.*,https:")]
     [InlineData("fleet", "FLEET_TLS_CLIENT_CA_FILE=/")]
     [InlineData("fleet", "RestartPreventExitStatus=78")]
+    [InlineData("fleet", "FLEET_ETCD_CAFILE=.*/trusted.pem")]
+    [InlineData("fleet", "FLEET_ETCD_CERTFILE=/")]
+    [InlineData("fleet", "FLEET_ROSTER_FILE=/")]
+    [InlineData("fleet", "FLEET_PUBLIC_IP=127.0.0.1")]
     public void The_ports_of_a_member_are_open_only_to_its_cluster(string service, string setting) =>
         Assert.Matches(setting, SettingsOf(service));
 
@@ -38,6 +42,7 @@ public sealed class InstalledServicesTests : PreparedMember
         File.WriteAllText(Files.RosterPath, (Files.Roster! with { Own = Store.Own with { IsWorker = true } }).ToJson());
 
         Assert.DoesNotMatch("LISTEN_PEER", SettingsOf("etcd"));
+        Assert.DoesNotMatch("ETCD_PEERS", SettingsOf("fleet"));
         Assert.Matches("FLEET_DISABLE_ENGINE=true", SettingsOf("fleet"));
     }
 

@@ -109,6 +109,14 @@ public sealed class ServiceChangesTests : IAsyncLifetime
         Assert.Equal(writes, (await Changes.ReduceAsync([unit], Cancel)).Length);
     }
 
+    [Fact]
+    public async Task A_unit_is_written_if_only_one_of_its_drop_ins_is_missing()
+    {
+        var unit = new ConfigUnit { Name = InstalledServices.Confd, DropIns = [("10.conf", "drop-in"), ("20.conf", "new")] };
+
+        Assert.Single(await Changes.ReduceAsync([unit], Cancel));
+    }
+
     private async Task<string> FindRestartsAsync()
     {
         var wanted = InstalledServices.Names.Select(name => new ConfigUnit { Name = name, Command = "restart", IsEnabled = true });

@@ -25,6 +25,12 @@ public sealed class SetupRulesTests
     [InlineData("belongs join used", "Join")]
     [InlineData("belongs worker Left join", "Refuse")]
     [InlineData("belongs worker Left join force", "Join")]
+    [InlineData("belongs worker Left force", "Refuse")]
+    [InlineData("belongs data Left", "Refuse")]
+    [InlineData("belongs worker join used", "Continue")]
+    [InlineData("belongs worker join used revoked", "Continue")]
+    [InlineData("belongs data join used revoked force", "Join")]
+    [InlineData("belongs data Joining join", "Join")]
     public void Only_a_machine_of_no_cluster_begins_one(string facts, string way)
     {
         string[] words = facts.Split(' ');
@@ -35,6 +41,7 @@ public sealed class SetupRulesTests
             NeedsNoData = words.Contains("worker"),
             AsksToJoin = words.Contains("join"),
             HasUsedToken = words.Contains("used"),
+            NeedsNewKey = words.Contains("revoked"),
             IsForced = words.Contains("force"),
             Stage = Enum.GetValues<Stage>().FirstOrDefault(stage => words.Contains($"{stage}")),
         });
@@ -53,6 +60,9 @@ public sealed class SetupRulesTests
     [InlineData("+??", null)]
     [InlineData("++++-", null)]
     [InlineData("+++--", "10.0.0.4 and 10.0.0.5")]
+    [InlineData("+--", null)]
+    [InlineData("+?-", "10.0.0.3 is not healthy")]
+    [InlineData("+++-", "10.0.0.4 is not healthy")]
     public void A_restart_must_not_cost_the_quorum(string health, string? refusal)
     {
         CheckedMember[] voters =
@@ -127,6 +137,21 @@ public sealed class SetupRulesTests
         var ports = new PortChoices(closesPorts, allowed);
 
         RoleRule.Check(new(IsWorker: false), enablesV3: false, hasIngress, ports);
+        RoleRule.Check(new(IsWorker: false, new("unix:///none")), enablesV3: false, hasIngress, ports);
         Assert.Throws<JoinException>(() => RoleRule.Check(new(IsWorker: true), enablesV3: false, hasIngress, ports));
     }
+
+    [Fact]
+    public void Only_the_built_in_etcd_can_be_switched_to_v3()
+    {
+        Check(new());
+
+        Assert.Throws<JoinException>(() => Check(new(IsWorker: false, new("unix:///none"))));
+
+        static void Check(Offer role) => RoleRule.Check(role, enablesV3: true, hasIngress: false, ports: default);
+    }
+
+    [Fact]
+    public void A_unit_that_is_not_to_be_enabled_needs_nothing_while_it_is_disabled() =>
+        Assert.Null(ServiceChanges.Reduce(new(), isWritten: true, isEnabled: false, isRunning: false, isCurrent: false));
 }

@@ -1,7 +1,9 @@
+using System.Net.Sockets;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Setup;
 using Coreutil.Cluster.Tokens;
 using Coreutil.Core.Tasks;
+using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Hosts;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -42,12 +44,21 @@ public sealed class WorkerTokensTests : PreparedMember
         await running.EndAsync();
     }
 
-    [Fact]
-    public async Task A_failure_of_the_port_is_logged_once_and_tried_again()
+    [Theory]
+    [InlineData("port")]
+    [InlineData("file")]
+    [InlineData("store")]
+    public async Task A_failure_is_logged_once_and_tried_again(string cause)
     {
+        Exception failure = cause switch
+        {
+            "port" => new JoinException("busy"),
+            "file" => new IOException("busy"),
+            _ => new EtcdUnavailableException(["busy"]),
+        };
         var log = new RecordedLog();
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
-        var running = TokenWatch.RunAsync(new(Files.Roster!), _ => throw new JoinException("busy"), log, Time, stop.Token);
+        var running = TokenWatch.RunAsync(new(Files.Roster!), _ => throw failure, log, Time, stop.Token);
 
         await Time.PassAsync(TimeSpan.FromSeconds(1));
         await Time.PassAsync(TimeSpan.FromSeconds(1));
@@ -55,6 +66,51 @@ public sealed class WorkerTokensTests : PreparedMember
         Assert.Equal(1, log.Count("busy"));
         await stop.CancelAsync();
         await running.EndAsync();
+    }
+
+    [Fact]
+    public async Task A_member_serves_a_token_that_names_it_until_that_expires()
+    {
+        await StartAsync();
+        var (roster, served) = (new RosterWatch(Files.Roster!), new List<bool>());
+        await Store.Roster.AddAsync(new("ab", Time.GetUtcNow().AddSeconds(1), ["other", "a"]), _hour, Cancel);
+        await Store.Roster.AddAsync(new("cd", DateTimeOffset.MaxValue, ["other"]), _hour, Cancel);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
+        var read = roster.Changed;
+        var following = roster.RunAsync(Store.Keys, Store.Http, Store.Paths, TimeProvider.System, stop.Token);
+        await read.Soon();
+
+        var serving = TokenWatch.RunAsync(roster, ServeAsync, NullLogger.Instance, Time, stop.Token);
+        await Time.PassAsync(TimeSpan.FromSeconds(1));
+        await Eventually.IsTrueAsync(() => served.Count > 1, "the expiry is not noticed");
+        await stop.CancelAsync();
+        await Task.WhenAll(following, serving).EndAsync();
+
+        Assert.Equal([true, false], served);
+
+        Task ServeAsync(bool hasToken)
+        {
+            served.Add(hasToken);
+            return Task.CompletedTask;
+        }
+    }
+
+    [Fact]
+    public async Task With_consent_a_token_for_an_external_etcd_names_this_member_and_two_others()
+    {
+        await StartAsync();
+        ExternalEtcd.Save(new($"{Etcd.Url}"), Files.EtcdDirectory);
+        using var port = new TcpListener(Member.Address, Member.JoinPort);
+        port.Start();
+        foreach (string id in (string[])["0", "b", "c"])
+        {
+            await Store.Roster.WriteAsync(MachineNamed(id).AsHost(id, MachineKey.Make()), Cancel);
+        }
+
+        var created = await new WorkerTokens(Place, Store, Time).CreateAsync(_hour, allowsRoot: true, Cancel).Soon();
+
+        Assert.Equal(["a", "0", "b"], created.Stored.Members);
+        Assert.Equal(Time.GetUtcNow() + _hour, created.Stored.Expires);
     }
 
     private Task UntilPortIsAsync(PortState state) =>
