@@ -22,6 +22,8 @@ internal sealed partial class BridgePorts(EtcdConfig config, ConnectionLimit lim
     private HashSet<string> _reported = [];
     private Task _following = Task.CompletedTask;
 
+    public Func<IReadOnlyCollection<string>, Bridge[]> FindBridges { get; init; } = Bridge.Find;
+
     /// <summary>Returns when the present bridges are served.</summary>
     public async Task StartAsync(RequestDelegate handler)
     {
@@ -117,7 +119,7 @@ internal sealed partial class BridgePorts(EtcdConfig config, ConnectionLimit lim
     /// <summary>Each bridge also serves the address of the first one, because that of a named network is not known in advance.</summary>
     private Bridge[] FindWanted()
     {
-        var bridges = Bridge.Find(config.ListenBridges);
+        var bridges = FindBridges(config.ListenBridges);
         var first = bridges.Where(bridge => bridge.Name == config.ListenBridges[0]);
         return [.. bridges.Union(first.SelectMany(known => bridges.Select(bridge => bridge with { Address = known.Address })))];
     }

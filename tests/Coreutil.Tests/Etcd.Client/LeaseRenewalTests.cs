@@ -1,5 +1,6 @@
 using Coreutil.Etcd.Client.Grpc;
 using Coreutil.Etcd.Rpc;
+using Google.Protobuf;
 
 namespace Coreutil.Tests.Etcd.Client;
 
@@ -37,6 +38,30 @@ public sealed class LeaseRenewalTests
         _time.Advance(_pause);
 
         Assert.Matches("no member has renewed", (await Assert.ThrowsAsync<RpcException>(() => renewing)).Message);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_renewal_outlasts_a_member_that_freezes_or_stops(bool freezes)
+    {
+        int calls = 0;
+        await using var first = await ScriptedRpc.StartAsync((_, _) => ++calls == 1 ? [new LeaseKeepAliveResponse { TTL = 3 }] : Fail());
+        await using var second = await ScriptedRpc.StartAsync((_, _) => [new LeaseKeepAliveResponse()]);
+        using var client = new RpcClient(
+            new() { Endpoints = [first.Url, second.Url], EndpointTimeout = Eventually.Timeout }, Eventually.Timeout, _time);
+
+        var renewing = LeaseRenewal.RunAsync(client, lease: 7, _ => { }, TestContext.Current.CancellationToken);
+        await _time.PassAsync(_third);
+        await _time.PassUntilAsync(renewing, _pause);
+
+        Assert.Equal(freezes ? 2 : 3, calls);
+
+        IEnumerable<IMessage> Fail()
+        {
+            _time.Advance(freezes ? _third : TimeSpan.Zero);
+            throw new RpcException(new(calls == 2 && !freezes ? RpcCode.Canceled : RpcCode.Unavailable, "stopping"));
+        }
     }
 
     private async Task LoseLeaderUntilAsync(TimeSpan end)

@@ -58,6 +58,22 @@ public sealed class RpcWatchTests
         Assert.Equal(["Authenticate", "Watch", "Authenticate", "Watch"], calls);
     }
 
+    [Fact]
+    public async Task A_watch_outlasts_a_member_that_stops_and_ends_when_its_creation_is_refused()
+    {
+        int calls = 0;
+        await using var member = await ScriptedRpc.StartAsync((_, _) => ++calls switch
+        {
+            1 => [MessageOf("created")],
+            2 => throw new RpcException(new(RpcCode.Canceled, "stopping")),
+            _ => [new WatchResponse { Created = true, Canceled = true }],
+        });
+
+        await WatchAsync(member);
+
+        Assert.Equal(3, calls);
+    }
+
     private static async Task WatchAsync(LoopbackServer member, long start = 0, string? user = null)
     {
         var time = new SteppedTime();

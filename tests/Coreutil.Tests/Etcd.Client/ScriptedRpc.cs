@@ -10,13 +10,15 @@ namespace Coreutil.Tests.Etcd.Client;
 internal static class ScriptedRpc
 {
     /// <param name="answer">Gets the name of the method, and the request. It refuses with an <see cref="RpcException"/>.</param>
-    public static Task<LoopbackServer> StartAsync(Func<string, byte[], IEnumerable<IMessage>> answer) =>
-        LoopbackServer.StartAsync(http => AnswerAsync(http, answer), HttpProtocols.Http2);
+    public static Task<LoopbackServer> StartAsync(Func<string, byte[], IEnumerable<IMessage>> answer, Func<IMessage>? status = null) =>
+        LoopbackServer.StartAsync(http => AnswerAsync(http, answer, status), HttpProtocols.Http2);
 
     public static RpcClient Connect(this LoopbackServer member, TimeProvider time, string? user = null) =>
         new(new() { Endpoints = [member.Url], Username = user, Password = user }, Eventually.Timeout, time);
 
-    private static async Task AnswerAsync(HttpContext http, Func<string, byte[], IEnumerable<IMessage>> answer)
+    private static IMessage StatusOf(Func<IMessage>? status) => status?.Invoke() ?? new StatusResponse { Leader = 1 };
+
+    private static async Task AnswerAsync(HttpContext http, Func<string, byte[], IEnumerable<IMessage>> answer, Func<IMessage>? status)
     {
         using var body = new MemoryStream();
         await http.Request.Body.CopyToAsync(body, http.RequestAborted);
@@ -25,7 +27,7 @@ internal static class ScriptedRpc
         http.Response.ContentType = GrpcFrame.ContentType;
         try
         {
-            foreach (var message in method == "Status" ? [new StatusResponse { Leader = 1 }] : answer(method, request))
+            foreach (var message in method == "Status" ? [StatusOf(status)] : answer(method, request))
             {
                 GrpcFrame.Write(http.Response.BodyWriter, message, message.CalculateSize());
             }

@@ -288,20 +288,26 @@ public sealed class CopyTests : Etcdctl3Bench
         await Member.StartAsync(Config with { MaximumKeyBytes = 100, MaximumV3RequestBytes = 200_000, QuotaBytes = 100_000 });
         await Client.GrantAsync(600, id: 7);
         var key = new KeyValue { Key = V3Client.Bytes("k"), CreateRevision = 5, ModRevision = 5, Version = 1 };
+        var lease = new LeaseTimeToLiveResponse { ID = 9, TTL = 1, GrantedTTL = 1 };
 
         Assert.Matches("no store can have", await RefuseAsync(new() { Revision = long.MaxValue }));
         Assert.Matches("no store can have", await RefuseKeyAsync(new(key) { Version = 0 }));
         Assert.Matches("no store can have", await RefuseKeyAsync(new(key) { CreateRevision = 6 }));
         Assert.Matches("no store can have", await RefuseLeaseAsync(new() { ID = 0, TTL = 1, GrantedTTL = 1 }));
         Assert.Matches("no store can have", await RefuseLeaseAsync(new() { ID = 8, TTL = 2, GrantedTTL = 1 }));
+        Assert.Matches("no store can have", await RefuseLeaseAsync(new() { ID = 8, TTL = 0, GrantedTTL = 1 }));
+        Assert.Matches("no store can have", await RefuseLeaseAsync(new() { ID = 8, TTL = 1, GrantedTTL = long.MaxValue }));
+        Assert.Matches("no store can have", await RefuseKeyAsync(new(key) { Key = ByteString.Empty }));
+        Assert.Matches("no store can have", await RefuseKeyAsync(new(key) { CreateRevision = 0 }));
+        Assert.Matches("only the v2 API", await RefuseKeyAsync(new(key) { Key = V3Client.Bytes("/_etcd/registry/token") }));
         Assert.Matches("lease already exists", await RefuseLeaseAsync(new() { ID = 7, TTL = 1, GrantedTTL = 1 }));
         Assert.Matches("--max-key-bytes", await RefuseKeyAsync(new(key) { Key = V3Client.Bytes(new('k', 101)) }));
         Assert.Matches("--max-request-bytes", await RefuseKeyAsync(new(key) { Value = V3Client.Bytes(new('v', 200_000)) }));
         await Client.PutAsync("large", new string('v', 120_000));
         Assert.Matches("the store is full", await RefuseKeyAsync(key));
 
-        Task<string> RefuseKeyAsync(KeyValue wrong) => RefuseAsync(new() { Revision = 9, Kvs = { wrong } });
-        Task<string> RefuseLeaseAsync(LeaseTimeToLiveResponse wrong) => RefuseAsync(new() { Leases = { wrong } });
+        Task<string> RefuseKeyAsync(KeyValue wrong) => RefuseAsync(new() { Revision = 9, Kvs = { key, wrong } });
+        Task<string> RefuseLeaseAsync(LeaseTimeToLiveResponse wrong) => RefuseAsync(new() { Leases = { lease, wrong } });
         async Task<string> RefuseAsync(ImportRequest request) =>
             (await RefusalOfAsync(Client.CallAsync("coreutil.Copy/Import", request))).Message;
     }
@@ -315,6 +321,26 @@ public sealed class CopyTests : Etcdctl3Bench
         Assert.Equal("the user ann", source.FindMissingIn(source with { Users = new() { ["ann"] = [] } }));
         Assert.Equal("authentication", source.FindMissingIn(source with { IsOn = false }));
         Assert.Null(source.FindMissingIn(source.WithRoleRenamed("guest", "other")));
+    }
+
+    [Fact]
+    public async Task Guests_are_said_to_lose_their_access_in_upstream_etcd()
+    {
+        await using var target = await StartUpstreamAsync();
+        await Member.StartAsync(Config with { PasswordCost = 4 });
+        await CtlAsync(Own, "user add root:pw", "role add guest", "auth enable");
+
+        Assert.Matches("(?s)Clients must log in now.*Restart all clients", await CtlAsync(Own, $"--user root:pw copy {target.Url}"));
+    }
+
+    [Fact]
+    public async Task A_guest_neither_lists_the_expiring_keys_nor_raises_the_quota()
+    {
+        await Member.StartAsync(Config with { PasswordCost = 4 });
+        await CtlAsync(Own, "user add root:pw", "role add guest", "role grant-permission guest read /a", "auth enable");
+
+        await RefusalOfAsync(Client.CallAsync("coreutil.Copy/Describe", new EmptyRequest()));
+        Assert.Equal(HttpStatusCode.Unauthorized, (await SendAsync("PUT", "/v2/import")).Status);
     }
 
     /// <summary>Returns the target.</summary>

@@ -69,6 +69,15 @@ public sealed class LockTests : Etcdctl3Bench
         Assert.Equal(["first", "second"], leaders);
     }
 
+    [Fact]
+    public async Task A_lock_with_a_longer_name_is_another_lock()
+    {
+        await StartAsync();
+        await Client.PutAsync("longer/holder");
+
+        Assert.Equal(7, Assert.Single((await WaitForTurnAsync()).Kvs).Lease);
+    }
+
     private RpcClient NewClient() => new(new() { Endpoints = [Own] }, Eventually.Timeout, TimeProvider.System);
 
     private Task UntilQueuedAsync() => UntilAsync(async () => await Client.GetAsync("l/7") is not null);

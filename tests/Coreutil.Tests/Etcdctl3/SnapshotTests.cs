@@ -1,4 +1,5 @@
 using Coreutil.Etcd.Rpc;
+using Coreutil.Etcd.Server.Settings;
 using Coreutil.Tests.Etcd.Client;
 using Coreutil.Tests.Etcd.Server;
 using Coreutil.Tests.Shared;
@@ -110,5 +111,47 @@ public sealed class SnapshotTests : Etcdctl3Bench
 
         Assert.Matches("^[0-9a-f]+, 3, ", await CtlAsync(Own, $"snapshot status {PathOf("saved.db")}"));
         AssertFails(await RunAsync(Own, $"etcdctl3 snapshot restore {PathOf("saved.db")} --data-dir {Member.Data}"), 1, "from upstream");
+    }
+
+    [Fact]
+    public async Task Another_file_token_or_revision_makes_a_cluster_that_no_earlier_member_can_join()
+    {
+        await StartAsync();
+        await CtlAsync(Own, $"snapshot save {PathOf("a.db")}", "put a 1", $"snapshot save {PathOf("b.db")}");
+        var clusters = new HashSet<ulong>();
+
+        foreach (string source in (string[])["a.db", "b.db", "a.db --initial-cluster-token other", "a.db --bump-revision 1"])
+        {
+            string directory = PathOf($"restored{clusters.Count}");
+            await CtlAsync(Own, $"snapshot restore {PathOf(source)} --data-dir {directory}");
+            await Member.StartAsync(Config with { DataDirectory = directory });
+            using var client = Connect();
+
+            Assert.True(clusters.Add((await client.StatusAsync()).Header.ClusterId), source);
+        }
+    }
+
+    [Fact]
+    public async Task A_failed_restore_leaves_no_data_and_a_private_directory_in_which_etcd_does_not_start()
+    {
+        await StartAsync();
+        var (file, target) = (PathOf("a.db"), PathOf("new"));
+        await CtlAsync(Own, $"snapshot save {file}");
+
+        Assert.Equal(1, (await RunAsync(Own, $"etcdctl3 snapshot restore {file} --data-dir {target} --wal-dir {file}/log")).Code);
+
+        Assert.Empty(Directory.GetFiles(target, "*", SearchOption.AllDirectories));
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(target));
+        await Assert.ThrowsAsync<EtcdStartException>(() => Member.StartAsync(Config with { DataDirectory = target }));
+    }
+
+    [Fact]
+    public async Task A_second_save_replaces_the_first()
+    {
+        await StartAsync();
+
+        await CtlAsync(Own, $"snapshot save {PathOf("a.db")}", "put a 1", $"snapshot save {PathOf("a.db")}");
+
+        Assert.Matches("^[0-9a-f]+, 2, 1, ", await CtlAsync(Own, $"snapshot status {PathOf("a.db")}"));
     }
 }

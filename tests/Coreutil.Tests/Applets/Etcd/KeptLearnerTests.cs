@@ -38,6 +38,17 @@ public sealed class KeptLearnerTests
         Assert.Matches("member b .* is down", refusal.Message);
     }
 
+    [Fact]
+    public async Task A_learner_that_is_down_does_not_prevent_another_one()
+    {
+        await using var etcd = new RunningEtcd();
+        await etcd.StartAsync("--enable-v3 --keep-learners");
+
+        ulong first = await AddLearnerAsync(etcd, DebianEtcd.FreeUrl());
+
+        Assert.NotEqual(first, await AddLearnerAsync(etcd, DebianEtcd.FreeUrl()));
+    }
+
     private static async Task<ulong> AddLearnerAsync(RunningEtcd asked, string peerUrl)
     {
         using var client = new V3Client(asked.Url);

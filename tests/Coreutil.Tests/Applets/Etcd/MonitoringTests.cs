@@ -58,6 +58,7 @@ public sealed class MonitoringTests : IAsyncDisposable
         (string Path, string Answer)[] probes =
         [
             ("health?exclude=NOSPACE&serializable=true", "200"), ("health?serializable=false", "503"), ("readyz", "503"),
+            ("readyz?serializable=true", "503"), ("readyz?verbose", "503 [+]data_corruption ok"), ("readyz/non_learner", "200 ok"),
             ("livez", "200 ok"), ("livez/serializable_read", "200 ok"), ("livez?verbose", "200 [+]serializable_read ok\nok\n"),
             ("readyz/linearizable_read", "503 [-]linearizable_read failed: there is no leader"), ("readyz/none", "404"),
             ("readyz?exclude=non_learner", "503"), ("readyz?exclude=non_learner&exclude=linearizable_read", "200 ok"),
@@ -101,6 +102,7 @@ public sealed class MonitoringTests : IAsyncDisposable
         await _etcd.UntilMetricAsync($"grpc_server_started_total{{{Put} 2\n");
         await _etcd.UntilMetricAsync($"grpc_server_handling_seconds_count{{{Put} 2\n");
         await _etcd.UntilMetricAsync($"\"OK\",{Put} 1\n");
+        await _etcd.UntilMetricAsync($"\"Unavailable\",{Put} 0\n");
         await _etcd.UntilMetricAsync($"\"NotFound\",{Put} 1\n");
         await _etcd.UntilMetricAsync("""Canceled",grpc_method="Watch",grpc_service="etcdserverpb.Watch",grpc_type="bidi_stream"} 1""");
     }
@@ -114,6 +116,33 @@ public sealed class MonitoringTests : IAsyncDisposable
 
         Assert.True((await watch.ReadAsync()).Created);
         Assert.True(await watch.ReadAsync() is { Created: false, Canceled: false, Events.Count: 0 });
+    }
+
+    [Fact]
+    public async Task The_alerts_about_space_and_disks_get_their_series()
+    {
+        await _etcd.StartAsync("--enable-v3 --quota-backend-bytes 500000");
+        using var client = new V3Client(_etcd.Url);
+        await client.PutAsync("k");
+        string[] lines =
+        [
+            "server_quota_backend_bytes 500000", @"mvcc_db_total_size_in_bytes [1-9]\d{1,4}", "server_proposals_failed_total 0",
+            "disk_wal_fsync_duration_seconds_count [1-9].*", "disk_backend_commit_duration_seconds_count [1-9].*",
+        ];
+
+        string metrics = await GetAsync($"{_etcd.MetricsUrl}/metrics");
+
+        Assert.All(lines, line => Assert.Matches($"\netcd_{line}\n", metrics));
+    }
+
+    [Fact]
+    public async Task A_port_for_metrics_takes_the_certificate_of_the_client_ports()
+    {
+        var (files, url) = (new EtcdCertificates(_etcd.Root), DebianEtcd.FreeUrl("https"));
+
+        await _etcd.StartAsync($"{string.Join(' ', files.ServerFlags)} --listen-metrics-urls {url}");
+
+        Assert.True(_etcd.HasLogged($"listening for metrics on {url}"), _etcd.Log.ToString());
     }
 
     public ValueTask DisposeAsync() => _etcd.DisposeAsync();

@@ -22,4 +22,15 @@ public sealed class AdaptiveTimeoutTests
         time.Advance(TimeSpan.FromSeconds(1));
         Assert.Equal(1, timeout.Current.TotalSeconds);
     }
+
+    [Fact]
+    public void A_less_slow_request_does_not_shorten_the_timeout()
+    {
+        var timeout = new AdaptiveTimeout(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(20), new SteppedTime());
+
+        timeout.Observe(TimeSpan.FromSeconds(2));
+        timeout.Observe(TimeSpan.FromSeconds(1));
+
+        Assert.Equal(8, timeout.Current.TotalSeconds);
+    }
 }

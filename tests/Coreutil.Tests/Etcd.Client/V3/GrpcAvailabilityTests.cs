@@ -26,4 +26,20 @@ public sealed class GrpcAvailabilityTests
             Assert.True(grpc.TryBeginProbe());
         }
     }
+
+    [Fact]
+    public void A_broken_connection_is_probed_at_once_and_a_refusing_proxy_only_after_minutes()
+    {
+        var time = new SteppedTime();
+        var grpc = new GrpcAvailability(time);
+        grpc.OnAnswer();
+
+        grpc.OnBroken();
+        Assert.True(grpc.TryBeginProbe());
+
+        grpc.OnAnswer();
+        grpc.OnProbeFailed();
+        time.Advance(TimeSpan.FromMinutes(1));
+        Assert.Equal((false, false), (grpc.IsAvailable, grpc.TryBeginProbe()));
+    }
 }

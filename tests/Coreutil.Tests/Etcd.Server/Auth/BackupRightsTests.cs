@@ -10,7 +10,7 @@ public sealed partial class BackupRightsTests : Etcdctl3Bench
     public async Task Only_a_caller_who_may_save_a_snapshot_gets_passwords_and_the_signing_key()
     {
         await StartAsync();
-        await CtlAsync(Own, "user add root:pw", "user add team/ann:pw", "put k v");
+        await CtlAsync(Own, "user add root:pw", "user add team/ann:pw", "user add bot --no-password", "put k v");
         string[] credentials = await BackUpAsync(Own, "open", warning: "^$");
         Assert.Equal(3, credentials.Length);
         var socket = new Uri($"unix://{PathOf("root.sock")}");
@@ -21,7 +21,7 @@ public sealed partial class BackupRightsTests : Etcdctl3Bench
 
         await Member.StartAsync(Config with { DataDirectory = PathOf("user"), ForcesNewCluster = true });
         await CtlAsync(Own, "user delete root", "user add root:new", "auth enable");
-        Assert.Equal("k\nv\nroot\nteam/ann\n", await CtlAsync(Own, "--user root:new get k", "--user root:new user list"));
+        Assert.Equal("k\nv\nbot\nroot\nteam/ann\n", await CtlAsync(Own, "--user root:new get k", "--user root:new user list"));
         AssertFails(await RunAsync(Own, "etcdctl3 --user team/ann: get k"), 2, "authentication failed");
     }
 

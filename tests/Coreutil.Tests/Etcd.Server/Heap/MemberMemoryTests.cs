@@ -1,3 +1,4 @@
+using System.IO.Pipelines;
 using Coreutil.Etcd.Server.Heap;
 using Coreutil.Tests.Etcd.Server.Http;
 using static Coreutil.Tests.Etcd.Server.Heap.FakeHeap;
@@ -144,6 +145,84 @@ public sealed class MemberMemoryTests
         (_heap.Live, _heap.Garbage) = (60, 39);
         Assert.NotNull(await PassUntilAsync(small));
     }
+
+    [Theory]
+    [InlineData(false, 0, true)]
+    [InlineData(true, 0, false)]
+    [InlineData(false, 9, false)]
+    public async Task A_client_is_blamed_only_for_an_open_flush_and_not_for_a_collection(bool hasRead, int pause, bool isEnded)
+    {
+        var (request, flush) = (new AbortableRequest(), new TaskCompletionSource<FlushResult>());
+        using var flow = new AnswerFlow(_memory.Answers, request.Context);
+        await flow.BeginLargeAsync(0, Cancel);
+        Use(77);
+        _memory.Gauge.CountChange(10 * Megabyte);
+        var waiting = flow.WaitAsync(new(flush.Task));
+        if (hasRead)
+        {
+            flush.SetResult(default);
+            await waiting;
+        }
+
+        _time.Advance(TimeSpan.FromSeconds(10));
+        _memory.Answers.MakeRoom(TimeSpan.FromSeconds(pause));
+
+        Assert.Equal(isEnded, request.IsAborted);
+    }
+
+    [Fact]
+    public async Task A_stream_holds_room_during_each_large_answer_and_gives_it_back()
+    {
+        using var flow = new AnswerFlow(_memory.Answers, new AbortableRequest().Context);
+        for (int round = 0; round < 2; round++)
+        {
+            await flow.BeginLargeAsync(20 * Megabyte, Cancel).AsTask().Soon();
+            using var plain = await _memory.Answers.BeginAsync(new AbortableRequest().Context, 0, Cancel).Soon();
+            var sort = _memory.Answers.BeginAsync(new AbortableRequest().Context, Megabyte, Cancel).AsTask();
+            Assert.False(sort.IsCompleted);
+
+            flow.Dispose();
+
+            using var begun = await PassUntilAsync(sort);
+        }
+    }
+
+    [Fact]
+    public void Watches_are_refused_when_they_have_filled_the_heap_and_taken_as_soon_as_it_is_free()
+    {
+        _heap.Live = 90;
+        Assert.False(_memory.TryAddWatch(keyBytes: Megabyte));
+
+        (_heap.Live, _heap.Garbage) = (82, 8);
+        _time.Advance(TimeSpan.FromSeconds(1));
+        Assert.True(_memory.TryAddWatch(keyBytes: 1));
+    }
+
+    [Fact]
+    public void Waiting_requests_force_no_collection_right_after_another()
+    {
+        Use(90);
+
+        _memory.Gauge.Refresh();
+
+        Assert.Equal(1, _heap.Collections);
+    }
+
+    [Fact]
+    public void Changes_from_the_leader_let_a_follower_notice_its_full_heap()
+    {
+        _heap.Live = 90;
+
+        _memory.Gauge.CountChange(Megabyte);
+
+        Assert.True(_memory.Gauge.Is(Pressure.Critical));
+    }
+
+    [Theory]
+    [InlineData(45 * Megabyte, 1)]
+    [InlineData(1, 300_000)]
+    public async Task A_write_whose_bytes_or_directories_can_never_fit_is_refused_at_once(int bytes, int components) =>
+        Assert.Null(await TakeAsync(WriteBudget.CostOf(bytes, components)).Soon());
 
     private void Use(int live)
     {

@@ -85,6 +85,14 @@ public sealed class AccountTests : MemberWithV3
         Assert.False(expiry.TryUse("a.b", now: 7900));
     }
 
+    [Fact]
+    public void A_token_in_use_outlasts_the_cleanup_of_ended_ones()
+    {
+        var expiry = new TokenExpiry(new(TimeSpan.FromSeconds(1), IsRenewedByUse: true));
+
+        Assert.All([5900, 6800, 7700, 8600], now => Assert.True(expiry.TryUse("a.b.5000", now)));
+    }
+
     private async Task<HttpStatusCode> UseAsync(string token) =>
         (await SendAsync("POST", "/v3/auth/user/list", "{}", ("Grpc-Metadata-token", token))).Status;
 

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.WebSockets;
 using System.Text;
+using Coreutil.Etcd.Rpc;
 
 namespace Coreutil.Tests.Etcd.Server.V3;
 
@@ -49,15 +50,32 @@ public sealed class GatewayTests : MemberWithV3
         Assert.Equal(HttpStatusCode.BadRequest, (await SendAsync("POST", "/v3/lease/grant", """{"TTL":50.5}""")).Status);
     }
 
+    [Fact]
+    public async Task A_browser_gives_its_token_as_a_protocol_of_the_WebSocket()
+    {
+        await Member.StartAsync(Config with { PasswordCost = 4 });
+        await Client.CallAsync("etcdserverpb.Auth/UserAdd", new AuthUserAddRequest { Name = "root", Password = "pw" });
+        await Client.CallAsync("etcdserverpb.Auth/UserGrantRole", new AuthUserGrantRoleRequest { User = "root", Role = "root" });
+        await Client.CallAsync("etcdserverpb.Auth/AuthEnable", new EmptyRequest());
+        var login = await Client.CallAsync(
+            "etcdserverpb.Auth/Authenticate", new AuthenticateRequest { Name = "root", Password = "pw" }, AuthenticateResponse.Parser);
+
+        using var socket = await OpenAsync("watch", """{"create_request":{"key":"aw=="}}""", origin: null, "Bearer", login.Token);
+
+        Assert.Equal("Bearer", socket.SubProtocol);
+        Assert.Matches("\"created\":true}", await ReceiveAsync(socket));
+    }
+
     private static async Task<string> ReceiveAsync(WebSocket socket)
     {
         using var message = new StreamReader(WebSocketStream.CreateReadableMessageStream(socket));
         return await message.ReadToEndAsync(Cancel).Soon();
     }
 
-    private async Task<ClientWebSocket> OpenAsync(string path, string request, string? origin = null)
+    private async Task<ClientWebSocket> OpenAsync(string path, string request, string? origin = null, params string[] protocols)
     {
         var socket = new ClientWebSocket();
+        Array.ForEach(protocols, socket.Options.AddSubProtocol);
         socket.Options.SetRequestHeader("Origin", origin ?? $"http://{Member.Url.Authority}");
         await socket.ConnectAsync(new($"ws://{Member.Url.Authority}/v3/{path}"), Cancel).Soon();
         await socket.SendAsync(Encoding.UTF8.GetBytes(request), WebSocketMessageType.Text, endOfMessage: true, Cancel);

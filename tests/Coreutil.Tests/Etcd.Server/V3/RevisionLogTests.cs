@@ -75,6 +75,16 @@ public sealed class RevisionLogTests
         Assert.Empty(chunk.Search(KeyRange.Only([2])).ToArray());
     }
 
+    [Theory]
+    [InlineData(4, 5)]
+    [InlineData(5, 0)]
+    public void A_watch_may_begin_at_the_compacted_revision_but_not_before(long firstRevision, long reported)
+    {
+        var view = new V3View(5, KeyIndex.Empty, LeaseTable.Empty, RevisionLog.From(5));
+
+        Assert.Equal(reported, WatchBatch.Of(view, KeyRange.All, firstRevision).CompactedRevision);
+    }
+
     private static V3View Change(V3View view, byte[] key, bool isDelete)
     {
         long revision = view.Revision + 1;
