@@ -15,6 +15,8 @@ internal sealed class RemoteBackup(ThisMachine machine, TimeProvider time, Cance
 
     private readonly ClusterStore _store = new(machine.Files, machine.Member.RootSocket, time);
 
+    public string ResticProgram { get; init; } = Restic.Name;
+
     /// <summary>Makes a secret the one of all later backups, once its repository has been opened or created.</summary>
     /// <param name="secret">Empty: the backups stay on the members.</param>
     public async Task ChooseAsync(string secret)
@@ -93,7 +95,7 @@ internal sealed class RemoteBackup(ThisMachine machine, TimeProvider time, Cance
     private async Task<Restic> OpenAsync(string secret, bool mayCreate)
     {
         string cache = Path.GetFullPath(Path.Combine(machine.Fleet.StateDirectory, "data", "cache"));
-        var restic = new Restic(await ReadAccessAsync(secret), cache, time, cancel);
+        var restic = new Restic(await ReadAccessAsync(secret), cache, time, cancel) { Program = ResticProgram };
         await restic.OpenAsync(mayCreate, creator: $"coreutil setup --backup {secret}");
         return restic;
     }

@@ -16,6 +16,8 @@ public sealed class DataWork(string directory, TimeProvider time)
     private readonly WorkFolder _folder = new(directory);
     private Restic? _restic;
 
+    internal string ResticProgram { get; init; } = Restic.Name;
+
     public void Thaw() => new Freezer(_folder.FrozenFile).Thaw();
 
     /// <summary>Reads the order, and writes the result. Returns the error, or null.</summary>
@@ -62,7 +64,8 @@ public sealed class DataWork(string directory, TimeProvider time)
         }
 
         byte[] value = order.Secret ?? throw new IOException($"{task.Unit} has no Backup= any more");
-        _restic = new(new(task.Secret!, value, task.Source ?? task.Unit), Path.Combine(order.StateDirectory, "cache"), time, cancel);
+        var access = new ResticAccess(task.Secret!, value, task.Source ?? task.Unit);
+        _restic = new(access, Path.Combine(order.StateDirectory, "cache"), time, cancel) { Program = ResticProgram };
         if (task.Action == DataAction.Probe)
         {
             await _restic.OpenAsync(mayCreate: true);

@@ -10,7 +10,7 @@ namespace Coreutil.Fleet.Backups.Work;
 /// <param name="cache">restic keeps the indexes of repositories there, if the disk has room.</param>
 public sealed class Restic(ResticAccess access, string cache, TimeProvider time, CancellationToken cancel)
 {
-    private const string Name = "restic";
+    public const string Name = "restic";
     private const string SparseFlag = "--sparse";
     private const long CacheRoom = 100 << 20;
     private const long LeastProgress = 64 << 10;
@@ -22,7 +22,7 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
     /// <summary>What the repository has as far as this object has seen, newest first. Null until it has been opened.</summary>
     public DataSnapshot[]? Snapshots { get; private set; }
 
-    internal string Program { get; init; } = Name;
+    public string Program { get; init; } = Name;
 
     /// <summary>restic itself waits for ever for a silent store, while the unit of a move is down.</summary>
     internal TimeSpan StallTimeout { get; init; } = TimeSpan.FromMinutes(1);

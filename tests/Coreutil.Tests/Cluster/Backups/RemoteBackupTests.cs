@@ -5,6 +5,7 @@ using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Tests.Etcd.Client;
+using Coreutil.Tests.Fleet.Backups;
 using Coreutil.Tests.Fleet.Registry;
 using Coreutil.Tests.Fleet.Simulation.Data;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -16,6 +17,7 @@ public sealed class RemoteBackupTests : IAsyncLifetime
 {
     private readonly TestNodes _nodes = new();
     private readonly FakeKeys _keys = new();
+    private readonly ScriptedRestic _vault = new("cluster");
     private LoopbackServer _server = null!;
     private ClusterStore _store = null!;
     private RemoteBackup _remote = null!;
@@ -30,13 +32,14 @@ public sealed class RemoteBackupTests : IAsyncLifetime
         _server = await FakeKeysServer.StartAsync(_keys);
         node = node with { Member = node.Member with { RootSocket = _server.Url } };
         _store = TestNodes.StoreOf(node);
-        _remote = new(ThisMachine.OfNode(node), TimeProvider.System, Cancel);
+        _remote = new(ThisMachine.OfNode(node), TimeProvider.System, Cancel) { ResticProgram = _vault.Restic.Program };
     }
 
     public async ValueTask DisposeAsync()
     {
         _remote.Dispose();
         _store.Dispose();
+        _vault.Dispose();
         await _server.DisposeAsync();
         await _nodes.DisposeAsync();
     }
@@ -69,13 +72,67 @@ public sealed class RemoteBackupTests : IAsyncLifetime
         Assert.Null((await _remote.UploadAsync(local)).UploadError);
     }
 
-    private async Task SetSecretAsync(string name)
+    [Fact]
+    public async Task Only_the_choice_of_a_secret_creates_its_repository_and_counts_only_then()
+    {
+        await SetSecretAsync("keys");
+        await SetSecretAsync("vault", "another");
+        await SubmitAsync("db.service", "Backup=vault");
+        await SubmitAsync("web.service", "");
+        _vault.On("snapshots", "echo unable to open config file >&2; exit 1");
+        _vault.On("init", "exit 1");
+        await Assert.ThrowsAsync<IOException>(() => _remote.ChooseAsync("keys"));
+        Assert.Null(_keys[_store.Paths.ClusterBackup]);
+
+        _vault.On("init", "");
+        await _remote.ChooseAsync("keys");
+
+        Assert.Matches("--backup keys' begins a new one", (await _remote.UploadAsync(new(_vault.Data, [], []))).UploadError);
+    }
+
+    [Theory]
+    [InlineData(true, "expired snapshots stay")]
+    [InlineData(false, "on the same machine")]
+    public async Task Only_a_backup_with_all_uploads_tries_to_expire_older_ones(bool isWhole, string warning)
+    {
+        await SetSecretAsync("keys");
+        await _remote.ChooseAsync("keys");
+        _vault.Lists([.. Enumerable.Range(1, 3).Select(ScriptedRestic.Snapshot)]);
+        _vault.On("forget", "exit 1");
+
+        var result = await _remote.UploadAsync(new(_vault.Data, [], isWhole ? [] : ["lost"]));
+
+        Assert.Equal("0123abcd", result.Snapshot);
+        Assert.Matches(warning, result.Warning);
+        Assert.Matches("backup .* --force .*files=1,bytes=7", _vault.Calls);
+    }
+
+    [Fact]
+    public async Task An_upload_warns_of_a_unit_that_has_got_the_password_since()
+    {
+        await SetSecretAsync("keys");
+        await _remote.ChooseAsync("keys");
+        await SetSecretAsync("vault");
+        await SubmitAsync("db.service", "Backup=vault");
+
+        Assert.Matches("could read all keys", (await _remote.UploadAsync(new(_vault.Data, [], []))).Warning);
+    }
+
+    [Fact]
+    public async Task A_secret_without_a_password_is_not_chosen()
+    {
+        await SetSecretAsync("keys", password: "");
+
+        await Assert.ThrowsAsync<BackupException>(() => _remote.ChooseAsync("keys"));
+    }
+
+    private async Task SetSecretAsync(string name, string password = "same")
     {
         using var api = new RegistryApi(_keys, _store.Paths, TimeProvider.System, _ => Task.FromResult(_keys.ReadRegistry(_store.Paths)))
         {
             Key = _store.FirstSecretKey,
         };
-        byte[] value = Encoding.UTF8.GetBytes($"RESTIC_REPOSITORY={_nodes.Directory}/{name}\nRESTIC_PASSWORD=same");
+        byte[] value = Encoding.UTF8.GetBytes($"RESTIC_REPOSITORY={_vault.Root}/store\nRESTIC_PASSWORD={password}");
         await api.Secrets.StoreSecretAsync(name, new(value), Cancel);
     }
 

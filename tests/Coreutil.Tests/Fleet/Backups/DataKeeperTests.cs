@@ -2,6 +2,9 @@ using Coreutil.Fleet.Backups;
 using Coreutil.Fleet.Engine.Data;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
+using Coreutil.Fleet.Registry.Records;
+using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
+using static Coreutil.Tests.Fleet.SketchedCluster;
 
 namespace Coreutil.Tests.Fleet.Backups;
 
@@ -71,13 +74,74 @@ public sealed class DataKeeperTests : IDisposable
         Assert.Equal(isExcused, _keeper.IsExcused("user.service"));
     }
 
+    [Fact]
+    public async Task A_stop_is_confirmed_only_when_its_last_unit_is_unloaded()
+    {
+        var stop = OrderOf(DataAction.Stop);
+        stop = stop with { Task = stop.Task! with { Units = ["db.service", "user.service"] } };
+        Load("state:other", isWritable: false);
+        _loaded.Add(("unrelated.service", []));
+
+        await FollowAsync(stop);
+        Assert.Empty(_keeper.ListNotes());
+
+        _loaded.RemoveAt(0);
+        await FollowAsync(stop);
+        Assert.True(_keeper.ListNotes()[stop.Name].IsReady);
+    }
+
+    [Fact]
+    public async Task The_work_of_an_earlier_fleetd_and_of_a_withdrawn_order_ends_before_new_work_begins()
+    {
+        await OrderAsync(DataAction.Download);
+        await OrderAsync(DataAction.Download);
+        await OrderAsync(DataAction.Discard);
+
+        Assert.Equal(["keep Download", "run Download", "keep Discard", "run Discard"], _worker.Calls);
+        Assert.Single(_keeper.ListNotes());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_backup_pauses_a_unit_that_writes_any_of_its_directories(bool isForced)
+    {
+        var order = OrderOf(DataAction.Backup);
+        _loaded.Add(("user.service", Unit("user", Service("", "own wal")).Requirements.Data));
+
+        await FollowAsync(order with { Task = order.Task! with { Data = ["state:db", "state:wal"], IsForced = isForced } });
+
+        Assert.Equal("run Backup user.service", _worker.Calls[^1]);
+    }
+
+    [Theory]
+    [InlineData("db", "Backup=vault", true)]
+    [InlineData("db", "Sticky=true", false)]
+    [InlineData("other", "Backup=vault", false)]
+    public async Task A_superseded_copy_bars_its_unit_and_says_so_for_one_pass(string unit, string demands, bool isBarred)
+    {
+        var job = Unit(unit, Service(demands));
+        await OrderAsync(DataAction.Supersede);
+
+        Assert.Equal(isBarred, _keeper.Bars(new(job.Name, job.Unit.Hash, TargetState.Launched), job.Application));
+        Assert.Equal(isBarred, _keeper.ListNotes().GetValueOrDefault(job.Name) is { IsFinal: true, HasFailed: true });
+
+        await FollowAsync();
+        Assert.Empty(_keeper.ListNotes());
+    }
+
+    private static Preparation OrderOf(DataAction action) => DataTasks.OrderOf(step: new("1", action, "db.service", "m1", ["state:db"]));
+
+    private Task FollowAsync(params Preparation[] orders) =>
+        _keeper.FollowAsync(new(IsStandby: false, []) { Preparations = [.. orders] }, () => { }, TestContext.Current.CancellationToken);
+
     private void Load(string data, bool isWritable) =>
         _loaded.Add(("user.service", [new("Volume", data, DataPlace.Parse(data)) { IsWritable = isWritable }]));
 
     private async Task<SupplyNote> OrderAsync(DataAction action)
     {
-        var order = DataTasks.OrderOf(step: new("1", action, "db.service", "m1", ["state:db"]));
-        await _keeper.FollowAsync(new(IsStandby: false, []) { Preparations = [order] }, () => { }, TestContext.Current.CancellationToken);
+        var order = OrderOf(action);
+        await FollowAsync(order);
         return _keeper.ListNotes()[order.Name];
     }
 
@@ -85,13 +149,22 @@ public sealed class DataKeeperTests : IDisposable
     {
         public IOException? Failure { get; set; }
 
+        public List<string> Calls { get; } = [];
+
         public bool HasFrozen { get; set; }
 
-        public Task<DataResult> RunAsync(DataTask task, string[] writers, CancellationToken cancel) =>
-            Failure is null ? Task.FromResult(new DataResult()) : throw Failure;
+        public Task<DataResult> RunAsync(DataTask task, string[] writers, CancellationToken cancel)
+        {
+            Calls.Add(string.Join(' ', writers.Prepend($"run {task.Action}")));
+            return Failure is null ? Task.FromResult(new DataResult()) : throw Failure;
+        }
 
         public bool IsPausing(DataTask task) => HasFrozen;
 
-        public Task KeepAsync(IEnumerable<DataTask> tasks, CancellationToken cancel) => Task.CompletedTask;
+        public Task KeepAsync(IEnumerable<DataTask> tasks, CancellationToken cancel)
+        {
+            Calls.Add($"keep {string.Join(' ', tasks.Select(task => task.Action))}");
+            return Task.CompletedTask;
+        }
     }
 }

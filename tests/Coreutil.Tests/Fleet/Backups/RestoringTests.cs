@@ -137,6 +137,114 @@ public sealed class RestoringTests : IDisposable
     [InlineData("/pro", false)]
     public void A_mount_point_cannot_be_replaced(string path, bool isFixed) => Assert.Equal(isFixed, FileTools.WhyFixed(path) is not null);
 
+    [Theory]
+    [InlineData("db", 2, "its manifest says 2 with 5")]
+    [InlineData("missing", 1, "the snapshot lacks missing")]
+    [InlineData("../../../db", 1, "the snapshot lacks")]
+    public async Task A_verification_checks_each_entry_of_the_manifest(string path, int files, string error)
+    {
+        Offer(_manifest with { Entries = [.. _manifest.Entries, new("state:wal", path, files, 5)] });
+
+        Assert.Matches(error, (await WorkAsync(DataAction.Verify)).Error);
+    }
+
+    [Fact]
+    public async Task A_verification_trusts_no_cache_and_leaves_no_files()
+    {
+        Assert.Null((await WorkAsync(DataAction.Verify)).Error);
+
+        Assert.Matches(@"--verify --cache-dir=\S+/scratch/\S+ --target=\S+ 00000002", _store.Calls);
+        Assert.Empty(Directory.GetFileSystemEntries(Side));
+    }
+
+    [Theory]
+    [InlineData("dump", "echo '{'")]
+    [InlineData("dump", "echo null")]
+    [InlineData("snapshots", "echo '[]'")]
+    public async Task A_check_fails_without_a_snapshot_or_its_manifest(string command, string script)
+    {
+        _store.On(command, script);
+
+        Assert.NotNull((await WorkAsync(DataAction.Check)).Error);
+    }
+
+    [Theory]
+    [InlineData(DataAction.Verify, "db.service", null, 2)]
+    [InlineData(DataAction.Check, "db.service", null, null)]
+    [InlineData(DataAction.Download, "staging.service", "db.service", null)]
+    public async Task A_result_lists_only_snapshots_that_are_surely_those_of_its_unit(
+        DataAction action, string unit, string? source, int? listed)
+    {
+        var result = await _store.WorkAsync(_store.OrderOf(_check with { Action = action, Unit = unit, Source = source }));
+
+        Assert.Null(result.Error);
+        Assert.Equal(listed, result.Snapshots?.Length);
+    }
+
+    [Theory]
+    [InlineData(DataAction.Check, "is a mount point")]
+    [InlineData(DataAction.Download, "is a mount point")]
+    [InlineData(DataAction.Verify, "has no snapshot")]
+    public async Task A_restore_onto_a_mount_point_is_refused_before_it_reads_the_store(DataAction action, string error)
+    {
+        _store.Lists();
+        var order = _store.OrderOf(_check with { Action = action }) with { Paths = [_store.Data, "/proc"] };
+
+        await FailsAsync(new Restoring(order, _store.Restic, new(_store.Time, Cancel)).RunAsync(), error);
+    }
+
+    [Fact]
+    public async Task A_second_installation_changes_nothing_and_the_copy_has_its_new_generation()
+    {
+        var order = _store.OrderOf(_check with { Action = DataAction.Install, Generation = 4 });
+        await ReadAsync(_download);
+        await _store.WorkAsync(order);
+
+        Assert.True(await _store.WorkAsync(order) is { Error: null, SetAside: [] });
+
+        Assert.Equal(("saved", 4), (Content, (await WorkAsync(DataAction.Backup)).Snapshot!.Generation));
+    }
+
+    [Fact]
+    public async Task Each_directory_of_the_snapshot_is_installed_and_one_that_it_lacks_stays()
+    {
+        string[] paths = [_store.Data, Directory.CreateDirectory($"{_store.Root}/empty").FullName, $"{_store.Root}/new/absent"];
+        var order = _store.OrderOf(_download with { Data = ["state:db", "state:a", "state:b"] }) with { Paths = paths };
+        ManifestEntry[] entries = [new("state:b", "b", 1, 1), new("state:a", "/a", 1, 1)];
+        Offer(_manifest with { Entries = entries }, "mkdir a b; printf a >a/file; printf b >b/file");
+        await _store.WorkAsync(order);
+
+        var result = await _store.WorkAsync(order with { Task = order.Task with { Action = DataAction.Install } });
+
+        Assert.True(result is { Error: null, SetAside: [] }, result.Error);
+        Assert.Equal(["present", "a", "b"], paths.Select(path => File.ReadAllText($"{path}/file")));
+    }
+
+    [Fact]
+    public async Task A_failed_download_leaves_no_earlier_one_to_install()
+    {
+        await ReadAsync(_download);
+        _store.On("restore", "exit 1");
+        await WorkAsync(DataAction.Download);
+
+        Assert.Matches("the download is gone", (await WorkAsync(DataAction.Install)).Error);
+        Assert.Equal("present", Content);
+    }
+
+    [Fact]
+    public async Task The_link_and_the_scratch_directory_of_another_user_are_not_trusted()
+    {
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "only root can give a file away");
+        string link = File.CreateSymbolicLink($"{_store.Root}/link", "db").FullName;
+        Directory.CreateDirectory($"{Side}/{DataWork.Staged}");
+        await new Tool("chown", _store.Time).RunAsync(["-h", "1", link, Path.GetDirectoryName(Side)!], Cancel);
+        var files = new FileTools(_store.Time, Cancel);
+
+        await FailsAsync(files.ResolveAsync($"{link}/file"), "belongs to the user 1");
+        await FailsAsync(files.CreateSideAsync(_store.Data), "belongs to the user 1");
+        await FailsAsync(files.RemoveBesideAsync(_store.Data, DataWork.Staged), "belongs to the user 1");
+    }
+
     private void Offer(Manifest manifest, string fill = "printf saved >db/file")
     {
         string print = $"echo '{JsonSerializer.Serialize(manifest, WorkJson.Default.Manifest)}'";
@@ -151,6 +259,5 @@ public sealed class RestoringTests : IDisposable
     private Task<DataResult> ReadAsync(DataTask task) =>
         new Restoring(_store.OrderOf(task), _store.Restic, new(_store.Time, Cancel)).RunAsync();
 
-    private Task<DataResult> WorkAsync(DataAction action) =>
-        new DataWork(_store.Root, _store.Time).RunAsync(_store.OrderOf(_check with { Action = action }), Cancel);
+    private Task<DataResult> WorkAsync(DataAction action) => _store.WorkAsync(_store.OrderOf(_check with { Action = action }));
 }

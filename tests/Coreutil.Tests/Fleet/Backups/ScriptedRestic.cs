@@ -9,13 +9,13 @@ internal sealed class ScriptedRestic : IDisposable
 {
     public const string Saves = """echo '{"snapshot_id":"0123abcd4567"}'""";
 
-    public ScriptedRestic()
+    public ScriptedRestic(string repository = "db.service")
     {
+        Store = $"{Root}/store/{repository}";
         Directory.CreateDirectory(Store);
         Directory.CreateDirectory(Data);
         File.WriteAllText($"{Data}/file", "present");
-        byte[] secret = Encoding.UTF8.GetBytes($"RESTIC_REPOSITORY={Root}/store\nRESTIC_PASSWORD=opensesame");
-        Restic = new(new("vault", secret, "db.service"), $"{Root}/cache", Time, TestContext.Current.CancellationToken)
+        Restic = new(new("vault", Secret, repository), $"{Root}/cache", Time, TestContext.Current.CancellationToken)
         {
             Program = $"{Repository.Root}/tests/Coreutil.Tests/Fleet/Backups/restic.sh",
         };
@@ -34,7 +34,9 @@ internal sealed class ScriptedRestic : IDisposable
 
     public string Calls => File.ReadAllText($"{Store}/calls");
 
-    private string Store => $"{Root}/store/db.service";
+    private byte[] Secret => Encoding.UTF8.GetBytes($"RESTIC_REPOSITORY={Root}/store\nRESTIC_PASSWORD=opensesame");
+
+    private string Store { get; }
 
     public static DataSnapshot Snapshot(int day) =>
         new($"{day:x8}", DateTimeOffset.UnixEpoch.AddDays(day), Generation: 1, Files: 1, Bytes: 7, TimeSpan.Zero);
@@ -42,7 +44,11 @@ internal sealed class ScriptedRestic : IDisposable
     public static async Task FailsAsync(Task work, string pattern) =>
         Assert.Matches(pattern, (await Assert.ThrowsAnyAsync<IOException>(() => work)).Message);
 
-    public WorkOrder OrderOf(DataTask task) => new(task, $"{Root}/state") { Paths = [Data] };
+    public WorkOrder OrderOf(DataTask task) => new(task, $"{Root}/state") { Paths = [Data], Secret = Secret };
+
+    /// <summary>Does all that the process of a task does between its order and its result.</summary>
+    public Task<DataResult> WorkAsync(WorkOrder order) =>
+        new DataWork(Root, Time) { ResticProgram = Restic.Program }.RunAsync(order, TestContext.Current.CancellationToken);
 
     public void On(string command, string script) => File.WriteAllText($"{Store}/{command}", script);
 

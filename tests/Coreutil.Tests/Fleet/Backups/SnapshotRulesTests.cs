@@ -83,6 +83,24 @@ public sealed class SnapshotRulesTests
         Assert.Matches(reason, CopyMark.WhyForeign(mark, present, Snapshot(generation: 2, day: 1)) ?? "");
     }
 
+    [Theory]
+    [InlineData("RCLONE_SFTP_PASS=word", "a ***")]
+    [InlineData("OS_APPLICATION_CREDENTIAL_SECRET=word", "a ***")]
+    [InlineData("AWS_SESSION_TOKEN=word", "a ***")]
+    [InlineData("AZURE_ACCOUNT_SAS=word", "a ***")]
+    [InlineData("AWS_SESSION_TOKEN=", "a word")]
+    [InlineData("AWS_DEFAULT_REGION=word", "a word")]
+    public void An_error_hides_the_login_of_each_kind_of_store(string line, string shown) =>
+        Assert.Equal(shown, Access($"RESTIC_REPOSITORY=/mnt\nRESTIC_PASSWORD=p$X\n{line}").Redact("a word"));
+
+    [Fact]
+    public void A_young_snapshot_does_not_expire_behind_a_generation_whose_clock_was_late()
+    {
+        DataSnapshot[] all = [Snapshot(2, 3), Snapshot(2, 2), Snapshot(2, 1), Snapshot(1, 40)];
+
+        Assert.Empty(SnapshotList.FindExpired(all, before: DateTimeOffset.UnixEpoch.AddDays(10)));
+    }
+
     private static ResticAccess Access(string text, string name = "db.service") => new("vault", Encoding.UTF8.GetBytes(text), name);
 
     private static DataSnapshot Snapshot(int generation, int day) =>

@@ -1,6 +1,7 @@
 using Coreutil.Fleet.Backups;
 using Coreutil.Fleet.Backups.Work;
 using Coreutil.Fleet.Containers;
+using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Tests.Shared.Fleet;
 
@@ -85,6 +86,7 @@ public sealed class WorkerUnitsTests : IDisposable
     [Theory]
     [InlineData(DataAction.Download, true)]
     [InlineData(DataAction.Backup, false)]
+    [InlineData(DataAction.Check, true)]
     public async Task Only_a_machine_that_receives_data_creates_its_volume(DataAction action, bool creates)
     {
         _engine = $"case $1 in create) : >{_directory}/created;; inspect) echo local 0 /my volumes/data;; esac";
@@ -106,6 +108,40 @@ public sealed class WorkerUnitsTests : IDisposable
         await RunAsync([], () => Folder.WriteResult(new()));
 
         Assert.Single(_manager.Calls, call => call == $"Start {Unit}");
+    }
+
+    [Theory]
+    [InlineData("echo plugin 0 /volumes/data")]
+    [InlineData("echo local 0 unknown")]
+    public async Task A_volume_needs_the_local_driver_and_a_path(string engine)
+    {
+        _engine = engine;
+
+        await ScriptedRestic.FailsAsync(_worker.RunAsync(_backup with { Data = ["volume:data"] }, [], Cancel).Soon(), "a plain volume");
+    }
+
+    [Fact]
+    public async Task An_order_is_private_and_vanishes_when_it_is_read()
+    {
+        await RunAsync([], () => Folder.WriteResult(new()));
+
+        Folder.TakeOrder();
+
+        Assert.Equal(Disk.Private, File.GetUnixFileMode(Folder.Location));
+        Assert.Equal("result", Path.GetFileName(Assert.Single(Directory.GetFiles(Folder.Location))));
+    }
+
+    [Theory]
+    [InlineData("1", "db.service", true)]
+    [InlineData("2", "db.service", false)]
+    [InlineData("1", "other.service", false)]
+    public async Task A_task_keeps_its_unit_only_while_the_same_step_is_wanted(string id, string unit, bool isKept)
+    {
+        await RunAsync([], () => Folder.WriteResult(new()));
+
+        await _worker.KeepAsync([_backup with { Id = id, Unit = unit }], Cancel);
+
+        Assert.Equal(isKept ? 1 : 0, (await _manager.ReadLoadedUnitsAsync(Cancel)).Count);
     }
 
     private async Task<DataResult> RunAsync(string[] writers, Action end, DataTask? task = null)

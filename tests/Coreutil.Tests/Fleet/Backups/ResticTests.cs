@@ -1,0 +1,66 @@
+using Coreutil.Fleet.Backups.Work;
+using static Coreutil.Tests.Fleet.Backups.ScriptedRestic;
+
+namespace Coreutil.Tests.Fleet.Backups;
+
+// docs/reference/data-backups.md: the limits within which restic runs.
+public sealed class ResticTests : IDisposable
+{
+    private readonly ScriptedRestic _store = new();
+
+    public void Dispose() => _store.Dispose();
+
+    [Fact]
+    public async Task A_local_repository_needs_room_for_all_but_the_holes()
+    {
+        var huge = Snapshot(1) with { Bytes = 1L << 60 };
+        await _store.Restic.OpenAsync(mayCreate: false);
+
+        await FailsAsync(_store.Restic.SaveAsync(huge, _store.Data, ["."], rereads: true), "make room");
+
+        Assert.NotNull(await _store.Restic.SaveAsync(huge with { Holes = huge.Bytes }, _store.Data, ["."], rereads: true));
+    }
+
+    [Fact]
+    public async Task A_silent_restic_is_ended_after_a_minute()
+    {
+        Assert.SkipUnless(File.Exists("/proc/self/io"), "the kernel does not count the traffic of a process");
+        _store.On("snapshots", $"cd {_store.Root}; ln -s /proc/$$ process; : >begun; exec sleep 600");
+        var opening = _store.Restic.OpenAsync(mayCreate: false);
+        await UntilMadeAsync("begun");
+
+        await FailsAsync(_store.Time.PassUntilAsync(opening, TimeSpan.FromMinutes(1)), "has not answered for 60 seconds");
+
+        await Eventually.IsTrueAsync(() => !File.Exists($"{_store.Root}/process/stat"), "restic still runs");
+    }
+
+    [Fact]
+    public async Task A_restic_that_moves_data_may_take_longer()
+    {
+        _store.On("snapshots", $$"""
+            await() { while [ -d db ] && [ ! -e $1 ]; do sleep 0.02; done; }
+            cd {{_store.Root}}; await go; printf %99999s >/dev/null; : >moved; await end; echo []
+            """);
+        var opening = _store.Restic.OpenAsync(mayCreate: false);
+        await PassAsync(seconds: 40);
+
+        File.WriteAllText($"{_store.Root}/go", "");
+        await UntilMadeAsync("moved");
+        await PassAsync(seconds: 40);
+        File.WriteAllText($"{_store.Root}/end", "");
+
+        Assert.Empty(await opening.Soon());
+    }
+
+    [Fact]
+    public async Task A_missing_program_is_named() =>
+        await FailsAsync(new Tool($"{_store.Root}/none", _store.Time).RunAsync([], TestContext.Current.CancellationToken), "install it");
+
+    private Task UntilMadeAsync(string file) => Eventually.IsTrueAsync(() => File.Exists($"{_store.Root}/{file}"), $"{file} is missing");
+
+    private Task PassAsync(int seconds)
+    {
+        _store.Time.Advance(TimeSpan.FromSeconds(seconds));
+        return Eventually.IsTrueAsync(() => _store.Time.Awaited.Length > 0, "restic was given up");
+    }
+}
