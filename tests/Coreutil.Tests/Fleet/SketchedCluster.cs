@@ -114,10 +114,12 @@ internal sealed partial class SketchedCluster
     }
 
     /// <summary>Records that a unit has had data such as <c>state:db</c> on m1.</summary>
-    public void RecordUse(string data, string unit, string? app = null)
+    public void RecordUse(string data, string unit, string? app = null) =>
+        RecordUse(data, new DataUse("m1", UnitName.Mangle(unit), DataStanding.Current, DataRole.Owner, DateTimeOffset.UnixEpoch, App: app));
+
+    public void RecordUse(string data, DataUse use)
     {
         var place = DataPlace.Parse(data);
-        var use = new DataUse("m1", UnitName.Mangle(unit), DataStanding.Current, DataRole.Owner, DateTimeOffset.UnixEpoch, App: app);
         var earlier = Registry.Data.Find(place)?.Uses ?? [];
         Registry = Registry with { Data = Registry.Data.With(place, earlier.Add(use)) };
     }
@@ -131,6 +133,15 @@ internal sealed partial class SketchedCluster
 
     public Verdict Judge(ProposalKind kind, params Job[] changed) =>
         AdmissionRules.Judge(new(Registry, changed) { Kind = kind, App = changed[0].App });
+
+    /// <summary>Judges a deployment that renames a unit.</summary>
+    public Verdict JudgeRename(string old, Job renamed) => AdmissionRules.Judge(new(Registry, [renamed])
+    {
+        Kind = ProposalKind.Deployment,
+        App = renamed.App,
+        Removed = [UnitName.Mangle(old)],
+        Renamed = new Dictionary<string, string> { [renamed.Name] = UnitName.Mangle(old) },
+    });
 
     public async Task<DeployPlan> PlanAsync(DeployRequest request) => (await Operations.DeployAsync(request, CancellationToken.None)).Plan;
 

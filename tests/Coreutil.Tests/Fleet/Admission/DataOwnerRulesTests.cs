@@ -1,6 +1,7 @@
 using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Jobs;
+using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 using static Coreutil.Tests.Fleet.SketchedCluster;
 
@@ -109,6 +110,65 @@ public sealed class DataOwnerRulesTests
         var verdict = Deploy(Unit("shop-pg", Container("Volume=shop-data:/d"), "shop"), Unit("adopted", Text("v"), "shop"));
 
         Assert.Equal(expected, verdict.About("gets the empty volume:shop-data"));
+    }
+
+    [Fact]
+    public void A_renamed_unit_goes_on_sharing_with_an_outsider()
+    {
+        _cluster.Run("other", Database());
+        _cluster.Run("shop-db", Database(), app: "shop");
+        _cluster.RecordUse("state:db", "shop-db", "shop");
+
+        Assert.Null(_cluster.JudgeRename("shop-db", Unit("shop-pg", Database(), "shop")).Refusal);
+    }
+
+    [Theory]
+    [InlineData("Sticky=true", TargetState.Loaded, Ruling.Refused)]
+    [InlineData("Sticky=true", TargetState.Inactive, Ruling.Accepted)]
+    [InlineData("Port=auto", TargetState.Launched, Ruling.Refused)]
+    [InlineData("", TargetState.Launched, Ruling.Accepted)]
+    public void A_command_is_judged_if_it_loads_a_unit_with_newer_settings(string demands, TargetState target, Ruling expected)
+    {
+        _cluster.Run("shop-db", Database(), app: "shop");
+        var unit = Unit("other", Service(demands, "own db/inner")) with { TargetState = target };
+
+        Assert.Equal(expected, _cluster.Judge(ProposalKind.Command, unit).About(InUse));
+    }
+
+    [Theory]
+    [InlineData("db", Ruling.Warned)]
+    [InlineData("db wal", Ruling.Refused)]
+    public void Two_applications_that_share_one_directory_get_no_second_one(string directories, Ruling expected)
+    {
+        _cluster.Run("blog-db", Service("", "db wal"), app: "blog");
+        _cluster.Run("shop-db", Service(""), app: "shop");
+        _cluster.RecordUse("state:wal", "shop-db", "shop");
+
+        Assert.Equal(expected, Deploy(Unit("shop-db", Service("", directories), "shop")).About(InUse));
+    }
+
+    [Theory]
+    [InlineData("db@2", null, Ruling.Refused)]
+    [InlineData("db@2", "blog", Ruling.Warned)]
+    [InlineData("shop-db@2", "shop", Ruling.Accepted)]
+    [InlineData("db@3", null, Ruling.Accepted)]
+    public void The_data_of_a_destroyed_instance_is_open_to_its_application_and_its_former_users(string unit, string? app, Ruling expected)
+    {
+        _cluster.RecordUse("state:db/inner", "shop-db@1", "shop");
+        _cluster.RecordUse("state:db", "db@3");
+
+        Assert.Equal(expected, Deploy(Unit(unit, Database(), app)).About("has the data of the application shop"));
+    }
+
+    [Theory]
+    [InlineData(null, Ruling.Warned)]
+    [InlineData("shop", Ruling.Accepted)]
+    public void The_volume_of_a_destroyed_outsider_is_named_until_the_application_has_used_it(string? app, Ruling expected)
+    {
+        _cluster.RecordUse("volume:shop-data", "files");
+        _cluster.RecordUse("volume:shop-data", "second", app);
+
+        Assert.Equal(expected, Deploy(Unit("shop-db", Container("Volume=shop-data:/d"), "shop")).About("of the destroyed files"));
     }
 
     private static string Database(string demands = "") => Text("db", $"Sticky=true\n{demands}", "StateDirectory=db\n");

@@ -3,6 +3,7 @@ using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 using static Coreutil.Tests.Fleet.SketchedCluster;
 
@@ -29,6 +30,8 @@ public sealed class DataWriterRulesTests
     [InlineData(ProposalKind.Command, "/var/lib/db/all", Ruling.Refused)]
     [InlineData(ProposalKind.Command, "/var/lib/db/%n", Ruling.Warned)]
     [InlineData(ProposalKind.FilesOnly, "/var/lib/db/all", Ruling.Warned)]
+    [InlineData(ProposalKind.Command, "${STATE_DIRECTORY}/%I", Ruling.Warned)]
+    [InlineData(ProposalKind.Command, "/%i/db/all", Ruling.Refused)]
     public void Instances_that_fit_only_one_machine_need_paths_of_their_own(ProposalKind kind, string path, Ruling expected)
     {
         string text = Database($"MachineMetadata=name=m1\n[Service]\nEnvironment=DATA={path}");
@@ -154,6 +157,132 @@ public sealed class DataWriterRulesTests
             new(_cluster.Registry, [Unit(unit, Container("Volume=data:/d", demands))]) { Removed = [old.Name] });
 
         Assert.Equal(expected, verdict.About("leaves the volume kept"));
+    }
+
+    [Theory]
+    [InlineData("", "none", Ruling.Warned)]
+    [InlineData("", "m3", Ruling.Refused)]
+    [InlineData("Port=auto", "none", Ruling.Refused)]
+    public void Instances_on_one_directory_need_an_open_machine_each_and_no_common_clients(string port, string drained, Ruling expected)
+    {
+        _cluster.Drain(drained);
+        string text = Database(port);
+
+        Assert.Equal(expected, Start(Unit("db@1", text), Unit("db@2", text), Unit("db@3", text)).About(Shares));
+    }
+
+    [Theory]
+    [InlineData("Global=true", "db", TargetState.Launched, Ruling.Accepted)]
+    [InlineData("Once=true", "db", TargetState.Launched, Ruling.Accepted)]
+    [InlineData("", "db/inner", TargetState.Launched, Ruling.Accepted)]
+    [InlineData("", "db", TargetState.Inactive, Ruling.Accepted)]
+    [InlineData("", "db", TargetState.Loaded, Ruling.Refused)]
+    public void Only_a_loaded_service_on_the_same_directory_is_a_rival(string demands, string data, TargetState target, Ruling expected)
+    {
+        _cluster.Add("other", Service($"Sticky=true\n{demands}", data), target: target);
+
+        Assert.Equal(expected, Start(Unit("db", Service("Sticky=true", "own db"))).About(Shares));
+    }
+
+    [Theory]
+    [InlineData("db", "pg")]
+    [InlineData("pg", "db")]
+    public void Neither_name_of_a_renamed_unit_returns_beside_the_other(string running, string returning)
+    {
+        var rename = Creation(Unit("pg", Database())) with { Renames = new("db.service", TargetState.Launched, "m1") };
+        _cluster.AddDeployment(OperationPhase.Done, rename);
+        _cluster.Run(running, Database());
+        _cluster.RecordUse("state:db", returning);
+
+        Assert.Equal(Ruling.Refused, Start(Unit(returning, Database())).About(Shares));
+    }
+
+    [Theory]
+    [InlineData(OperationPhase.Running, 0UL, Ruling.Refused)]
+    [InlineData(OperationPhase.Running, 99UL, Ruling.Accepted)]
+    [InlineData(OperationPhase.Restored, 0UL, Ruling.Accepted)]
+    public void A_rename_under_way_bars_the_old_unit_before_the_new_one_exists(OperationPhase phase, ulong created, Ruling expected)
+    {
+        var old = _cluster.Set(_cluster.Submit("db", Database()) with { CreatedIndex = created });
+        _cluster.AddDeployment(phase, Creation(Unit("pg", Database())) with { Renames = new(old.Name, TargetState.Launched, "m1") });
+
+        Assert.Equal(expected, Start(old with { TargetState = TargetState.Loaded }).About("gives the data"));
+    }
+
+    [Theory]
+    [InlineData(0UL, "db", TargetState.Launched)]
+    [InlineData(99UL, "db", TargetState.Loaded)]
+    [InlineData(99UL, "db/inner", TargetState.Launched)]
+    public void An_older_or_idle_unit_or_that_of_an_inner_directory_is_no_successor(ulong created, string data, TargetState target)
+    {
+        var stopped = _cluster.Add("db", Database(), on: "m1");
+        _cluster.Stop(stopped);
+        _cluster.Set(_cluster.Add("pg", Service("Sticky=true", data), on: "m1", target) with { CreatedIndex = created });
+
+        Assert.Null(Start(stopped).Refusal);
+    }
+
+    [Theory]
+    [InlineData("db-run-0123abcd@1", "Exec=newer", Ruling.Refused)]
+    [InlineData("copy-run-0123abcd", "", Ruling.Refused)]
+    [InlineData("copy-run-0123abcd", "Exec=dump", Ruling.Accepted)]
+    [InlineData("copy-run-0123abcd", "Entrypoint=dump", Ruling.Accepted)]
+    [InlineData("copy-run-0123abcd", "Image=images.invalid/dump", Ruling.Accepted)]
+    [InlineData("migrate", "", Ruling.Accepted)]
+    public void A_run_is_a_copy_by_its_name_or_by_its_command(string run, string line, Ruling expected)
+    {
+        _cluster.Run("db@1", Container("Volume=data:/d", "Sticky=false"));
+
+        Assert.Equal(expected, Start(Unit(run, Container($"Volume=data:/d\n{line}", "Once=true"))).About("a second copy"));
+    }
+
+    [Theory]
+    [InlineData("", TargetState.Loaded, null, Ruling.Refused)]
+    [InlineData("", TargetState.Loaded, "stop", Ruling.Accepted)]
+    [InlineData("", TargetState.Inactive, null, Ruling.Accepted)]
+    [InlineData("Once=true", TargetState.Launched, null, Ruling.Accepted)]
+    public void A_run_is_refused_beside_a_service_that_a_socket_may_start(string demands, TargetState target, string? stop, Ruling expected)
+    {
+        _cluster.Set(Unit("db", Database(demands)) with { TargetState = target, StopId = stop });
+
+        Assert.Equal(expected, Start(Unit("db-run-0123abcd", Database("Once=true"))).About("a second copy"));
+    }
+
+    [Theory]
+    [InlineData("other", null, Ruling.Refused)]
+    [InlineData("db@1", null, Ruling.Warned)]
+    [InlineData("other", "stop", Ruling.Accepted)]
+    public void A_tie_does_not_join_separate_data_behind_one_name(string formerUser, string? stop, Ruling expected)
+    {
+        const string Tied = "Sticky=true\nMachineID=m1\nPort=auto";
+        _cluster.Run("web", Text("web", "Connect=db:5432"));
+        _cluster.Set(Unit("db", Service(Tied)) with { TargetState = TargetState.Loaded, StopId = stop });
+        _cluster.RecordUse("state:b", formerUser);
+
+        Assert.Equal(expected, Start(Unit("db@1", Service(Tied, "a b"))).About("alternate"));
+    }
+
+    [Fact]
+    public void A_renamed_unit_needs_restic_on_the_machine_of_its_old_name()
+    {
+        _cluster.SetSecret("vault", "k-1");
+        _cluster.Add("db", Database(), on: "m1");
+        _cluster.ChangeMachines("m1", machine => machine with { HasRestic = false });
+
+        Assert.Equal(Ruling.Refused, _cluster.JudgeRename("db", Unit("pg", Database("Backup=vault"))).About("lacks restic"));
+    }
+
+    [Theory]
+    [InlineData("Backup=vault", "both have Backup=")]
+    [InlineData("Credential=keys", "opens the backup of the cluster")]
+    public void A_unit_reaches_no_other_backup_by_a_second_directory_or_a_credential(string demands, string refusal)
+    {
+        _cluster.SetSecret("vault", "k-1");
+        _cluster.SetSecret("keys", "k-1");
+        _cluster.Registry = _cluster.Registry with { ClusterBackupSecret = "keys" };
+        _cluster.Run("other", Service("Backup=vault", "first db"));
+
+        Assert.Equal(Ruling.Refused, Start(Unit("db", Service(demands, "own db/inner"))).About(refusal));
     }
 
     private static string Database(string demands = "") => Text("db", $"Sticky=true\n{demands}", "StateDirectory=db\n");

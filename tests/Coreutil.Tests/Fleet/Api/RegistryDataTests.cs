@@ -32,6 +32,8 @@ public sealed class RegistryDataTests
     [InlineData("1", DataRunKind.Move, null, "other.service", "takes a source")]
     [InlineData("1", DataRunKind.Move, null, null, "needs machineId or leave")]
     [InlineData("1", DataRunKind.Restore, null, "../cluster", "invalid unit")]
+    [InlineData("1", DataRunKind.Backup, "0123abcd", null, "takes a snapshot")]
+    [InlineData("1", DataRunKind.Verify, null, "other.service", "takes a source")]
     public async Task A_malformed_request_is_refused(string id, DataRunKind kind, string? snapshot, string? source, string reason) =>
         await FailsAsync(_api.BeginDataRunAsync(new(id, kind, "db.service") { Snapshot = snapshot, Source = source }, Cancel), reason);
 
@@ -127,6 +129,45 @@ public sealed class RegistryDataTests
         await StoreAsync(_fleet.State.Data.Records.First());
 
         await FailsAsync(_api.UseDataAsync(new("db.service", "m3", IsForced: true), Cancel), "keeps changing");
+    }
+
+    [Fact]
+    public async Task A_unit_is_not_another_source_to_itself()
+    {
+        var run = await _api.BeginDataRunAsync(new("1", DataRunKind.Restore, "db.service") { Source = "db.service" }, Cancel);
+
+        Assert.Null(run.Request.Source);
+    }
+
+    [Fact]
+    public async Task A_move_with_nothing_to_do_leaves_the_record_alone()
+    {
+        Assert.True((await _api.BeginDataRunAsync(_move with { MachineId = "m2" }, Cancel)).IsOver);
+
+        Assert.Empty(_fleet.Store.History);
+    }
+
+    [Fact]
+    public async Task An_aborted_backup_does_not_begin_again_at_once()
+    {
+        _fleet.Keep(_fleet.Begin(_move with { Kind = DataRunKind.Backup }) with { OwedSince = _fleet.Now });
+
+        await _api.AbortDataRunAsync("db.service", Cancel);
+
+        var next = BackupTimes.FindNext(_fleet["db"].Application.Backup!, _fleet.Written.Backups["db.service"]);
+        Assert.Equal(_fleet.Now.AddMinutes(1), next);
+    }
+
+    [Fact]
+    public async Task Only_the_forgotten_copies_are_reported()
+    {
+        _fleet.Unload("db");
+        _fleet.Choose("db", "m3");
+        await Task.WhenAll(_fleet.State.Data.Records.Select(StoreAsync));
+
+        var forgotten = await _api.ForgetDataAsync(new("db.service", "m2"), Cancel);
+
+        Assert.Equal(["state:db m2", "state:wal m2"], forgotten.Select(copy => $"{copy.Data} {copy.MachineId}"));
     }
 
     private Task<ulong> StoreAsync(DataRecord record) => _fleet.Writer.ChangeDataAsync(new(record.Place, null, record), Cancel);

@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Scheduling;
+using static Coreutil.Tests.Fleet.SketchedCluster;
 
 namespace Coreutil.Tests.Fleet.Scheduling;
 
@@ -40,6 +41,36 @@ public sealed class DataImportTests
         Note("m1", time, name);
 
         Assert.Empty(ImportVolumes());
+    }
+
+    [Fact]
+    public void Of_several_units_with_its_time_a_volume_belongs_to_the_one_that_names_it()
+    {
+        _fleet.Submit("app", Container("Volume=other:/d"));
+        _fleet.Submit("db", Container("Volume=data:/d"));
+        Note("m1", Earlier, "data", "app.service", "db.service");
+
+        Assert.Equal(["m1/db.service/Current"], ImportVolumes());
+    }
+
+    [Fact]
+    public void Services_that_are_kept_apart_each_keep_their_volume()
+    {
+        _fleet.Submit("a", Container("Volume=data:/d", "Conflicts=b.service"));
+        _fleet.Submit("b", Container("Volume=data:/d"));
+        Note("m1", Earlier, "data", "a.service");
+        Note("m2", Later, "data", "b.service");
+
+        Assert.Equal(["m1/a.service/Current", "m2/b.service/Current"], ImportVolumes());
+    }
+
+    [Fact]
+    public void A_machine_is_marked_with_its_latest_note_so_that_no_forgotten_copy_returns()
+    {
+        Note("m1", Earlier, "a");
+        Note("m1", Later, "b");
+
+        Assert.Equal([new("m1", Later)], DataImport.AddTo(new(_fleet.State, _fleet.Now), _fleet.Registry.DataMarks));
     }
 
     private void Note(string machineId, string time, params string[] names) => _fleet.ChangeMachines(

@@ -1,6 +1,11 @@
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Data;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
+using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Scheduling;
 
@@ -103,5 +108,129 @@ public sealed class DataOrdersTests
         var sibling = _fleet.Add("db@2", Service("Sticky=true"));
 
         Assert.Equal(["m1"], DataView.Of(sibling, _fleet.State).Single().Foreign);
+    }
+
+    [Fact]
+    public void A_choice_needs_a_copy_of_each_directory()
+    {
+        _fleet.Add("db@1", Service("Sticky=true", "db wal"), on: "m1");
+
+        Assert.Matches("no copy of state:wal on m2", Orders.Use("db@1.service", "m2", isForced: false, []));
+    }
+
+    [Fact]
+    public void An_empty_start_keeps_a_unit_that_has_begun_one_of_its_directories_empty()
+    {
+        _fleet.Add("db@1", Service("Sticky=true", "db wal"), on: "m1");
+
+        Assert.Null(Orders.Use("db@1.service", null, isForced: false, []));
+        Assert.Equal("m1", Orders.Chosen);
+    }
+
+    [Theory]
+    [InlineData("m1", DataStanding.BegunOlder)]
+    [InlineData("away", DataStanding.BegunEmpty)]
+    public void An_empty_start_keeps_no_unit_on_old_files_or_on_a_silent_machine(string machineId, DataStanding standing)
+    {
+        _fleet.RecordUse("state:db", new DataUse(machineId, "db@1.service", standing, DataRole.Owner, default));
+        _fleet.Add("db@1", Service("Sticky=true"), machineId);
+
+        Assert.Null(Orders.Use("db@1.service", null, isForced: false, []));
+        Assert.Null(Orders.Chosen);
+    }
+
+    [Theory]
+    [InlineData("m3", "reader.service cannot move")]
+    [InlineData(null, "can take reader.service")]
+    public void A_choice_strands_no_other_user_of_the_data(string? machineId, string refusal)
+    {
+        _fleet.Add("reader", Service("MachineID=m2"), on: "m2");
+
+        Assert.Matches(refusal, Orders.Use("db@1.service", machineId, isForced: true, []));
+    }
+
+    [Theory]
+    [InlineData("m3", "^$")]
+    [InlineData(null, "no machine without a copy")]
+    public void An_unloaded_unit_may_choose_a_drained_machine_but_needs_an_open_one_to_begin_anew(string? machineId, string refusal)
+    {
+        _fleet.Unload("db@1");
+        _fleet.Drain("m1");
+        _fleet.Drain("m3");
+
+        Assert.Matches(refusal, Orders.Use("db@1.service", machineId, isForced: true, []) ?? "");
+    }
+
+    [Fact]
+    public void A_unit_may_confirm_its_copy_on_a_drained_machine_that_it_shares_with_a_sibling()
+    {
+        _fleet.Add("db@2", Service("Sticky=true"), on: "m2");
+        _fleet.Drain("m2");
+
+        Assert.Null(Orders.Use("db@1.service", "m2", isForced: false, []));
+    }
+
+    [Fact]
+    public void The_choice_for_a_guest_takes_the_owner_of_the_directory_around_it_along()
+    {
+        _fleet.Add("dump", Dump("", "db/dumps"), on: "m2");
+
+        Assert.Null(Orders.Use("dump.service", "m3", isForced: true, []));
+
+        Assert.True(DataView.Of(_fleet["db@1"], Orders.After) is [{ Homes: ["m3"], IsKept: true }]);
+    }
+
+    [Fact]
+    public void A_unit_without_backups_may_return_to_a_superseded_copy()
+    {
+        var left = new DataUse("m1", "db@1.service", DataStanding.Older, DataRole.Owner, default) { IsSuperseded = true };
+        _fleet.RecordUse("state:db", left);
+
+        Assert.Null(Orders.Use("db@1.service", "m1", isForced: false, []));
+    }
+
+    [Fact]
+    public void The_current_copy_is_not_forgotten_although_it_also_has_an_older_use()
+    {
+        _fleet.Unload("db@1");
+        _fleet.Choose("db@1", "m1");
+        _fleet.RecordUse("state:db", new DataUse("m1", "old.service", DataStanding.Older, DataRole.Owner, default));
+
+        Assert.Matches("has the current copy", Orders.Forget("state:db", "m1"));
+    }
+
+    [Fact]
+    public void Data_can_be_forgotten_before_the_engine_has_seen_the_destroy()
+    {
+        _fleet.Registry = _fleet.Registry with { Jobs = _fleet.Registry.Jobs.Clear() };
+
+        Assert.Null(Orders.Forget("db@1.service", machineId: null));
+        Assert.Empty(Copies);
+    }
+
+    [Theory]
+    [InlineData("m2", "web.service", true)]
+    [InlineData("m2", "unrelated.service", false)]
+    [InlineData("away", "web.service", false)]
+    public void A_choice_waits_for_a_deployment_only_if_it_would_stop_one_of_its_units(string machineId, string deployed, bool waits)
+    {
+        _fleet.Add("db@1", Service("Sticky=true"), machineId);
+        _fleet.Add("web", Text("web", "MachineOf=db@1.service"), machineId);
+        var step = new DeployStep(deployed, "hash", Healthy: [], TargetState.Launched, RunsOnce: false);
+        _fleet.AddDeployment(OperationPhase.Running, step with { Unit = "first.service" }, step);
+
+        _fleet.Choose("db@1", "m3");
+
+        Assert.Equal(waits, DataChoiceEffects.FindInterrupted(_fleet.State) is not null);
+    }
+
+    [Fact]
+    public void A_choice_leaves_no_stopped_follower_behind()
+    {
+        _fleet.Stop(_fleet.Add("web", Service("Sticky=true\nMachineOf=db@1.service", "uploads"), on: "m2"));
+
+        _fleet.Choose("db@1", "m3");
+
+        Assert.Matches("unload web.service", DataChoiceEffects.FindLeftBehind(_fleet.State));
     }
 }

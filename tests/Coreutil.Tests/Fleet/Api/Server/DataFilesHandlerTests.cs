@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Api.Server;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
@@ -25,11 +26,14 @@ public sealed class DataFilesHandlerTests : IAsyncLifetime
         var (keys, paths) = (new FakeKeys(), new RegistryKeys("/fleet/"));
         var mirror = new RegistryMirror(keys, paths, _time, NullLogger.Instance);
         _registry = new(keys, paths, mirror);
-        _second = await LoopbackServer.StartAsync(HandlerOn("m2").AnswerPresenceAsync);
+        var handler = HandlerOn("m2");
+        _second = await LoopbackServer.StartAsync(
+            http => http.Request.Path == "/fleet/v1/x-data/sizes" ? handler.AnswerSizesAsync(http) : handler.AnswerPresenceAsync(http));
         await _registry.RegisterMachineAsync(Fleets.Machine("m2"), TimeSpan.FromHours(1), Cancel);
         await _registry.WriteNotesAsync("m2", _second.Url.OriginalString, Cancel);
         DataUse use = new("m1", "db.service", DataStanding.Current, DataRole.Owner, default);
-        await _registry.ChangeDataAsync(new(_place, null, new(_place.Kind, _place.Name, [use])), Cancel);
+        var record = new DataRecord(_place.Kind, _place.Name, [use, use with { Machine = "m2" }, use with { Machine = "m3" }]);
+        await _registry.ChangeDataAsync(new(_place, null, record), Cancel);
         _ = mirror.RunAsync(_stop.Token);
         await mirror.WaitUntilLiveAsync(TimeSpan.FromMinutes(1), Cancel).Soon();
     }
@@ -54,6 +58,18 @@ public sealed class DataFilesHandlerTests : IAsyncLifetime
         Assert.True(await first.HasFilesAsync("m2", _place, Cancel));
         Assert.Null(await first.HasFilesAsync("m2", _place with { Name = inner }, Cancel));
         Assert.Null(await first.HasFilesAsync("m3", _place, Cancel));
+    }
+
+    [Fact]
+    public async Task Each_copy_is_listed_and_that_of_a_silent_machine_has_no_size()
+    {
+        await File.WriteAllTextAsync($"{_place.Name}/file", "data", Cancel);
+        await using var first = await LoopbackServer.StartAsync(HandlerOn("m1").AnswerSizesAsync);
+        using var client = new FleetApiClient(first.Url);
+
+        var copies = await client.ListDataAsync(withSizes: true, Cancel);
+
+        Assert.Equal(["m1 4", "m2 4", "m3 "], copies.Select(copy => $"{copy.MachineId} {copy.Bytes}"));
     }
 
     private DataFilesHandler HandlerOn(string machineId) => new(_registry, new(() => null), _forwarder, machineId, _time);

@@ -1,8 +1,11 @@
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Engine.Data;
 using Coreutil.Fleet.Engine.Runners;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Registry.Data;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Scheduling;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 
 namespace Coreutil.Tests.Fleet.Engine.Data;
@@ -101,6 +104,99 @@ public sealed class BackupRunnerTests
 
         Assert.Empty(pass.Preparations);
         Assert.Empty(_fleet.Written.Backups["db.service"].Chores);
+    }
+
+    [Fact]
+    public void A_backup_leaves_ten_minutes_to_a_deployment_and_the_earliest_one_wakes_the_engine()
+    {
+        _fleet.Add("mail", Service("Backup=vault", "mail"), on: "m3");
+        _fleet.Keep(new("db.service") { OwedSince = _fleet.Now.AddMinutes(-4) });
+        _fleet.AddDeployment(OperationPhase.Running);
+        var schedule = new BackupSchedule(_fleet.State, _ => null, _fleet.Now);
+
+        Assert.All(schedule.ListChanges(), record => Assert.Null(record.Run));
+        Assert.Equal(_fleet.Now.AddMinutes(6), schedule.NextTime);
+    }
+
+    [Fact]
+    public void A_stopped_unit_gets_backups_and_its_stand_in_does_not()
+    {
+        Assert.True(BackupTimes.IsScheduled(_fleet["db"] with { TargetState = TargetState.Loaded }));
+        Assert.False(BackupTimes.IsScheduled(StandIn.Of(_fleet["db"], deployment: 1)));
+    }
+
+    [Fact]
+    public void A_first_backup_that_fails_is_reported() =>
+        Assert.NotNull(BackupTimes.FindFailure(_fleet["db"], new("db.service") { Error = "wrong password" }));
+
+    [Fact]
+    public void A_record_stays_while_it_has_a_unit_or_a_run()
+    {
+        _fleet.Keep(new(_fleet.Add("new", Service("Backup=vault", "new")).Name));
+        _fleet.Keep(_fleet.Begin(new("1", DataRunKind.Backup, "db.service")) with { Unit = "busy.service" });
+        var gone = _fleet.Keep(new("gone.service"));
+
+        Assert.Equal([gone], new BackupSchedule(_fleet.State, _ => null, _fleet.Now).ListUnused());
+    }
+
+    [Theory]
+    [InlineData(DataAction.Discard, "db.service", "m2", 1)]
+    [InlineData(DataAction.Supersede, "gone.service", "m2", 1)]
+    [InlineData(DataAction.Supersede, "db.service", "away", 0)]
+    public async Task A_chore_stays_until_its_machine_has_answered(DataAction action, string unit, string machineId, int orders)
+    {
+        _fleet.Keep(new("db.service") { Chores = [new("1", action, unit, machineId, ["state:db"])] });
+
+        Assert.Equal(orders, (await PassAsync()).Preparations.Count);
+        Assert.Empty(_fleet.Written.Backups);
+    }
+
+    [Fact]
+    public async Task The_end_of_one_chore_leaves_the_others()
+    {
+        var obsolete = new DataStep("1", DataAction.Supersede, "db.service", "m2", ["state:db"]);
+        _fleet.Keep(new("db.service") { Chores = [obsolete, obsolete with { Machine = "away" }] });
+
+        await PassAsync();
+
+        Assert.Equal("away", Assert.Single(_fleet.Written.Backups["db.service"].Chores).Machine);
+    }
+
+    [Theory]
+    [InlineData(DataAction.Switch)]
+    [InlineData(DataAction.Start)]
+    public async Task A_run_does_not_pass_a_switch_that_the_store_refuses_or_a_start_that_has_not_settled(DataAction step)
+    {
+        _fleet.Begin(new("1", DataRunKind.Restore, "db.service") { MachineId = "m3" }, step);
+        _fleet.Run("db", Service("Backup=vault"), on: "m3");
+
+        Assert.True((await PassAsync()).IsBusy);
+        Assert.Empty(_fleet.Written.Backups);
+    }
+
+    [Theory]
+    [InlineData(0, 2)]
+    [InlineData(7, 0)]
+    public async Task A_step_of_a_tied_unit_ends_only_if_its_record_is_written(int revision, int written)
+    {
+        _fleet.Add("album", Service("Backup=vault\nMachineOf=db.service", "album"), on: "m2");
+        _fleet.Keep(new("album.service", revision));
+        _fleet.Begin(new("1", DataRunKind.Restore, "db.service") { MachineId = "m3" }, at: DataAction.Backup);
+        _fleet.Lose("m3");
+
+        await PassAsync();
+
+        Assert.Equal(written, _fleet.Written.Backups.Count);
+    }
+
+    [Fact]
+    public void A_unit_on_a_silent_machine_keeps_its_fence_and_holds_no_other_backup_up()
+    {
+        _fleet.Add("mail", Service("Backup=vault", "mail"), on: "m3");
+        _fleet.Keep(new("db.service") { FencedMachine = "m2", OwedSince = _fleet.Now.AddHours(-1) });
+        _fleet.Lose("m2");
+
+        Assert.True(ListChanges() is [{ Unit: "mail.service", Run: not null }]);
     }
 
     private BackupRecord[] ListChanges() => new BackupSchedule(_fleet.State, _ => null, _fleet.Now).ListChanges();

@@ -1,7 +1,9 @@
 using Coreutil.Fleet.Engine.Data;
 using Coreutil.Fleet.Registry.Data;
+using Coreutil.Fleet.Registry.Records;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
+using static Coreutil.Tests.Fleet.SketchedCluster;
 
 namespace Coreutil.Tests.Fleet.Engine.Data;
 
@@ -52,6 +54,8 @@ public sealed class DataPlannerTests
     [InlineData("Replaces=web.service", "", "do not fit there together")]
     [InlineData("Sticky=true", "StateDirectory=db more\n", "has no Backup=")]
     [InlineData("Sticky=true", "StateDirectory=db/inner\n", "^$")]
+    [InlineData("Sticky=true", "", "has no Backup=")]
+    [InlineData("Once=true", "Type=oneshot\n", "^$")]
     public void A_move_must_suit_each_tied_unit(string demands, string settings, string refusal)
     {
         _fleet.Add("web", Text("web"), on: "m3");
@@ -117,6 +121,71 @@ public sealed class DataPlannerTests
         _fleet.Publish(_fleet["db"], "failed", "failed");
 
         Assert.Equal(mustBeHealthy, Plan(_move with { Kind = kind }).Run!.Healthy.Contains("db.service"));
+    }
+
+    [Theory]
+    [InlineData(DataRunKind.Move, "Prepare@m3 Backup@m2 Check@m3 Prepare@m3 Stop@m2 FinalBackup@m2 Download@m3")]
+    [InlineData(DataRunKind.Restore, "Prepare@m3 Download@m3 Prepare@m3 Stop@m2")]
+    public void A_transfer_looks_for_running_jobs_again_right_before_the_stop(DataRunKind kind, string steps)
+    {
+        var planned = Plan(_move with { Kind = kind }).Run!.Steps;
+
+        Assert.Equal($"{steps} Install@m3 Switch@m3 Start@m3", string.Join(' ', planned.Select(step => $"{step.Action}@{step.Machine}")));
+        Assert.Distinct(planned.Select(step => step.Id));
+    }
+
+    [Fact]
+    public void No_move_begins_during_a_deployment()
+    {
+        _fleet.AddDeployment(OperationPhase.Running);
+
+        Assert.Matches("deployment 1 is under way", Plan(_move).Refusal);
+    }
+
+    [Fact]
+    public void A_move_leaves_no_kept_volume_of_an_image_behind()
+    {
+        _fleet.Add("tied", Container("Volume=/var/lib/db:/db", "MachineOf=db.service\nImageVolumes=keep"), on: "m2");
+
+        Assert.Matches("its data cannot move", Plan(_move).Refusal);
+    }
+
+    [Fact]
+    public void A_restore_in_place_needs_nothing_that_only_a_move_needs()
+    {
+        _fleet.Add("tied", Service("Sticky=true\nMachineOf=db.service", "db more"), on: "m2");
+        _fleet.Drain("m2");
+
+        Assert.Null(Plan(_move with { Kind = DataRunKind.Restore, MachineId = "m2" }).Refusal);
+    }
+
+    [Fact]
+    public void The_data_of_a_tied_unit_does_not_replace_that_of_its_sibling()
+    {
+        _fleet.Add("shard@1", Service("Backup=vault\nMachineOf=db.service", "own shard"), on: "m2");
+        _fleet.Add("shard@2", Service("Sticky=true", "shard"), on: "m3");
+
+        Assert.Matches("state:shard there is the data of another unit", Plan(_move).Refusal);
+    }
+
+    [Theory]
+    [InlineData("m2", DataRunKind.Backup, "bring it back")]
+    [InlineData("m2", DataRunKind.Restore, "may still run there")]
+    [InlineData("m3", DataRunKind.Move, "m3 cannot take")]
+    public void A_machine_whose_fleetd_has_left_takes_no_part(string machineId, DataRunKind kind, string refusal)
+    {
+        _fleet.ChangeMachines(machineId, machine => machine with { LeavesWith = [] });
+
+        Assert.Matches(refusal, Plan(_move with { Kind = kind }).Refusal);
+    }
+
+    [Fact]
+    public void One_directory_away_from_its_current_copy_prevents_a_backup()
+    {
+        _fleet.RecordUse("state:files", "old");
+        _fleet.Add("db", Service("Backup=vault", "db files"), on: "m2");
+
+        Assert.Matches("is not on its current copy", Plan(new("1", DataRunKind.Backup, "db.service")).Refusal);
     }
 
     private (DataRun? Run, string? Refusal) Plan(DataRequest request) => new DataPlanner(_fleet.State, _fleet.Now).Plan(request);

@@ -2,8 +2,11 @@ using Coreutil.Fleet.Engine.Data;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Registry.Data;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Tests.Fleet.Backups;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
+using static Coreutil.Tests.Fleet.SketchedCluster;
 
 namespace Coreutil.Tests.Fleet.Engine.Data;
 
@@ -183,6 +186,7 @@ public sealed class DataStagesTests
     [InlineData("", "db", "m1", false)]
     [InlineData("", "other", "m2", false)]
     [InlineData("Global=true", "db", "m2", false)]
+    [InlineData("", "other db", "m2", true)]
     public void A_move_holds_a_new_unit_only_beside_its_copies(string demands, string directory, string machineId, bool isHeld)
     {
         var run = _fleet.Begin(_move, at: DataAction.Download).Run!;
@@ -200,6 +204,142 @@ public sealed class DataStagesTests
 
         var uses = changes.SelectMany(change => change.Wanted!.Uses).Select(use => $"{use.Unit} {use.Machine} {use.Standing}");
         Assert.Equal(["db.service m2 Older", "db.service m3 Current", "wal.service m2 Older"], uses);
+    }
+
+    [Theory]
+    [InlineData(DataAction.Backup, "m3", true)]
+    [InlineData(DataAction.Download, "m2", false)]
+    [InlineData(DataAction.Switch, "m3", false)]
+    [InlineData(DataAction.Start, "m3", true)]
+    public void A_move_fails_only_with_a_machine_that_it_still_needs(DataAction step, string lost, bool fails)
+    {
+        var record = _fleet.Begin(_move, step);
+        _fleet.Lose(lost);
+
+        Assert.Equal(fails, Judge(record) is DataVerdict.End { Result.Error: not null });
+    }
+
+    [Theory]
+    [InlineData(DataRunKind.Move, true)]
+    [InlineData(DataRunKind.Restore, true)]
+    [InlineData(DataRunKind.Backup, false)]
+    public void A_deployment_ends_each_run_that_would_stop_units(DataRunKind kind, bool fails)
+    {
+        var record = _fleet.Begin(_move with { Kind = kind });
+        _fleet.AddDeployment(OperationPhase.Running);
+
+        Assert.Equal(fails, ResultOf(record).Error is not null);
+    }
+
+    [Theory]
+    [InlineData("m2", true)]
+    [InlineData("away", false)]
+    public void A_run_waits_for_the_chores_of_the_machines_that_answer(string machineId, bool waits)
+    {
+        var record = _fleet.Begin(new("1", DataRunKind.Verify, "db.service"), at: DataAction.Verify);
+
+        Assert.Equal(waits, TaskOf(record.WithChores([new("0", DataAction.Discard, "db.service", machineId, [])])) is null);
+    }
+
+    [Fact]
+    public void A_stop_names_and_awaits_each_unit_of_the_group()
+    {
+        _fleet.Add("reader", Service(""), on: "m2");
+        var record = _fleet.Begin(_move, at: DataAction.Stop);
+        Answer(record.Run!.Current, new());
+        _fleet.Unpublish("db");
+
+        Assert.Equal(["db.service", "reader.service"], TaskOf(record)!.Units);
+        Assert.IsType<DataVerdict.Wait>(Judge(record));
+    }
+
+    [Fact]
+    public void A_restore_fails_if_the_old_machine_falls_silent_without_a_fence()
+    {
+        var record = _fleet.Begin(_move with { Kind = DataRunKind.Restore }, at: DataAction.Stop);
+        _fleet.Lose("m2");
+
+        Assert.Matches("has no fence", ResultOf(record).Error);
+    }
+
+    [Fact]
+    public void A_move_is_not_done_while_the_old_machine_has_the_unit()
+    {
+        var record = _fleet.Begin(_move, at: DataAction.Start);
+        Assert.Matches("has not left", Assert.IsType<DataVerdict.Wait>(Judge(record)).Reason);
+
+        _fleet.Lose("m2");
+
+        Assert.Matches("forget-machine m2", Assert.IsType<DataVerdict.Wait>(Judge(record)).Reason);
+    }
+
+    [Fact]
+    public void The_start_gets_the_longest_timeout_of_the_group_and_spares_a_unit_that_was_ill()
+    {
+        _fleet.Fail(_fleet.Add("ill", Service("DeployTimeoutSec=60"), on: "m2"));
+        var slow = _fleet.Add("slow", Service("DeployTimeoutSec=1200"), on: "m2");
+        var record = _fleet.Begin(new("1", DataRunKind.Restore, "db.service"), at: DataAction.Start);
+        _fleet.Publish(slow, "activating", "start");
+
+        Assert.Equal(TimeSpan.FromMinutes(20), Assert.IsType<DataVerdict.Wait>(Judge(record)).Timeout);
+    }
+
+    [Fact]
+    public void An_installed_copy_gets_the_generation_after_the_newest_snapshot()
+    {
+        DataSnapshot[] snapshots = [ScriptedRestic.Snapshot(2) with { Generation = 4 }, ScriptedRestic.Snapshot(1)];
+
+        var record = _fleet.Keep(_fleet.Begin(_move, at: DataAction.Install) with { Snapshots = snapshots });
+
+        Assert.Equal(5, TaskOf(record)!.Generation);
+    }
+
+    [Fact]
+    public void The_target_is_told_the_last_snapshot_that_the_move_has_made()
+    {
+        var record = _fleet.Begin(_move, at: DataAction.Download);
+        var run = record.Run!;
+        foreach (int step in Enumerable.Range(0, run.Done))
+        {
+            run.Steps[step] = run.Steps[step] with { Result = new() { Snapshot = ScriptedRestic.Snapshot(step) } };
+        }
+
+        Assert.Equal(ScriptedRestic.Snapshot(run.Done - 1).Id, TaskOf(record)!.Snapshot);
+    }
+
+    [Fact]
+    public void A_tied_unit_does_not_get_the_source_or_the_snapshot_of_a_restore()
+    {
+        _fleet.Add("album", Container("Volume=album:/a", "Backup=own\nMachineOf=db.service"), on: "m2");
+        var restore = _move with { Kind = DataRunKind.Restore, Source = "live.service", Snapshot = "0123abcd" };
+
+        var task = new DataTasks(_fleet.State, _ => _secret).OrderOf(_fleet.Begin(restore, at: DataAction.Check).Run!).Task;
+
+        Assert.True(task is { Secret: "own", Source: null, Snapshot: null, Image: "images.invalid/any" });
+    }
+
+    [Theory]
+    [InlineData("gone.service", "former")]
+    [InlineData("foreign.service", "vault")]
+    public void A_source_that_is_no_unit_is_read_with_its_last_secret_or_with_that_of_the_target(string source, string secret)
+    {
+        _fleet.Keep(new("gone.service") { Secret = new("former", "1") });
+
+        var record = _fleet.Begin(new("1", DataRunKind.Restore, "db.service") { Source = source }, at: DataAction.Download);
+
+        Assert.Equal(secret, TaskOf(record)!.Secret);
+    }
+
+    [Theory]
+    [InlineData(DataAction.Check, false)]
+    [InlineData(DataAction.Stop, true)]
+    [InlineData(DataAction.Switch, true)]
+    [InlineData(DataAction.Start, false)]
+    public void A_move_holds_a_tied_unit_without_data_from_the_stop_to_the_switch(DataAction step, bool isHeld)
+    {
+        var web = _fleet.Add("web", Text("web", "MachineOf=db.service"), on: "m2");
+
+        Assert.Equal(isHeld, _fleet.Begin(_move, step).Run!.Holds(web, "m2"));
     }
 
     private DataVerdict Judge(BackupRecord record) => new DataStages(record.Run!, _fleet.State).Judge(record);

@@ -58,4 +58,60 @@ public sealed class DataCommandTests : IDisposable
 
         _fleet.Fails("data use --force db m3", "No file was deleted");
     }
+
+    [Fact]
+    public void A_verification_reads_the_snapshot_that_is_named() => _fleet.Fails("data verify db --snapshot 0000000f", "no such snapshot");
+
+    [Fact]
+    public void A_restore_names_the_earlier_files_and_the_list_repeats_the_warning_of_a_backup()
+    {
+        _fleet.Vault.Failures[DataAction.Install] = new() { SetAside = ["/old"] };
+        _fleet.Vault.Failures[DataAction.Backup] = new() { Snapshot = _fleet.Record().Snapshots[0], Warnings = ["it is local"] };
+
+        Says("Set the earlier files aside in /old on m2", _fleet.Type("data restore db"));
+        Says("WARNING: db.service: it is local", _fleet.Type("data backup db", "data list"));
+    }
+
+    [Fact]
+    public void A_list_for_scripts_has_no_second_table()
+    {
+        string[] flags = ["--no-legend", "--fields data", "-o json"];
+
+        Assert.All(flags, flag => Assert.DoesNotMatch("00000001", _fleet.Type($"data list {flag}")));
+    }
+
+    [Fact]
+    public void An_application_has_the_data_that_it_shares_but_not_the_units_of_others()
+    {
+        _fleet.Type($"deploy --app shop {_fleet.Write("web.service", Service("Sticky=true", "web"))}");
+        _fleet.Start(Service("", "web"), "reader");
+
+        Says("state:web", _fleet.Type("data list --app shop web"));
+        _fleet.Fails("data restore --app shop db", "no data of 'db'");
+        _fleet.Fails("data forget --app shop reader", "no data of 'reader'");
+    }
+
+    [Fact]
+    public void The_dry_run_of_a_drain_moves_nothing_and_minds_only_sticky_services()
+    {
+        _fleet.StartOn("m2", ScriptedFleet.Text("web"), "web");
+        _fleet.StartOn("m2", Dump("Sticky=true\nOnce=true", "dumps"), "dump");
+
+        Says("Would move db.service", _fleet.Type("unload dump", "drain --with-data --dry-run m2"));
+        Assert.Equal("m2", _fleet.PlaceOf("db"));
+
+        _fleet.StartOn("m2", ScriptedFleet.Text("kept", "Sticky=true"), "kept");
+        _fleet.Fails("drain --with-data m2", "kept.service keeps no data");
+        Assert.Equal("m2", _fleet.PlaceOf("db"));
+    }
+
+    [Fact]
+    public void A_choice_minds_neither_the_timer_of_its_unit_nor_the_data_that_another_unit_lacks()
+    {
+        _fleet.Type($"submit {_fleet.Write("db.timer", "[Timer]\nOnCalendar=2040-01-01\n")}");
+        _fleet.Start(Service("Sticky=true", "other"), "other");
+        _fleet.Type("drain m1", "unload other", "start other");
+
+        Assert.DoesNotMatch("other", _fleet.Type("data use db.* m2"));
+    }
 }
