@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Admission;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
+using static Coreutil.Tests.Fleet.SketchedCluster;
 
 namespace Coreutil.Tests.Fleet.Admission;
 
@@ -40,6 +41,34 @@ public sealed class AdmissionRequestTests
             DesiredState = state,
             IsReplacing = true,
         };
+
+        Assert.Equal(expected, request.Judge(_cluster.Registry).About("collides"));
+    }
+
+    [Theory]
+    [InlineData("a@1.service", "a@.service", true, Ruling.Refused)]
+    [InlineData("a@1.service", "a@1.service", false, Ruling.Accepted)]
+    [InlineData("a@2.service", "a@2.service", false, Ruling.Refused)]
+    [InlineData("a@2.service", "a@.service", false, Ruling.Accepted)]
+    [InlineData("c@1.service", "c@.service", false, Ruling.Refused)]
+    public void An_instance_is_judged_with_the_file_that_it_would_get(string unit, string file, bool isReplacing, Ruling expected)
+    {
+        _cluster.Submit("a@", Text("v"));
+        _cluster.Submit("a@1", Text("v"));
+        _cluster.Run("b", Text("v", "Port=8000"));
+        var request = new AdmissionRequest { Units = [unit], Files = [new(file, Text("v", "Port=8000"))], IsReplacing = isReplacing };
+
+        Assert.Equal(expected, request.Judge(_cluster.Registry).About("collides"));
+    }
+
+    [Theory]
+    [InlineData("launched", Ruling.Refused)]
+    [InlineData(null, Ruling.Accepted)]
+    public void A_stored_unit_is_judged_in_its_new_state(string? state, Ruling expected)
+    {
+        _cluster.ChangeMachines("m1 m2 m3", machine => machine with { Ingress = new(80, 443, HasAcme: false) });
+        _cluster.Submit("web", Container("PublishPort=80:80"));
+        var request = new AdmissionRequest { Units = ["web.service"], DesiredState = state };
 
         Assert.Equal(expected, request.Judge(_cluster.Registry).About("collides"));
     }

@@ -105,5 +105,71 @@ public sealed class MachineRulesTests
         Assert.Equal(Ruling.Accepted, Deploy(Unit("blog", Text("v", "Port=auto\nRoute=http://b.test"))).About("password"));
     }
 
+    [Theory]
+    [InlineData("MachineID=m1", false, Ruling.Refused)]
+    [InlineData("", false, Ruling.Accepted)]
+    [InlineData("", true, Ruling.Refused)]
+    public void Newer_machines_help_only_if_they_may_run_the_unit_and_lead(string demands, bool isDisabled, Ruling expected)
+    {
+        _cluster.ChangeMachines("m1", machine => machine with { Revision = Revisions.Release03 });
+        _cluster.ChangeMachines("m2 m3", machine => machine with { IsEngineDisabled = isDisabled });
+
+        Assert.Equal(expected, Deploy(Unit("web", Text("v", $"Port=auto\n{demands}"))).About("too old"));
+    }
+
+    [Theory]
+    [InlineData("web", "RouteRedirect=b.test", "m1 m2", Ruling.Refused)]
+    [InlineData("web", "RouteRedirect=b.test", "m1", Ruling.Accepted)]
+    [InlineData("web", "Surge=true", "m1 m2", Ruling.Refused)]
+    [InlineData("web", "Surge=true", "m1", Ruling.Accepted)]
+    [InlineData("web@1", "Surge=true", "m1 m2", Ruling.Accepted)]
+    public void The_oldest_ingress_decides_about_a_route(string unit, string line, string ingresses, Ruling expected)
+    {
+        _cluster.ChangeMachines("m2", machine => machine with { Revision = Revisions.Release04 });
+        _cluster.ChangeMachines(ingresses, machine => machine with { Ingress = new(80, 443, HasAcme: false) });
+
+        Assert.Equal(expected, Deploy(Unit(unit, Text("v", $"Port=auto\nRoute=http://a.test\n{line}"))).About("an ingress is too old"));
+    }
+
+    [Theory]
+    [InlineData("", Ruling.Accepted)]
+    [InlineData("MachineID=m1", Ruling.Refused)]
+    [InlineData("MachineMetadata=name=m1", Ruling.Refused)]
+    public void One_allowed_machine_that_can_filter_is_enough(string demands, Ruling expected)
+    {
+        _cluster.ChangeMachines("m1", machine => machine with { HasPrivatePorts = true, PortFilter = new("nft is missing") });
+
+        Assert.Equal(expected, Deploy(Unit("web", Text("v", $"Port=auto\n{demands}"))).About("nft is missing"));
+    }
+
+    [Theory]
+    [InlineData("MachineID=m1", "MachineID=m1")]
+    [InlineData("MachineOf=hub.service", "MachineOf=hub.service")]
+    [InlineData("", "MachineOf=web.service")]
+    [InlineData("MachineID=m1", "MachineID=m2")]
+    public void Containers_that_always_or_never_meet_may_share_a_network(string web, string db) =>
+        Assert.Null(Deploy(Unit("web", Container("Network=back", web)), Unit("db", Container("Network=back", db))).Refusal);
+
+    [Theory]
+    [InlineData("Port=8000", "", Ruling.Refused)]
+    [InlineData("Check=http://:8000/", "", Ruling.Refused)]
+    [InlineData("Port=800%i", "", Ruling.Accepted)]
+    [InlineData("Port=8000\nConflicts=web@*", "", Ruling.Accepted)]
+    [InlineData("", "PIDFile=/run/web.pid\n", Ruling.Refused)]
+    [InlineData("", "PIDFile=/run/%n.pid\n", Ruling.Accepted)]
+    [InlineData("", "RuntimeDirectory=web\n", Ruling.Refused)]
+    [InlineData("", "RuntimeDirectory=web-%i\n", Ruling.Accepted)]
+    [InlineData("", "RuntimeDirectory=web\nRuntimeDirectoryPreserve=yes\n", Ruling.Accepted)]
+    public void A_running_instance_may_surge_only_if_its_sibling_takes_nothing_from_it(string demands, string settings, Ruling expected) =>
+        Assert.Equal(expected, Deploy(_cluster.Run("web@1", Text("v", $"Surge=true\n{demands}", settings))).About("cannot share"));
+
+    [Theory]
+    [InlineData("PublishPort=8080:80", Ruling.Refused)]
+    [InlineData("PublishPort=127.0.0.1:8080:80", Ruling.Refused)]
+    [InlineData("PublishPort=127.0.0.1::80", Ruling.Accepted)]
+    [InlineData("ContainerName=web", Ruling.Refused)]
+    public void A_container_may_surge_only_without_a_fixed_port_or_name(string line, Ruling expected) =>
+        Assert.Equal(expected, Deploy(Unit("web@1", Container(line, "Surge=true\nPort=80"))).About("cannot share"));
+
     private Verdict Deploy(params Job[] units) => _cluster.Judge(ProposalKind.Deployment, units);
 }
