@@ -216,6 +216,127 @@ public sealed class DeployPlanningTests
         Assert.Equal(isForgotten, AppHistory.FindExpired(first with { Number = next }, _cluster.Registry).Contains(1));
     }
 
+    [Fact]
+    public async Task A_prune_needs_the_whole_directory() =>
+        (await _cluster.RefusalOfAsync(Whole(("a-web", Text("v"))) with { IsWhole = false })).Says("--prune needs");
+
+    [Theory]
+    [InlineData("b-web@1.service", "belongs to the application b")]
+    [InlineData(null, "is null")]
+    public async Task A_removal_must_name_a_unit_that_no_other_application_has(string? unit, string reason)
+    {
+        _cluster.Run("b-web@1", Text("v"), app: "b");
+
+        (await _cluster.RefusalOfAsync(DryRun() with { App = "a", Remove = [unit!] })).Says(reason);
+    }
+
+    [Fact]
+    public async Task A_new_unit_may_take_the_port_of_a_pruned_one()
+    {
+        _cluster.Run("a-old", Text("v", "Port=8000"), app: "a");
+
+        Assert.Single((await _cluster.PlanAsync(Whole(("a-new", Text("v", "Port=8000"))))).Removals);
+    }
+
+    [Fact]
+    public async Task A_count_may_stand_beside_a_named_instance() =>
+        Assert.Equal(4, (await _cluster.PlanAsync(DryRun(("web@", Text("v", "Instances=2")), ("web@blue", Text("v"))))).Steps.Length);
+
+    [Fact]
+    public async Task A_lower_count_is_refused_for_a_sticky_instance()
+    {
+        _cluster.Run("db@1", Database());
+
+        (await _cluster.RefusalOfAsync(DryRun(("db@", $"{Database()}Instances=0\n")))).Says("would lose its machine");
+    }
+
+    [Theory]
+    [InlineData("Sticky=true", "Sticky=true", 1)]
+    [InlineData("", "Sticky=true", 0)]
+    [InlineData("Sticky=true", "Once=true", 0)]
+    [InlineData("Sticky=true", "Global=true", 0)]
+    [InlineData("Sticky=true\nOnce=true", "Sticky=true", 0)]
+    public void Only_a_sticky_service_is_renamed_and_only_to_a_service(string before, string after, int count)
+    {
+        var old = _cluster.Run("db", Text("db", before, "StateDirectory=db\n"));
+
+        var (renames, _) = Renames.Find([old], [Unit("pg", Text("db", after, "StateDirectory=db\n"))], _cluster.Registry);
+
+        Assert.Equal(count, renames.Count);
+    }
+
+    [Fact]
+    public void A_reader_of_a_volume_is_no_successor()
+    {
+        var old = _cluster.Run("db", Container("Volume=data:/d", "Sticky=true"));
+
+        Assert.Empty(Renames.Find([old], [Unit("viewer", Container("Volume=data:/d:ro"))], _cluster.Registry).Renames);
+    }
+
+    [Fact]
+    public void Renamed_instances_with_one_directory_keep_their_numbers_or_take_free_ones()
+    {
+        Job[] old = [_cluster.Run("db@2", Database()), _cluster.Run("db@7", Database()), _cluster.Run("db@8", Database())];
+
+        var (renames, _) = Renames.Find(old, [.. "123".Select(number => Unit($"pg@{number}", Database()))], _cluster.Registry);
+
+        Assert.Equal(["pg@2.service", "pg@1.service", "pg@3.service"], renames.Select(rename => rename.New.Name));
+    }
+
+    [Theory]
+    [InlineData("other.service", null)]
+    [InlineData("db.service", 1)]
+    public void Neither_a_rollback_nor_a_deployment_of_other_units_ends_a_halted_rename(string unit, int? undoes)
+    {
+        var old = HaltRename();
+        var later = _cluster.AddDeployment(OperationPhase.Done, DeployStep.Replacing(old, "later") with { Unit = unit });
+        _cluster.Set(later with { Plan = later.Plan with { Undoes = undoes } });
+
+        Assert.NotNull(Renames.WhyUnfinished([old.Name], _cluster.Registry));
+        Assert.Null(Renames.WhyUnfinished(["other.service"], _cluster.Registry));
+    }
+
+    [Fact]
+    public void A_unit_is_superseded_only_while_it_is_unloaded_and_has_its_successor()
+    {
+        var old = HaltRename();
+        Assert.Equal([old.Name], Renames.FindSuperseded(_cluster.Registry));
+
+        _cluster.Set(old with { TargetState = TargetState.Launched });
+        Assert.Empty(Renames.FindSuperseded(_cluster.Registry));
+
+        _cluster.Set(old);
+        _cluster.Destroy("pg");
+        Assert.Empty(Renames.FindSuperseded(_cluster.Registry));
+    }
+
+    [Theory]
+    [InlineData("a", "a")]
+    [InlineData("b", null)]
+    [InlineData(null, null)]
+    public void A_change_enters_the_history_of_an_application_only_if_that_has_all_its_units(string? second, string? owner)
+    {
+        string[] units = [_cluster.Run("one", Text("v"), app: "a").Name, _cluster.Run("two", Text("v"), app: second).Name];
+
+        Assert.Equal(owner, AppHistory.FindOwner(units, _cluster.Registry));
+    }
+
+    [Fact]
+    public async Task A_unit_starts_just_before_the_first_job_that_needs_it()
+    {
+        var request = DryRun(
+            ("app", Text("v")),
+            ("fill", Text("j", "Once=true", "[Unit]\nAfter=migrate.service search.service store.service\n")),
+            ("migrate", Text("j", "Once=true", "[Unit]\nWants=store.service\n")),
+            ("search", Text("v")),
+            ("store", Text("v")));
+
+        var steps = (await _cluster.PlanAsync(request)).Steps;
+
+        Assert.Equal(["store", "migrate", "search", "fill", "app"], steps.Select(step => UnitName.Prefix(step.Unit)));
+        Assert.Distinct(steps.Select(step => step.Stage));
+    }
+
     private static string Database(string directories = "db") => Text("db", "Sticky=true", $"StateDirectory={directories}\n");
 
     private static DeployRequest Whole(params (string, string)[] files) =>

@@ -40,6 +40,36 @@ public sealed class RollbackPlanTests
     public void A_unit_that_somebody_else_has_destroyed_or_created_again_is_left_alone(bool isCommitted, string present) =>
         Assert.True(new RollbackPlan(Ended(isCommitted), Names("cache"), Names(present), isPruning: false).IsEmpty);
 
+    [Theory]
+    [InlineData("web@2", "web@ web@2", false, true)]
+    [InlineData("web@2", "web@ web@2", true, false)]
+    [InlineData("web@2", "web@2", false, false)]
+    [InlineData("web@ web@2", "web@ web@2", false, false)]
+    public void Without_a_prune_only_an_instance_that_raised_a_count_goes(string created, string present, bool isJob, bool goes)
+    {
+        var plan = _plan with { App = "a", Steps = [.. created.Split(' ').Select(unit => Creation(unit) with { RunsOnce = isJob })] };
+
+        var rollback = new RollbackPlan(Ended(isCommitted: false) with { Plan = plan }, selected: null, Names(present), isPruning: false);
+
+        Assert.Equal(goes, rollback.Remove.Count > 0);
+    }
+
+    [Fact]
+    public void Commands_checks_and_stopped_or_destroyed_units_do_not_go_back()
+    {
+        var web = _plan.Steps[0];
+        var plan = _plan with
+        {
+            Steps = [web, web with { Unit = "job.service", RunsOnce = true }, web with { Unit = "db.service", IsCheck = true }],
+            Removals = [new("idle.service", "old", CanReturn: false)],
+        };
+
+        var rollback = new RollbackPlan(Ended(isCommitted: true) with { Plan = plan }, selected: null, Names("job db"), isPruning: true);
+
+        Assert.True(rollback.IsEmpty);
+        Assert.Equal([RollbackPlan.KeepsFile("job.service"), RollbackPlan.StaysAway("idle.service")], rollback.Remarks);
+    }
+
     private static HashSet<string> Names(string units) => [.. units.Split(' ').Select(UnitName.Mangle)];
 
     private static DeployStep Creation(string unit) => new($"{unit}.service", "new", Healthy: [], TargetState.Launched, RunsOnce: false);

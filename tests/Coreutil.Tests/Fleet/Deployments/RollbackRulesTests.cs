@@ -57,6 +57,79 @@ public sealed class RollbackRulesTests
         (await _cluster.RefusalOfAsync(DryRun(("job", Text("v1", "Once=true"))) with { Undoes = 1 })).Says("keeps its file");
     }
 
+    [Theory]
+    [InlineData(null, "not in the application a")]
+    [InlineData("b", "the application")]
+    public async Task A_rollback_removes_no_unit_that_has_left_its_application(string? owner, string reason)
+    {
+        var done = _cluster.AddDeployment(OperationPhase.Done);
+        _cluster.Set(done with { Plan = done.Plan with { App = "a" } });
+        var web = _cluster.Run("a-web", Text("v"), app: owner);
+
+        (await _cluster.RefusalOfAsync(DryRun() with { Undoes = 1, App = "a", Remove = [web.Name] })).Says(reason);
+    }
+
+    [Fact]
+    public async Task On_a_single_machine_a_job_returns_without_a_tie()
+    {
+        _cluster.Lose("m2");
+        _cluster.Lose("m3");
+        PruneJob(place: "", RunResult.Succeeded);
+
+        Assert.True((await _cluster.PlanAsync(DryRun(_oldWeb) with { Undoes = 1 })).Creates("job.service"));
+    }
+
+    [Theory]
+    [InlineData("[Unit]\nRequires", true)]
+    [InlineData("[Unit]\nRequisite", true)]
+    [InlineData("[Unit]\nBindsTo", true)]
+    [InlineData("[X-Fleet]\nMachineOf", true)]
+    [InlineData("[Unit]\nPartOf", false)]
+    public async Task A_needed_unit_returns_with_its_own_needs(string setting, bool returns)
+    {
+        Job[] pruned = [_cluster.Submit("db", Text("db", "MachineOf=disk.service")), _cluster.Submit("disk", Text("disk"))];
+        Array.ForEach(pruned, job => _cluster.Destroy(job.Name));
+        var done = _cluster.AddDeployment(OperationPhase.Done);
+        DeployRemoval[] removals = [.. pruned.Select(job => new DeployRemoval(job.Name, job.Unit.Hash, CanReturn: true))];
+        _cluster.Set(done with { Plan = done.Plan with { Removals = removals } });
+
+        var plan = await _cluster.PlanAsync(DryRun(("web", Text("v", settings: $"{setting}=db.service\n"))) with { Undoes = 1 });
+
+        Assert.All(pruned, job => Assert.Equal(returns, plan.Creates(job.Name)));
+    }
+
+    [Fact]
+    public async Task An_old_file_may_need_a_unit_of_the_hosts()
+    {
+        _cluster.AddDeployment(OperationPhase.Done);
+
+        Assert.Single((await _cluster.PlanAsync(DryRun(_oldWeb) with { Undoes = 1 })).Steps);
+    }
+
+    [Fact]
+    public async Task A_failed_job_returns_only_loaded()
+    {
+        PruneJob(place: "", RunResult.Failed);
+
+        var plan = await _cluster.PlanAsync(DryRun(("job", Text("j", "Once=true"))) with { Undoes = 1 });
+
+        Assert.Equal(TargetState.Loaded, Assert.Single(plan.Steps).Target);
+    }
+
+    [Theory]
+    [InlineData(null, true)]
+    [InlineData(1, false)]
+    public async Task A_service_that_has_returned_without_its_timer_is_launched_only_by_a_deployment(int? undoes, bool isLaunched)
+    {
+        var purge = _cluster.Set(_cluster.Run("a-purge", Text("v1"), app: "a") with { TargetState = TargetState.Loaded });
+        var rollback = _cluster.AddDeployment(OperationPhase.Done, DeployStep.Replacing(purge, purge.Unit.Hash) with { From = null });
+        _cluster.Set(rollback with { Plan = rollback.Plan with { App = "a", Undoes = 0 } });
+
+        var plan = await _cluster.PlanAsync(DryRun(("a-purge", Text("v2"))) with { App = "a", Undoes = undoes });
+
+        Assert.Equal(isLaunched, Assert.Single(plan.Steps).Target == TargetState.Launched);
+    }
+
     private static RunRecord RunOf(Job job, RunResult result) => new(new UnitRun("m1", default, result), job.Application.OnceHash);
 
     private void PruneJob(string place, RunResult result)

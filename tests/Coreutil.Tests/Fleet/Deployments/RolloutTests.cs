@@ -211,6 +211,136 @@ public sealed class RolloutTests
         Assert.Equal(isLoss, new StepForecast(_cluster.State).Apply(StepTo(next), next).Loss is not null);
     }
 
+    [Theory]
+    [InlineData("gone.service", null, "gone.service")]
+    [InlineData("gone.service", 1, null)]
+    [InlineData("web@.service", null, "web@1.service")]
+    [InlineData("web@.service", 1, null)]
+    public void Only_a_rollback_may_miss_a_destroyed_unit_or_an_instance_with_its_own_file(string file, int? undoes, string? missed)
+    {
+        string hash = _cluster.Submit("web@", Text("v")).Unit.Hash;
+        _cluster.Run("web@1", Text("own"));
+        var plan = _cluster.AddDeployment(OperationPhase.Running).Plan with { Undoes = undoes, Files = new() { [file] = hash } };
+
+        Assert.Equal(missed, DeployResult.FindMissed(plan, _cluster.State)?.Unit);
+    }
+
+    [Fact]
+    public void Only_the_launched_services_of_the_files_must_be_up_without_a_step()
+    {
+        _cluster.Submit("web@", Text("v"));
+        _cluster.Run("job", Text("v", "Once=true"));
+        _cluster.Run("tick", Text("v"));
+        var files = _cluster.Registry.Jobs.ToDictionary(job => job.Key, job => job.Value.Unit.Hash);
+        _cluster.Run("tick.timer", "[Timer]\nOnCalendar=daily\n");
+        _cluster.Run("web@1", Text("v"));
+        _cluster.Stop(_cluster.Run("web@2", Text("v")));
+        var plan = _cluster.AddDeployment(OperationPhase.Running).Plan with { Files = files };
+
+        Assert.Equal(["web@1.service"], DeployResult.UnchangedOf(plan, _cluster.State));
+    }
+
+    [Fact]
+    public void A_failed_unit_is_reported_before_one_that_still_starts()
+    {
+        _cluster.Publish(_cluster.Run("a", Text("v")), "activating", "start");
+        _cluster.Fail(_cluster.Run("b", Text("v")));
+
+        Assert.Equal("b.service", DeployResult.FindDown(["a.service", "b.service"], _cluster.State)?.Reason.Unit);
+    }
+
+    [Theory]
+    [InlineData("m1", true)]
+    [InlineData("lost", false)]
+    public void A_prune_waits_for_a_stop_only_on_a_machine_that_answers(string machineId, bool waits)
+    {
+        _cluster.Publish(Unit("web", Text("v")), "deactivating", "stop", machineId);
+        var prune = _cluster.AddDeployment(OperationPhase.Running);
+        prune = prune with { Plan = prune.Plan with { Removals = [new("web.service", "old", CanReturn: true)] } };
+
+        Assert.Equal(waits, Removals.Next(prune, _cluster.State) is RolloutAction.Wait);
+    }
+
+    [Theory]
+    [InlineData(OperationPhase.Running, "db", "m1", "db.service is still stopping")]
+    [InlineData(OperationPhase.Restoring, "pg", "m1", "pg.service is still stopping")]
+    [InlineData(OperationPhase.Running, "other", "lost", "does not answer")]
+    [InlineData(OperationPhase.Restoring, "other", "lost", "does not answer")]
+    public void A_rename_waits_while_the_other_writer_may_run(OperationPhase phase, string stopping, string home, string reason)
+    {
+        var old = _cluster.Submit("db", Text("db", "Sticky=true"));
+        _cluster.Publish(Unit(stopping, Text("db")), "deactivating", "stop", on: "m1");
+        var step = StepTo(old) with { Unit = "pg.service", From = null, Renames = new(old.Name, TargetState.Launched, home) };
+
+        Assert.IsType<RolloutAction.Wait>(Next(_cluster.AddDeployment(phase, step))).Reason.Text.Says(reason);
+    }
+
+    [Fact]
+    public void A_rename_waits_for_an_old_unit_that_has_a_machine_but_no_state()
+    {
+        var old = _cluster.Set(_cluster.Submit("db", Text("db", "Sticky=true")) with { TargetMachine = "m1" });
+        var step = StepTo(old) with { Unit = "pg.service", From = null, Renames = new(old.Name, TargetState.Launched, "m1") };
+
+        Assert.IsType<RolloutAction.Wait>(Next(_cluster.AddDeployment(OperationPhase.Running, step)));
+    }
+
+    [Theory]
+    [InlineData("", "", true, true)]
+    [InlineData("", "", false, false)]
+    [InlineData("HealthCmd=true", "", true, false)]
+    [InlineData("", "Check=http://:80/", true, false)]
+    [InlineData("", "Once=true", true, false)]
+    public void Only_a_database_that_has_just_started_unchecked_excuses_a_restart(string lines, string demands, bool isNew, bool excuses)
+    {
+        var db = _cluster.Run("db", Container(lines, demands));
+        _cluster.Run("cache", Text("v"));
+        var web = _cluster.Run("web", Text("v", settings: "[Unit]\nAfter=db.service cache.service\n"));
+        _cluster.Publish(web, "activating", "auto-restart");
+        var deployment = _cluster.AddDeployment(OperationPhase.Running, StepTo(web), StepTo(db));
+        deployment = deployment with { Progress = deployment.Progress with { Applied = isNew ? 2 : 1 } };
+
+        Assert.Equal(excuses, new EarlyRestarts(deployment, _cluster.State).AreAllowed(web, "m1", isNew: false));
+    }
+
+    [Theory]
+    [InlineData(OperationPhase.Running, "Backup=other", true)]
+    [InlineData(OperationPhase.Running, "Backup=vault", false)]
+    [InlineData(OperationPhase.Restoring, "Backup=other", false)]
+    public void Only_a_release_with_a_new_repository_waits_for_its_store(OperationPhase phase, string before, bool isProbed)
+    {
+        string wanted = _cluster.Run("db", Text("v2", "Backup=vault", "StateDirectory=db\n")).Unit.Hash;
+        var present = _cluster.Run("db", Text("v1", before, "StateDirectory=db\n"));
+        var step = phase == OperationPhase.Running ? DeployStep.Replacing(present, wanted) : StepTo(present) with { From = wanted };
+
+        var preparations = new StepPreparations(_cluster.AddDeployment(phase, step), _cluster.State).Of([step]);
+
+        Assert.Equal(isProbed, preparations.Any(one => one.Task is not null));
+    }
+
+    [Theory]
+    [InlineData("active", true)]
+    [InlineData("failed", false)]
+    public void A_restore_waits_for_the_old_download_only_while_the_unit_serves(string active, bool waits)
+    {
+        var old = _cluster.Run("web", Text("v1", Download));
+        var web = _cluster.Run("web", Text("v2"));
+        _cluster.Publish(web, active, "any");
+        var restore = _cluster.AddDeployment(OperationPhase.Restoring, DeployStep.Replacing(old, web.Unit.Hash));
+
+        Assert.Equal(waits, new StepPreparations(restore, _cluster.State).Of(restore.Batch).Length > 0);
+    }
+
+    [Theory]
+    [InlineData("m1", true)]
+    [InlineData("m2", false)]
+    [InlineData("lost", false)]
+    public void Only_a_machine_that_can_answer_is_asked_to_prepare(string machineId, bool isAsked)
+    {
+        _cluster.ChangeMachines("m2", machine => machine with { Revision = Revisions.Release03 });
+
+        Assert.Equal(isAsked, PreparationRule.Of(Unit("web", Text("v", Download)), machineId, _cluster.State, "deploy", "1") is not null);
+    }
+
     private static DeployStep StepTo(Job job) => new(job.Name, job.Unit.Hash, Healthy: [], TargetState.Launched, job.RunsOnce, From: "old");
 
     private RolloutAction Next(Deployment deployment) => new Rollout(deployment, _cluster.State).Next();

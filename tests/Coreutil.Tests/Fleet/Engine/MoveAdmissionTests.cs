@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Engine.Moves;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
@@ -98,6 +99,44 @@ public sealed class MoveAdmissionTests
         var back = _move with { IsProposed = false, Failure = "it has failed" };
 
         Assert.Null(MoveStages.Next(back, _fleet.State, new(TimeSpan.FromHours(1), TimeSpan.Zero)));
+    }
+
+    [Fact]
+    public void A_proposal_gives_way_to_an_undrain_a_lost_target_and_a_deployment()
+    {
+        _fleet.Add("web@1", Text("web"), on: "m1");
+        Assert.Null(Next(_move with { IsDrain = true }));
+        Assert.Null(Next(_move with { To = "lost" }));
+
+        _fleet.AddDeployment(OperationPhase.Running);
+
+        Assert.Null(Next(_move));
+    }
+
+    [Theory]
+    [InlineData(false, 4, "m3")]
+    [InlineData(false, 5, "m1")]
+    [InlineData(true, 0, "m1")]
+    public void A_unit_stays_if_its_download_fails_for_good_or_until_the_timeout(bool isFinal, int minutes, string target)
+    {
+        _fleet.Add("web@1", Text("web", SketchedCluster.Download), on: "m1");
+        _fleet.Fail(Assert.Single(MoveAdmission.PreparationsOf(_move, _fleet.State)), isFinal);
+
+        Assert.Equal(target, MoveStages.Next(_move, _fleet.State, new(TimeSpan.FromMinutes(minutes), TimeSpan.Zero))?.To);
+    }
+
+    [Theory]
+    [InlineData(TargetState.Launched, "active", 3, false)]
+    [InlineData(TargetState.Launched, "active", 2, true)]
+    [InlineData(TargetState.Launched, "activating", 3, true)]
+    [InlineData(TargetState.Loaded, "inactive", 3, true)]
+    public void A_move_waits_until_its_extra_instance_has_stayed_healthy(TargetState target, string active, int seconds, bool waits)
+    {
+        _fleet.Add("web@1", Text("web"), on: "m1");
+        _fleet.Publish(_fleet.Add("web@2", Text("web"), on: "m2", target), active, "any");
+        var passed = TimeSpan.FromSeconds(seconds);
+
+        Assert.Equal(waits, MoveStages.Next(_surge with { Extra = "web@2.service" }, _fleet.State, new(passed, passed))?.IsProposed);
     }
 
     private Move? Next(Move move) => MoveStages.Next(move, _fleet.State, default);

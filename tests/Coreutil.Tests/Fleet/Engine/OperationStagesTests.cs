@@ -1,5 +1,7 @@
 using Coreutil.Fleet.Engine.Runners;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
@@ -178,6 +180,155 @@ public sealed class OperationStagesTests
 
         Assert.Equal(OperationPhase.Done, Advance(check).Phase);
     }
+
+    [Theory]
+    [InlineData(true, "somebody has destroyed")]
+    [InlineData(false, "somebody has stopped")]
+    public void A_restart_starts_no_unit_that_a_user_has_ended_meanwhile(bool isDestroyed, string reason)
+    {
+        var web = _fleet.Add("web@1", Text("web"), on: "m1");
+        var restart = Plan(_restart);
+
+        _fleet.Stop(web);
+        if (isDestroyed)
+        {
+            _fleet.Destroy(web.Name);
+        }
+
+        Assert.Matches(reason, Advance(restart).Reason?.Text);
+    }
+
+    [Fact]
+    public void A_restart_begins_where_a_unit_is_down()
+    {
+        _fleet.Add("web@1", Text("web"), on: "m1");
+        var global = _fleet.Add("logs", Text("logs", "Global=true"));
+        Array.ForEach(["m1", "m3"], id => _fleet.Publish(global, "active", "running", id));
+        _fleet.Fail(global, on: "m2");
+
+        var first = Plan(_restart with { Units = ["web@1.service", global.Name] }).Pending[0];
+
+        Assert.Equal((global.Name, "m2"), (first.Unit, first.Machine));
+    }
+
+    [Fact]
+    public void A_restart_does_not_interrupt_the_first_start()
+    {
+        _fleet.Add("web@1", Text("web"), on: "m1");
+        _fleet.Unpublish("web@1");
+
+        var restart = Plan(_restart);
+
+        Assert.Equal(StepAction.Start, Assert.Single(restart.Pending).Action);
+        AssertWaits(restart, ReasonCode.NotHealthy, seconds: 300);
+    }
+
+    [Theory]
+    [InlineData(RestartStage.Proposed, false, false)]
+    [InlineData(RestartStage.Stopping, false, false)]
+    [InlineData(RestartStage.Done, true, false)]
+    [InlineData(RestartStage.Done, false, true)]
+    public void A_restart_replaces_the_record_of_another_only_if_nobody_needs_it(RestartStage stage, bool isAwaited, bool begins)
+    {
+        var web = _fleet.Add("web@1", Text("web"), on: "m1");
+        var own = Plan(_restart);
+        var other = new Restart("2", web.Name, "m1", StopLimits.Default, stage, [web.Name], Healthy: []);
+        _fleet.Registry = _fleet.Registry with { Restarts = _fleet.Registry.Restarts.Add(other.Name, other) };
+        Keep(own with { Id = "2", Phase = isAwaited ? OperationPhase.Running : OperationPhase.Halted });
+
+        Assert.Equal(begins, Next(own) is OperationAction.BeginRestart);
+    }
+
+    [Fact]
+    public void A_scale_that_waits_for_a_command_holds_back_a_restart_of_its_instances()
+    {
+        _fleet.Publish(_fleet.Add("web@1", Text("web", settings: "Type=oneshot\n"), on: "m1"), "activating", "start");
+        Keep(Plan(_scale with { Count = 0 }));
+
+        Assert.IsType<OperationAction.Wait>(Next(new("2", _restart, OperationPhase.Running, [], [], _fleet.Now)));
+    }
+
+    [Theory]
+    [InlineData(OperationPhase.Running, "web@2", "active", "fails its check", 1, true)]
+    [InlineData(OperationPhase.Running, "web@2", "active", "fails its check", 0, false)]
+    [InlineData(OperationPhase.Running, "web@2", "active", null, 1, false)]
+    [InlineData(OperationPhase.Running, "web@2", "failed", null, 1, false)]
+    [InlineData(OperationPhase.Running, "web@1", "active", "fails its check", 1, false)]
+    [InlineData(OperationPhase.Restoring, "web@2", "active", "fails its check", 1, false)]
+    public void A_scale_is_refused_only_if_it_would_hide_a_bad_release(
+        OperationPhase phase, string tested, string active, string? trouble, int count, bool isRefused)
+    {
+        _fleet.Add("web@1", Text("web"), on: "m1");
+        _fleet.Set(_fleet.Publish(_fleet.Add("web@2", Text("web"), on: "m2"), active, "any") with { Trouble = trouble });
+        _fleet.AddDeployment(phase, DeployStep.Replacing(_fleet[tested], _fleet[tested].Unit.Hash));
+
+        Assert.Equal(isRefused, OperationStages.Plan(_scale with { Count = count }, _fleet.State).Refusal is not null);
+    }
+
+    [Theory]
+    [InlineData("web@1.service", "/bin/local")]
+    [InlineData("web@.service", "/bin/web")]
+    public void Only_the_local_file_of_an_instance_goes_before_the_stored_template(string file, string program)
+    {
+        string hash = _fleet.Submit("other", Text("local")).Unit.Hash;
+
+        var change = Assert.IsType<OperationAction.ChangeUnits>(Next(Plan(_scale with { Files = [new(file, Hash: hash)] })));
+
+        Assert.Matches(program, change.Created["web@1.service"].Text);
+    }
+
+    [Fact]
+    public void A_new_instance_gets_the_current_value_of_its_secret()
+    {
+        _fleet.SetSecret("pw-1", "k-7");
+        _fleet.Submit("web@", Text("web", "Credential=pw-%i"));
+
+        Assert.Matches("pw-1:k-7", Assert.IsType<OperationAction.ChangeUnits>(Next(Plan(_scale))).Created["web@1.service"].Text);
+    }
+
+    [Fact]
+    public void A_scale_fails_if_a_watched_instance_is_stopped()
+    {
+        var web = _fleet.Add("web@1", Text("web"), on: "m1");
+        var watching = Advance(Plan(_scale with { Wait = TimeSpan.FromSeconds(7) }));
+        Assert.Equal(TimeSpan.FromSeconds(7), Assert.IsType<OperationAction.Advance>(Next(watching)).After);
+
+        _fleet.Stop(web);
+
+        AssertWaits(watching, ReasonCode.Conflict, seconds: 0);
+    }
+
+    [Fact]
+    public void A_rebalance_waits_for_a_deployment()
+    {
+        _fleet.AddDeployment(OperationPhase.Running);
+
+        AssertWaits(Plan(new(OperationKind.Rebalance)), ReasonCode.Conflict, seconds: 300);
+    }
+
+    [Theory]
+    [InlineData("state:web-5", "web@5.service")]
+    [InlineData("state:web", "web@1.service")]
+    public void An_instance_that_is_not_sticky_returns_only_if_its_data_has_its_number(string data, string created)
+    {
+        var use = new DataUse("m1", "web@5.service", DataStanding.Current, DataRole.Guest, _fleet.Now);
+        _fleet.Registry = _fleet.Registry with { Data = _fleet.Registry.Data.With(DataPlace.Parse(data), [use]) };
+
+        Assert.Equal(created, Plan(_scale).Pending[0].Unit);
+    }
+
+    [Fact]
+    public void A_scale_does_not_wait_for_an_instance_that_needs_a_stopped_unit()
+    {
+        _fleet.Stop(_fleet.Run("db", Text("db")));
+        var web = _fleet.Run("web@1", Text("web", settings: "[Unit]\nRequires=db.service\n"));
+        _fleet.Set(_fleet.Publish(web, "inactive", "dead") with { TroubleCode = TroubleCode.WaitsForStart });
+
+        Assert.Empty(Advance(Plan(_scale)).Pending);
+    }
+
+    private void Keep(Operation operation) =>
+        _fleet.Registry = _fleet.Registry with { Operations = _fleet.Registry.Operations.Add(operation.Id, operation) };
 
     private Operation Plan(OperationRequest request) =>
         Advance(new("1", request, OperationPhase.Running, [], [], _fleet.Now)) with { Revision = 1 };
