@@ -1,6 +1,7 @@
 using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Tests.Fleet.Simulation.Applications;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Tests.Applets.Fleetctl.Apps;
@@ -60,6 +61,19 @@ public sealed class PlaceholdersTests
         File.Delete(path);
         Assert.Equal("[Service]\n\nUser = onethree\n", text);
     }
+
+    [Theory]
+    [InlineData("APP=other", "set it with --app")]
+    [InlineData("A-B=secret", "--set A-B: write NAME=VALUE")]
+    public void A_bad_assignment_is_refused_without_its_value(string assignment, string reason) =>
+        Assert.Throws<FleetApiException>(() => new Placeholders("shop", [], [assignment])).Message.Says(reason);
+
+    [Theory]
+    [InlineData("A=1\nB=\"$OTHER ${A}\"", 2)]
+    [InlineData("A=1\n\nB=$A", 3)]
+    [InlineData("A=1\nB='$A'\nC=\\$A\n#D=$A\nE=pa$word", null)]
+    public void Only_a_reference_that_Compose_would_fill_is_found(string text, int? line) =>
+        Assert.Equal(line, VariableReferences.FindLine(System.Text.Encoding.UTF8.GetBytes(text)));
 
     private static UnitFile Fill(string line, string value) =>
         new Placeholders("shop", [], [$"V={value}"]).Fill("web.service", $"[Service]\n{line}\n").File;

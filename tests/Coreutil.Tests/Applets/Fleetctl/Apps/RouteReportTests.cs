@@ -1,6 +1,7 @@
 using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Fleet.Overview;
 using Coreutil.Tests.Fleet.Simulation;
+using Coreutil.Tests.Fleet.Simulation.Applications;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Tests.Applets.Fleetctl.Apps;
@@ -52,6 +53,32 @@ public sealed class RouteReportTests
         Pass(65);
 
         Assert.Equal(("", "WARNING: https://a.test: its certificate has not come yet\n"), (_screen.Output, _screen.Error));
+    }
+
+    [Theory]
+    [InlineData(0, 1, "m1", null, "no instance of web.service is healthy")]
+    [InlineData(1, -1, "m1", null, "its certificate has expired")]
+    [InlineData(1, -1, "m1", "the CA refuses", "the CA refuses")]
+    [InlineData(1, 1, "m2", null, "does not serve it yet")]
+    public void A_route_that_does_not_work_gets_a_warning_and_no_address(int healthy, int days, string by, string? error, string warning)
+    {
+        Show(_route with { Healthy = healthy, Expires = _screen.Time.GetUtcNow().AddDays(days), ServedBy = [by], Error = error }, _ingress);
+
+        Begin();
+        Pass(10);
+
+        Assert.Empty(_screen.Output);
+        _screen.Error.Says(warning);
+    }
+
+    [Fact]
+    public void Without_an_ingress_all_warnings_come_at_once()
+    {
+        Show(_route with { Expires = null, Warnings = ["its name points elsewhere"] });
+
+        Begin();
+
+        Assert.Matches("no machine has an ingress.*\n.*points elsewhere", _screen.Error);
     }
 
     private void Show(RouteRow route, params IngressRow[] ingresses) =>

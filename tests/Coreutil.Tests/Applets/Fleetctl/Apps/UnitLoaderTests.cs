@@ -80,6 +80,33 @@ public sealed class UnitLoaderTests : IDisposable
         _screen.Error.Says("values:1: this line is not UTF-8");
     }
 
+    [Theory]
+    [InlineData("web.service", Service, false)]
+    [InlineData("web.service", $"{Service}Restart=sometimes\n[X-Fleet]\nConflict=db.service\n", true)]
+    [InlineData("web.service", $"{Service}[X-Fleet]\nPort=many\n", true)]
+    [InlineData("web.timer", "[Timer]\nOnCalendar=daily\nAccuracySec=soon\n[X-Fleet]\nOnce=true\n", true)]
+    public async Task An_invalid_line_stays_an_error_whatever_follows(string name, string text, bool hasErrors)
+    {
+        Write(name, text);
+        Write("zoo.service", Service);
+        var loader = new UnitLoader(_screen.Context.Error);
+
+        await loader.LoadAllAsync([_directory], TestContext.Current.CancellationToken);
+
+        Assert.Equal(hasErrors, loader.HasErrors);
+    }
+
+    [Fact]
+    public async Task Only_a_value_that_no_file_uses_is_named()
+    {
+        Write("web.service", $"{Service}Nice=@USED@\n");
+        var loader = new UnitLoader(_screen.Context.Error, new(null, [], ["USED=1", "TYPO=2"]));
+
+        await loader.LoadAllAsync([_directory], TestContext.Current.CancellationToken);
+
+        Assert.Equal("WARNING: --set TYPO has no effect, because no file has @TYPO@\n", _screen.Error);
+    }
+
     private void Write(string name, string text)
     {
         string path = Path.Combine(_directory, name);
