@@ -83,6 +83,7 @@ public sealed class InspectionTests
     [InlineData("top web@", 0, "web@1.service", "^$")]
     [InlineData("top typo", 1, "", "does not exist")]
     [InlineData("top --machine m2 web@", 1, "", "no selected machine has these units")]
+    [InlineData("top web@1", 0, "web@1.service", "^$")]
     public async Task Top_shows_the_selected_units_and_fails_if_their_machine_is_silent(string line, int code, string units, string error)
     {
         var screen = new Screen();

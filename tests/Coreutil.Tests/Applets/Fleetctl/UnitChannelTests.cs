@@ -1,9 +1,16 @@
+using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Coreutil.Applets.Fleetctl.Inspection;
+using Coreutil.Applets.Fleetctl.Ssh;
+using Coreutil.Core.Linux;
+using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Agent.Inspection;
+using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Machines;
+using Coreutil.Tests.Fleet;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
@@ -128,10 +135,144 @@ public sealed class UnitChannelTests : IDisposable
         _screen.Error.Says("fleetd has not answered for a minute");
     }
 
+    [Fact]
+    public async Task A_command_does_not_take_an_unreadable_input_for_a_whole_one()
+    {
+        var input = new Pipe();
+        await input.Writer.CompleteAsync(new IOException("disk error"));
+        var exit = _api.TypeAsync("exec web sh", _screen.Context with { OpenBytes = () => (input.Reader.AsStream(), Stream.Null) }, Cancel);
+        await using var channel = await AcceptAsync();
+        await ReceiveAsync(channel);
+        var next = ReceiveAsync(channel);
+
+        while (!exit.IsCompleted)
+        {
+            await channel.SendAsync(ExecMessage.Output, ReadOnlyMemory<byte>.Empty, Cancel).EndAsync();
+            await Task.Delay(5, Cancel);
+        }
+
+        Assert.Equal(1, await exit);
+        _screen.Error.Says("cannot read the standard input: disk error");
+        await Assert.ThrowsAnyAsync<IOException>(() => next);
+    }
+
+    [Fact]
+    public async Task The_input_of_nohup_counts_as_empty()
+    {
+        var input = new Pipe();
+        await input.Writer.CompleteAsync(new UnauthorizedAccessException());
+        var exit = _api.TypeAsync("exec web ls", _screen.Context with { OpenBytes = () => (input.Reader.AsStream(), Stream.Null) }, Cancel);
+        await using var channel = await AcceptAsync();
+        await ReceiveAsync(channel);
+
+        Assert.Equal((ExecMessage.Input, ""), await ReceiveAsync(channel));
+        await channel.SendAsync(ExecMessage.Exit, new byte[1], Cancel);
+        Assert.Equal(0, await exit);
+    }
+
+    [Fact]
+    public async Task A_command_whose_output_is_redirected_gets_no_terminal()
+    {
+        var context = _screen.Context with { IsInputTerminal = true, OutTerminal = null, OpenBytes = () => (Stream.Null, Stream.Null) };
+        var exit = _api.TypeAsync("exec web pg_dump", context, Cancel);
+        await using var channel = await AcceptAsync();
+
+        Assert.Equal((ExecMessage.Start, """{"command":["pg_dump"]}"""), await ReceiveAsync(channel));
+        await channel.SendAsync(ExecMessage.Exit, new byte[1], Cancel);
+        Assert.Equal(0, await exit);
+    }
+
+    [Theory]
+    [InlineData("exec web")]
+    [InlineData("exec web --machine m2 ls")]
+    [InlineData("forward web 1 2")]
+    public async Task A_missing_or_misplaced_word_opens_no_channel(string line) =>
+        Assert.Equal((2, null), (await TypeAsync(line), _target));
+
+    [Fact]
+    public async Task A_command_does_not_run_on_another_machine_than_the_named_one()
+    {
+        _api.OtherMachines.Add(new("m2", "192.0.2.8", MachineState.NoMetadata));
+
+        Assert.Equal((1, null), (await TypeAsync("exec --machine m2 web ls"), _target));
+        _screen.Error.Says("not on machine m2");
+    }
+
+    [Fact]
+    public async Task Failed_connections_do_not_use_up_the_turns_of_a_forwarded_port()
+    {
+        using var local = await LocalPort.ListenAsync(port: 0, _screen.Time, Cancel);
+
+        for (int attempt = 0; attempt < 10; attempt++)
+        {
+            await Assert.ThrowsAsync<IOException>(() => local.OpenInTurnAsync(_ => throw new IOException("refused"), Cancel).Soon());
+        }
+    }
+
+    [Theory]
+    [InlineData(LibC.TryAgain, 0, "1a 1b 2c")]
+    [InlineData(LibC.Interrupted, 0, "1a 1b 2c")]
+    [InlineData(LibC.BrokenPipe, 141, "")]
+    public async Task Each_byte_of_a_command_reaches_its_stream_until_the_reader_leaves(int error, int exit, string expected) =>
+        Assert.Equal((exit, expected), await PassOutputAsync(error));
+
+    [Fact]
+    public async Task A_dump_to_a_full_disk_is_no_success()
+    {
+        const int NoSpace = 28;
+
+        Assert.Matches("cannot write its output", (await Assert.ThrowsAsync<FleetApiException>(() => PassOutputAsync(NoSpace))).Message);
+    }
+
+    [Fact]
+    public async Task A_broken_tunnel_without_another_host_is_tried_once()
+    {
+        int attempts = 0;
+        _api.OpenChannel = _ => throw new FleetApiException($"attempt {++attempts}", new SshException("refused"));
+
+        Assert.Equal((1, 1), (await TypeAsync("forward web"), attempts));
+    }
+
+    [Fact]
+    public async Task A_short_name_reaches_the_unit_of_the_application_and_not_its_namesake()
+    {
+        var cluster = new SketchedCluster();
+        cluster.Run("shop-web", FakeMachine.Text, app: "shop");
+        _api.Operations = cluster.Operations;
+        _api.Add("shop-web.service", "launched", FakeMachine.Text);
+
+        var exit = TypeAsync("exec --app shop web ls");
+        await using var channel = await AcceptAsync();
+        await channel.SendAsync(ExecMessage.Exit, new byte[1], Cancel);
+
+        Assert.Equal((0, "shop-web.service"), (await exit, _target));
+    }
+
     private static async Task<(ExecMessage, string)> ReceiveAsync(ExecChannel channel)
     {
         var (kind, content) = await channel.ReceiveAsync(Cancel).Soon();
         return (kind, Encoding.UTF8.GetString(content));
+    }
+
+    /// <summary>The first write fails, and each later one takes one byte. Returns these bytes, each after its descriptor.</summary>
+    private async Task<(int Exit, string Written)> PassOutputAsync(int firstError)
+    {
+        List<string> writes = [];
+        await using var client = _api.OpenChannel("web");
+        await using var channel = await AcceptAsync();
+        await channel.SendAsync(ExecMessage.Output, "ab"u8.ToArray(), Cancel);
+        await channel.SendAsync(ExecMessage.Error, "c"u8.ToArray(), Cancel);
+        await channel.SendAsync(ExecMessage.Exit, new byte[1], Cancel);
+
+        var exit = new RemoteCommand(client, _screen.Context) { Write = Write }.RunAsync([], hasTerminal: false, Cancel);
+        await _screen.Time.PassUntilAsync(exit, TimeSpan.FromMilliseconds(10));
+        return (await exit, string.Join(' ', writes.Skip(1)));
+
+        (int, int) Write(int descriptor, ReadOnlySpan<byte> bytes)
+        {
+            writes.Add($"{descriptor}{(char)bytes[0]}");
+            return writes.Count == 1 ? (0, firstError) : (1, 0);
+        }
     }
 
     private async Task<ExecChannel> AcceptAsync() =>

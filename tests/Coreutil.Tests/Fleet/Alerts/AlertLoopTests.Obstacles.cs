@@ -1,5 +1,6 @@
 using System.Net;
 using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Tests.Fleet.Alerts;
 
@@ -66,5 +67,46 @@ public sealed partial class AlertLoopTests
         _fleet.Pass(2);
 
         Assert.Matches(refusal, Record.Exception(Enable)?.Message ?? "");
+    }
+
+    [Fact]
+    public void Alerts_that_do_not_fit_into_one_message_follow_in_the_next()
+    {
+        var disks = Enumerable.Range(0, 6).Select(number => new DiskUse($"/{number}{new string('a', 190)}", 1, 95, 0));
+        var machine = Fleets.Machine("full") with { IsNative = true, Vitals = new([.. disks], [], []) };
+
+        _fleet.Do(cancel => _fleet.User.RegisterMachineAsync(machine, TimeSpan.FromDays(1), cancel));
+        _fleet.Pass(90);
+
+        Assert.Equal((2, 6), (_receiver.Attempts.Count, _receiver.Entries.Count));
+    }
+
+    [Fact]
+    public void The_late_failure_of_a_replaced_receiver_is_not_blamed_on_the_new_one()
+    {
+        (_receiver.Status, _alarm) = (null, "the store is full");
+        _fleet.Until(() => _receiver.Attempts.Count > 0, step: 2);
+
+        _receiver.Status = HttpStatusCode.NoContent;
+        Enable();
+        _fleet.Pass(10);
+
+        Assert.Null(_fleet.Registry.Alerts.DeliveryError);
+    }
+
+    [Fact]
+    public void An_error_of_etcd_does_not_bring_its_password_into_the_alerts()
+    {
+        _fleet.Store.Read = key =>
+        {
+            if (key.Contains("pager", StringComparison.Ordinal))
+            {
+                throw new EtcdUnavailableException(["https://root:hush@etcd.invalid"]);
+            }
+        };
+
+        _fleet.Pass(64);
+
+        Assert.Equal("etcd does not return the secret pager", _fleet.Registry.Alerts.HeartbeatError);
     }
 }

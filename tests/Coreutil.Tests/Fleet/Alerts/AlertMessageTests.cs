@@ -46,4 +46,27 @@ public sealed class AlertMessageTests
         Assert.Equal(Expected, body.RootElement.GetProperty("content").GetString());
         Assert.Equal("""{"parse":[]}""", body.RootElement.GetProperty("allowed_mentions").GetRawText());
     }
+
+    [Fact]
+    public void One_message_takes_all_entries_that_fit_each_with_its_state()
+    {
+        var fired = new FiredAlert(AlertKind.UnitFailed.Of("a", "", "").Alert);
+        FiredAlert[] due = [fired, fired with { Told = DateTimeOffset.UnixEpoch }, fired with { HasEnded = true }];
+
+        var message = AlertMessage.Of("n1", due);
+
+        using var body = JsonDocument.Parse(message.Body);
+        Assert.Equal(due, message.Entries);
+        Assert.Matches("(?s)FIRING.*REMINDER.*ENDED", body.RootElement.GetProperty("text").GetString());
+    }
+
+    [Fact]
+    public void A_long_text_of_a_unit_is_cut_and_controls_no_terminal()
+    {
+        string text = $"\e[2J{new string('a', 5000)}";
+
+        var alert = AlertKind.UnitFailed.Of(text, text, text).Alert;
+
+        Assert.All([alert.Subject, alert.Cause, alert.Next], part => Assert.Matches(@"^[^\e]{390,420}$", part));
+    }
 }

@@ -26,7 +26,7 @@ public sealed partial class AlertRulesTests
     [InlineData("other.service", UsualDelay)]
     public void A_deployment_excuses_the_gap_of_a_route_that_needs_its_unit(string deployed, int delay)
     {
-        Put(Web("[Unit]\nRequires=db.service"), _running);
+        Put(Web("[Unit]\nRequires=db.service cache.service"), _running);
 
         Deploy(OperationPhase.Running, StepOf(deployed));
 
@@ -88,11 +88,13 @@ public sealed partial class AlertRulesTests
     [Theory]
     [InlineData(OperationPhase.Done, "FleetUnitFailed b.service")]
     [InlineData(OperationPhase.Restored, "FleetDeploymentHalted 1, FleetUnitFailed b.service")]
+    [InlineData(OperationPhase.Halted, "FleetUnitFailed b.service")]
+    [InlineData(OperationPhase.Running, "FleetDeploymentHalted 1, FleetUnitFailed b.service")]
     public void A_halted_deployment_answers_for_a_dependent_until_a_later_one_takes_over(OperationPhase later, string expected)
     {
         Put(Fleets.Job("a.service", "m1"), _running);
         Put(Fleets.Job("b.service", "m1"), new("loaded", "failed", "failed"));
-        Deploy(OperationPhase.Halted, StepOf("a.service") with { Healthy = ["b.service"] });
+        Deploy(OperationPhase.Halted, StepOf("a.service") with { Healthy = ["a.service", "b.service"] });
 
         Deploy(later, StepOf("a.service"));
 
@@ -135,6 +137,71 @@ public sealed partial class AlertRulesTests
         var drain = new Drain(StopLimits.Default, "aborted") { Code = ReasonCode.Aborted };
 
         _snapshot = _snapshot with { Drains = _snapshot.Drains.Add("m1", drain) };
+
+        Assert.Equal("", Find());
+    }
+
+    [Fact]
+    public void One_failed_unit_keeps_a_halted_deployment_open_whatever_came_before()
+    {
+        Put(Fleets.Job("a.service", "m1"), _running);
+        Put(Fleets.Job("b.service", "m1"), new("loaded", "failed", "failed"));
+        Deploy(OperationPhase.Done, StepOf("b.service"));
+
+        Deploy(OperationPhase.Halted, StepOf("a.service"), StepOf("b.service"));
+
+        Assert.Equal("FleetDeploymentHalted 2, FleetUnitFailed b.service", Find());
+    }
+
+    [Theory]
+    [InlineData(null, "00", false, null)]
+    [InlineData("00", "00", true, null)]
+    [InlineData("01", "00", false, "stop")]
+    [InlineData("00", "01", false, null)]
+    public void A_new_unchanged_stopped_or_restored_unit_is_no_second_version(string? from, string to, bool isCheck, string? stopId)
+    {
+        Put(Fleets.Job("a.service", "m1", TargetState.Loaded) with { StopId = stopId }, _running);
+        Put(Fleets.Job("b.service", "m1"), _running);
+        var restored = StepOf("b.service") with { From = "00", To = "01" };
+
+        Deploy(OperationPhase.Halted, StepOf("a.service") with { From = from, To = to, IsCheck = isCheck }, restored);
+
+        Assert.Equal("", Find());
+    }
+
+    [Theory]
+    [InlineData(ReasonCode.NotHealthy, "a.service", "")]
+    [InlineData(ReasonCode.NotHealthy, "b.service", "FleetOperationHalted restart")]
+    [InlineData(ReasonCode.Incomplete, "a.service", "FleetOperationHalted restart")]
+    public void A_healthy_unit_settles_only_an_operation_that_lacked_nothing_else(string code, string last, string expected)
+    {
+        Put(Fleets.Job("a.service", "m1"), _running);
+        OperationStep[] steps = [new(StepAction.Start, ["a.service"]), new(StepAction.Start, [last])];
+
+        Put(new Operation("1", new(OperationKind.Restart), OperationPhase.Running, [], [.. steps], _now).Halt(new(code, "", "a.service")));
+
+        Assert.Equal(expected, Find());
+    }
+
+    [Theory]
+    [InlineData(OperationKind.Restart, "b.service")]
+    [InlineData(OperationKind.Scale, "a.service")]
+    public void Another_operation_neither_ends_an_alert_nor_raises_one_by_its_restore(OperationKind kind, string unit)
+    {
+        var reason = new OperationReason(ReasonCode.UnitFailed, "it failed");
+        Put(new Operation("1", new(OperationKind.Restart) { Units = ["a.service"] }, OperationPhase.Halted, [], [], _now, Reason: reason));
+
+        Put(new Operation("2", new(kind) { Units = [unit] }, OperationPhase.Restored, [], [], _now.AddHours(1), Reason: reason));
+
+        Assert.Equal("FleetOperationHalted restart a.service", Find());
+    }
+
+    [Fact]
+    public void The_units_of_another_machine_keep_no_halted_drain_open()
+    {
+        Put(Fleets.Job("a.service", "m1"), _running);
+
+        _snapshot = _snapshot with { Drains = _snapshot.Drains.Add("m2", new(StopLimits.Default, "it failed")) };
 
         Assert.Equal("", Find());
     }

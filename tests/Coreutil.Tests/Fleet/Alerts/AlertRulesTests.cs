@@ -72,6 +72,7 @@ public sealed partial class AlertRulesTests
     [InlineData(8, null, "")]
     [InlineData(6, null, "CertificateExpires a.test")]
     [InlineData(8, "refused", "CertificateFails a.test")]
+    [InlineData(-1, "refused", "CertificateExpires a.test, CertificateFails a.test")]
     public void A_certificate_must_be_renewed_in_time(int days, string? error, string expected)
     {
         Put(Fleets.Job("web.service", "m1", demands: ["Port=80", "Route=https://a.test"]), _running, "10.0.0.1:80");
@@ -305,7 +306,7 @@ public sealed partial class AlertRulesTests
 
     private string Find(EtcdHealth? etcd = null)
     {
-        var overview = Survey.Of(_snapshot) with { Etcd = etcd };
+        var overview = etcd is null ? Survey.Of(_snapshot) : Survey.Of(_snapshot, etcd);
         _restarts.Add(overview.Units, _now);
         _faults = AlertRules.Find(new(_snapshot, overview, _now, _restarts, _known));
         _known = Array.ConvertAll(_faults, fault => fault.Alert);

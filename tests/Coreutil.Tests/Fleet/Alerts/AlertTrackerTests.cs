@@ -120,6 +120,98 @@ public sealed class AlertTrackerTests
         Assert.Single(Look(0, "a"));
     }
 
+    [Fact]
+    public void An_alert_that_ends_during_its_first_message_still_gets_its_end()
+    {
+        var first = Look(0, "a");
+        Look(1);
+        Look(15);
+
+        Deliver(first);
+
+        Assert.True(Assert.Single(Deliver(Look(60))).HasEnded);
+        Assert.Empty(Look(60));
+    }
+
+    [Fact]
+    public void A_firing_alert_gets_the_latest_cause_and_keeps_its_beginning()
+    {
+        Look(0, "a");
+
+        _tracker.Observe([AlertKind.UnitRestartsOften.Of("a", "latest", "")], _tracker.Setting, _now.AddHours(1));
+
+        Assert.Equal(("latest", _now), (_tracker.Known[0].Cause, _tracker.Known[0].Since));
+    }
+
+    [Fact]
+    public void Two_short_faults_do_not_add_up()
+    {
+        var fault = AlertKind.UnitFailed.Of("a", "", "");
+        _tracker.Observe([fault], setting: null, _now);
+        _tracker.Observe([], setting: null, _now.AddSeconds(30));
+
+        _tracker.Observe([fault], setting: null, _now.AddSeconds(60));
+
+        Assert.Empty(_tracker.ToLedger(_now).Fired);
+    }
+
+    [Fact]
+    public void Without_a_receiver_nothing_is_due_and_no_ended_alert_is_kept()
+    {
+        _tracker.Observe([AlertKind.UnitRestartsOften.Of("a", "", "")], setting: null, _now);
+        Assert.Empty(_tracker.FindMessage(_now));
+
+        _tracker.Observe([], setting: null, _now);
+        _tracker.Observe([], setting: null, _now.AddSeconds(15));
+
+        Assert.Empty(_tracker.ToLedger(_now).Fired);
+    }
+
+    [Fact]
+    public void A_new_receiver_inherits_the_interval_and_no_error()
+    {
+        _tracker.OnSent(Look(0, "a"), "refused", _now);
+        _tracker.OnAttempt(_now);
+        _tracker.OnHeartbeat("refused");
+
+        _tracker.Observe([], new("other", default), _now);
+
+        Assert.True(_tracker.ToLedger(_now) is { DeliveryError: null, HeartbeatError: null });
+        Assert.Empty(_tracker.FindMessage(_now.AddSeconds(59)));
+    }
+
+    [Fact]
+    public void An_accepted_heartbeat_ends_its_error()
+    {
+        _tracker.OnHeartbeat("refused");
+
+        _tracker.OnHeartbeat(error: null);
+
+        Assert.Null(_tracker.ToLedger(_now).HeartbeatError);
+    }
+
+    [Fact]
+    public void News_go_before_reminders()
+    {
+        Deliver(Look(0, "old"));
+
+        Assert.Equal(["new", "old"], Look(24 * 3600, "old", "new").Select(fired => fired.Alert.Subject));
+    }
+
+    [Theory]
+    [InlineData(true, 0)]
+    [InlineData(false, 1)]
+    public void A_later_message_also_waits_for_a_pending_route_and_for_nothing_else(bool isRoute, int entries)
+    {
+        Deliver(Look(0, "a"));
+        Look(3600, "a");
+        AlertKind[] kinds = [AlertKind.DeploymentHalted, AlertKind.UnitFailed, isRoute ? AlertKind.RouteDown : AlertKind.MachineLost];
+
+        _tracker.Observe([.. kinds.Select(kind => kind.Of("b", "", ""))], _tracker.Setting, _now);
+
+        Assert.Equal(entries, _tracker.FindMessage(_now).Length);
+    }
+
     private FiredAlert[] Look(int seconds, params string[] subjects)
     {
         _now = _now.AddSeconds(seconds);

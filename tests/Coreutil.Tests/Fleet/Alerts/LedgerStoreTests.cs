@@ -55,6 +55,31 @@ public sealed class LedgerStoreTests
         Assert.Equal(stored, StoredCause);
     }
 
+    [Fact]
+    public async Task A_new_pending_alert_and_a_new_attempt_are_each_written_at_once()
+    {
+        var store = NewStore();
+        var pending = new AlertLedger([], [AlertKind.RouteDown.Of("a.test", "", "").Alert]);
+
+        await store.WriteAsync(pending, Cancel);
+        Assert.Single((await NewStore().ReadAsync(Cancel)).Pending);
+
+        await store.WriteAsync(pending with { Attempted = _time.GetUtcNow() }, Cancel);
+        Assert.NotNull((await NewStore().ReadAsync(Cancel)).Attempted);
+    }
+
+    [Fact]
+    public async Task A_new_leader_ends_the_last_alert_of_its_predecessor()
+    {
+        await NewStore().WriteAsync(LedgerOf("former"), Cancel);
+        var store = NewStore();
+        await store.ReadAsync(Cancel);
+
+        await store.WriteAsync(AlertLedger.Empty, Cancel);
+
+        Assert.Null(StoredCause);
+    }
+
     private static AlertLedger LedgerOf(string cause) => new([new(AlertKind.DiskAlmostFull.Of("m1", cause, "").Alert)], []);
 
     private LedgerStore NewStore() => new(_keys, _paths, _time);

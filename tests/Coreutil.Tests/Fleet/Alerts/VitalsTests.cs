@@ -150,6 +150,29 @@ public sealed class VitalsTests : IDisposable
         Assert.True(Count(5, 5));
     }
 
+    [Fact]
+    public void The_history_adds_up_the_errors_and_durations_of_a_minute()
+    {
+        Count(100, 10);
+        Count(110, 11);
+        Count(130, 13);
+
+        var history = Assert.Single(_traffic.Read(_time.GetUtcNow()));
+
+        Assert.Equal((30, 3, 30), (history.Requests[^1], history.Errors[^1], history.Milliseconds[^1]));
+    }
+
+    [Fact]
+    public void A_removed_route_fails_no_more()
+    {
+        Count(0, 0);
+        Assert.True(Count(9, 9));
+
+        _traffic.Add(process: 1, [], _time.GetUtcNow());
+
+        Assert.Empty(_traffic.Failing);
+    }
+
     /// <summary>Returns true if the route fails after these totals.</summary>
     private bool Count(int requests, int errors, bool hasInstance = true, int process = 1)
     {

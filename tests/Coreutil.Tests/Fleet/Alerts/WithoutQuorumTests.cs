@@ -1,4 +1,5 @@
 using Coreutil.Applets.Fleetctl.Alerts;
+using Coreutil.Applets.Fleetctl.Inspection;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Overview;
 
@@ -18,5 +19,18 @@ public sealed class WithoutQuorumTests
         var local = new WithoutQuorum(new("c0ffee", "node", EtcdHealth.Of([]), units), new FleetApiException("no quorum"));
 
         Assert.Equal("shop-db.service", Assert.Single(local.Select("db", "shop", machine)).Name);
+    }
+
+    [Fact]
+    public void A_command_needs_one_service_and_takes_a_running_instance()
+    {
+        string[] running = ["web@2.service", "db.timer", "db.service"];
+        LocalUnitRow[] units = [new("web@1.service", "failed", "failed"), .. running.Select(name => new LocalUnitRow(name, "active", ""))];
+        var local = new WithoutQuorum(new("c0ffee", "node", EtcdHealth.Of([]), units), new FleetApiException("no quorum"));
+
+        Assert.Equal(("web@2.service", "db.service"), (Find("web@"), Find("db*")));
+        Assert.Matches("Name one service", Assert.Throws<FleetApiException>(() => Find("*")).Advice);
+
+        string Find(string word) => UnitLocator.FindLocal(local, word, app: null, machine: null);
     }
 }

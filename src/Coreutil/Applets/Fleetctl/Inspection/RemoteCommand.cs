@@ -27,6 +27,9 @@ internal sealed class RemoteCommand(ExecChannel channel, AppletContext context)
     private static readonly Lazy<Stream> _error = new(StandardStreams.OpenCheckedError);
     private static readonly TimeSpan _fullPipePause = TimeSpan.FromMilliseconds(10);
 
+    /// <summary>Writes some of the bytes to a descriptor. The error is an errno, or 0.</summary>
+    public Func<int, ReadOnlySpan<byte>, (int Count, int Error)> Write { get; init; } = ClientBuild.IsOn ? WriteToStream : WriteToKernel;
+
     public static WindowSize ReadSize() => WindowSize.Of(StandardOutput) ?? WindowSize.Of(StandardInput) ?? new(Rows: 24, Columns: 80);
 
     /// <summary>Returns the command's exit code.</summary>
@@ -66,9 +69,6 @@ internal sealed class RemoteCommand(ExecChannel channel, AppletContext context)
     }
 
     private static IDisposable EnterRawMode() => ClientBuild.IsOn ? new SttyRawMode() : new RawMode(StandardInput);
-
-    private static (int Count, int Error) Write(int descriptor, ReadOnlySpan<byte> bytes) =>
-        ClientBuild.IsOn ? WriteToStream(descriptor, bytes) : WriteToKernel(descriptor, bytes);
 
     /// <summary>A failed stream does not tell how much it has written, so it gets only pieces that can be repeated.</summary>
     private static (int Count, int Error) WriteToStream(int descriptor, ReadOnlySpan<byte> bytes)

@@ -74,7 +74,7 @@ internal sealed class UnitLocator(IFleetApi api, string word, string? machine, A
         };
     }
 
-    private static string FindLocal(WithoutQuorum local, string word, string? app, string? machine)
+    internal static string FindLocal(WithoutQuorum local, string word, string? app, string? machine)
     {
         var services = Array.FindAll(local.Select(word, app, machine), unit => UnitName.Suffix(unit.Name) == "service");
         if (services.DistinctBy(unit => Instance.ServiceOf(unit.Name)).Count() != 1)
