@@ -30,6 +30,8 @@ internal sealed class AcmeTransport(Uri directory, TimeProvider time) : IDisposa
 
     private string? _nonce;
 
+    public TimeSpan RequestTimeout { get => _http.Timeout; init => _http.Timeout = value; }
+
     /// <summary>Empty before <see cref="ReadDirectoryAsync"/>.</summary>
     public JsonObject Directory { get; private set; } = [];
 

@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Ingress.Certificates;
 using Coreutil.Fleet.Overview;
+using Coreutil.Fleet.Registry.Records;
 using static Coreutil.Tests.Fleet.Certificates.CertificateBench;
 
 namespace Coreutil.Tests.Fleet.Certificates;
@@ -316,6 +317,64 @@ public sealed class OrderTests : IAsyncDisposable
         await _bench.PassAsync(TimeSpan.Zero);
 
         Assert.Equal(attempts, _bench.Record.Attempts);
+    }
+
+    [Fact]
+    public async Task The_CA_gets_the_contact_and_the_host_once_all_ingresses_can_answer()
+    {
+        await _bench.StartAsync();
+        await _bench.RestartAsync("me@b.test");
+
+        await _bench.UntilIssuedAsync();
+
+        var (account, order) = (Ca.Requests.Single(one => one.Step == "account"), Ca.Requests.Single(one => one.Step == "new"));
+        Assert.Equal("""{"termsOfServiceAgreed":true,"contact":["mailto:me@b.test"]}""", account.Payload!.ToJsonString());
+        Assert.Equal("""{"identifiers":[{"type":"dns","value":"a.test"}]}""", order.Payload!.ToJsonString());
+        Assert.Equal(TimeSpan.FromSeconds(3), order.Time - account.Time);
+    }
+
+    [Theory]
+    [InlineData(403, 4)]
+    [InlineData(429, 2)]
+    public async Task The_pause_grows_only_if_the_next_attempt_needs_a_new_order(int status, int minutes)
+    {
+        await _bench.StartAsync();
+        Ca.Fail("finalize", status);
+        await _bench.UntilFailedAsync();
+
+        await _bench.PassAsync(TimeSpan.FromMinutes(2));
+        await _bench.UntilAsync(() => _bench.Time.Awaited is []);
+
+        Assert.Equal((2, _bench.Now.AddMinutes(minutes)), (_bench.Record.Attempts, _bench.Record.RetryAt));
+    }
+
+    [Fact]
+    public async Task A_new_host_goes_before_renewals_and_before_hosts_that_keep_failing()
+    {
+        string[] others = [.. Enumerable.Range(0, 8).Select(number => $"h{number}.test")];
+        await _bench.StartAsync(string.Join(' ', others.Append(Host).Select(host => $"https://{host}")));
+        foreach (var (index, host) in others.Index())
+        {
+            CertificateRecord record = index < 4 ? new() { Attempts = 9 } : new() { Expires = _bench.Now };
+            await _bench.NewStore().SwapAsync(host, CertificateRecord.None, record, CancellationToken.None);
+        }
+
+        await _bench.PassAsync(TimeSpan.Zero);
+
+        Assert.Equal(1, _bench.Record.Attempts);
+    }
+
+    [Fact]
+    public async Task A_stored_order_without_a_usable_certificate_is_replaced()
+    {
+        await _bench.StartAsync();
+        Ca.Fail("certificate", 200, times: 2);
+        await _bench.UntilFailedAsync();
+
+        await _bench.PassAsync(TimeSpan.FromMinutes(2));
+        await _bench.UntilIssuedAsync();
+
+        Assert.Equal(2, Ca.Count("new"));
     }
 
     private async Task StartUntilFinalizedAsync()

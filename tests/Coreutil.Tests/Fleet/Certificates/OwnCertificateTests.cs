@@ -84,6 +84,34 @@ public sealed class OwnCertificateTests : IAsyncLifetime
         Assert.Equal(version, $"{_bench.Registry.Snapshot.CurrentSecret(Own)}");
     }
 
+    [Fact]
+    public async Task A_certificate_without_an_end_leaves_room_for_the_pause_of_0_4_0()
+    {
+        string version = await SetAsync(PemOf(Host, DateTimeOffset.MaxValue.AddDays(-1)));
+
+        Assert.Equal((version, 9998), (_bench.Record.Secret, _bench.Record.RetryAt?.Year));
+    }
+
+    [Fact]
+    public async Task A_record_that_another_keeper_has_removed_comes_back()
+    {
+        string version = await SetAsync(PemOf(Host, _bench.Now.AddDays(30)));
+
+        await _bench.NewStore().SwapAsync(Host, _bench.Record, wanted: null, CancellationToken.None);
+        await _bench.PassAsync(TimeSpan.Zero);
+
+        Assert.Equal(version, _bench.Record.Secret);
+    }
+
+    [Fact]
+    public async Task A_certificate_without_its_key_is_not_used()
+    {
+        await SetAsync(PemOf(Host, _bench.Now.AddDays(30)).Split("-----BEGIN PRIVATE")[0]);
+
+        Assert.Null(_bench.Record.Secret);
+        Assert.Matches("the secret own is no PEM", _bench.Record.Error);
+    }
+
     private static string PemOf(string host, DateTimeOffset end)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Coreutil.Fleet.Ingress.Certificates;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Tests.Fleet.Certificates;
@@ -200,6 +201,61 @@ public sealed class RenewalTests : IAsyncLifetime
     [InlineData("""{"suggestedWindow":{"start":"2026-01-01T00:00:00Z"}}""")]
     public void A_window_needs_both_of_its_times(string response) =>
         Assert.Null(RenewalRules.WindowOf(JsonNode.Parse(response)!.AsObject()));
+
+    [Fact]
+    public async Task A_failed_renewal_leaves_the_certificate_in_use_and_the_account_as_it_is()
+    {
+        await _bench.UntilIssuedAsync();
+        var issued = _bench.Record;
+        Ca.Fail("finalize", 403);
+
+        await _bench.PassAsync(TimeSpan.FromDays(60));
+        await _bench.UntilFailedAsync();
+
+        Assert.Equal((issued.Secret, issued.Expires), (_bench.Record.Secret, _bench.Record.Expires));
+        Assert.Equal(issued.Secret, $"{_bench.Registry.Snapshot.CurrentSecret(CertificateBench.Secret)}");
+        Assert.Single(Ca.AccountKeys);
+    }
+
+    [Fact]
+    public async Task Another_CA_is_told_of_no_replacement()
+    {
+        Suggest(70, 72);
+        await _bench.UntilIssuedAsync();
+
+        await _bench.RestartAsync(path: "directory/other");
+        await _bench.UntilIssuedAsync();
+
+        Assert.Equal(["", ""], Replaced);
+    }
+
+    [Fact]
+    public async Task The_cleanup_spares_the_kept_versions_and_those_of_units()
+    {
+        var (store, cancel) = (_bench.NewStore(), TestContext.Current.CancellationToken);
+        var (kept, used) = (await store.AddAsync("pem", "kept", cancel), await store.AddAsync("pem", "used", cancel));
+        var unused = await store.AddAsync("pem", "unused", cancel);
+        var mail = SketchedCluster.Unit("mail", $"[X-Fleet]\nCredential=pem\n{SecretPins.Setting}={used}\n");
+        await _bench.Registry.CreateJobAsync(mail.Name, mail.Unit, mail.TargetState, cancel);
+        await _bench.PassAsync(TimeSpan.Zero);
+
+        await store.RemoveAsync([kept, used, unused], [$"{kept}"], cancel);
+
+        Assert.Equal(("kept", "used"), (await store.ReadAsync(kept, cancel), await store.ReadAsync(used, cancel)));
+        await Assert.ThrowsAsync<InvalidDataException>(() => store.ReadAsync(unused, cancel));
+    }
+
+    [Fact]
+    public async Task A_failed_read_of_the_account_is_not_remembered()
+    {
+        var store = _bench.NewStore();
+        _bench.Keys.WriteFailure = new IOException("the store is full");
+        await Assert.ThrowsAsync<IOException>(() => store.ReadAccountAsync(CancellationToken.None));
+
+        _bench.Keys.WriteFailure = null;
+
+        Assert.Matches("PRIVATE KEY", await store.ReadAccountAsync(CancellationToken.None));
+    }
 
     private void Suggest(int startDay, int endDay) => Ca.Window = (_bench.Now.AddDays(startDay), _bench.Now.AddDays(endDay));
 }
