@@ -39,6 +39,9 @@ internal sealed partial class PortFilter(
     /// <summary>Called when <see cref="State"/> has changed.</summary>
     public Action? OnChanged { get; init; }
 
+    /// <summary>Returns the address from which this machine would call a host and port.</summary>
+    public Func<string, int, IPAddress?> FindAddressTowards { get; init; } = LocalAddress.Towards;
+
     public async Task RunAsync(CancellationToken cancel)
     {
         for (; ; )
@@ -217,7 +220,7 @@ internal sealed partial class PortFilter(
     private string? FindSource()
     {
         var other = roster.Current.Hosts.Values.FirstOrDefault(host => !host.IsRemoved && host.Address != roster.Own.Address);
-        var source = other is not null && roster.File.IsAddressLocal ? LocalAddress.Towards(other.Address, other.Port) : null;
+        var source = other is not null && roster.File.IsAddressLocal ? FindAddressTowards(other.Address, other.Port) : null;
         bool isKnown = source is null || IPAddress.IsLoopback(source) || $"{source}" == roster.Own.Address || $"{source}" == other?.Address;
         return isKnown ? null : $"{source}";
     }

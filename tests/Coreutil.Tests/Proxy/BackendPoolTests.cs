@@ -109,6 +109,23 @@ public sealed class BackendPoolTests
         Assert.Equal("connected", await client.Soon());
     }
 
+    // The first output of SplitMix64, and the beginning of the SHA-256 of "abc".
+    [Fact]
+    public void The_scores_of_the_affinity_are_the_same_in_each_release() =>
+        Assert.Equal((0xe220a8397b1dcdaf, 0xeacf018fbf1678ba), (Affinity.Score(0x9e3779b97f4a7c14, 1), Affinity.KeyOf("abc")));
+
+    [Fact]
+    public void A_long_drain_outlasts_further_tables()
+    {
+        _pool.Replace([], isDraining: true);
+        _time.Advance(TimeSpan.FromMinutes(1));
+
+        _pool.Replace([], isDraining: true);
+        _time.Advance(TimeSpan.FromMinutes(1));
+
+        Assert.False(_pool.IsDown);
+    }
+
     /// <summary>Fails if the client gives up in this time.</summary>
     private async Task PassAsync(int seconds)
     {

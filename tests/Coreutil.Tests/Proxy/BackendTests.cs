@@ -87,4 +87,76 @@ public sealed class BackendTests : IDisposable
 
         Assert.Same(isReused ? client : null, _backend.IdleClients.TryTake(isRepeatable: true));
     }
+
+    [Fact]
+    public async Task A_table_without_the_instance_of_a_silent_machine_cuts_its_clients_off()
+    {
+        _instance.Listen(backlog: 0);
+        var (set, backend) = Serve();
+        await using var connection = await backend.ConnectAsync();
+        Assert.True(_instance.Poll(Eventually.Timeout, SelectMode.SelectRead));
+
+        set.Replace(TableOf());
+
+        var end = Assert.ThrowsAsync<IOException>(() => connection.ReadAsync(new byte[1], Cancel).Soon());
+        await _time.PassUntilAsync(end, TimeSpan.FromSeconds(1));
+    }
+
+    [Fact]
+    public async Task An_instance_that_has_refused_is_reported_and_still_serves_if_it_is_the_only_one()
+    {
+        var (set, backend) = Serve();
+        var pool = new BackendPool(_time);
+        pool.Replace([backend], isDraining: false);
+
+        await Assert.ThrowsAsync<UnreachableException>(backend.ConnectAsync);
+
+        Assert.Equal([$"{_instance.LocalEndPoint}"], set.Unreachable);
+        Assert.Same(backend, await pool.UseAsync(Task.FromResult, client: 1, Cancel).Soon());
+    }
+
+    [Fact]
+    public void A_stopping_instance_without_clients_is_drained_at_once()
+    {
+        var (set, _) = Serve();
+
+        set.Replace(TableOf() with { Stopping = new() { [$"{_instance.LocalEndPoint}"] = TimeSpan.Zero } });
+
+        Assert.Single(set.Drained);
+    }
+
+    [Fact]
+    public async Task An_instance_has_clients_while_it_has_a_connection_or_a_request()
+    {
+        _instance.Listen();
+        await using (await _backend.ConnectAsync())
+        {
+            Assert.True(_backend.HasClients);
+        }
+
+        Assert.False(_backend.HasClients);
+        _backend.Drain.CountRequests(+1);
+        Assert.True(_backend.HasClients);
+    }
+
+    [Fact]
+    public void An_idle_connection_goes_to_only_one_request()
+    {
+        using var client = _backend.CreateClient();
+        using var response = new HttpResponseMessage();
+        client.OnResponse(response);
+
+        _backend.IdleClients.Return(client);
+
+        Assert.Same(client, _backend.IdleClients.TryTake(isRepeatable: false));
+        Assert.Null(_backend.IdleClients.TryTake(isRepeatable: false));
+    }
+
+    private (BackendSet Set, Backend Backend) Serve()
+    {
+        string[] endpoints = [$"{_instance.LocalEndPoint}"];
+        var set = new BackendSet(_log.Add, _time);
+        set.Replace(TableOf(endpoints));
+        return (set, set.Select(endpoints)[0]);
+    }
 }

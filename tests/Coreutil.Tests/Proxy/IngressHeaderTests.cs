@@ -75,6 +75,8 @@ public sealed class IngressHeaderTests : IAsyncDisposable
     [InlineData("my-tunnel, H2C")]
     [InlineData("SPDY/3.1, h2c")]
     [InlineData("TLS/1.2")]
+    [InlineData("h2")]
+    [InlineData("HTTP/2.0")]
     public async Task No_upgrade_lets_requests_bypass_the_routes(string protocols)
     {
         await _bench.StartAsync(_ => $"{Switching}Upgrade: h2c\r\n\r\n");
@@ -115,5 +117,28 @@ public sealed class IngressHeaderTests : IAsyncDisposable
         await _bench.Proxy.StartAsync(new([new("127.0.0.1", "", AllowsHttp: false, [echo])], []) { TrustedProxies = [trusted] });
 
         Assert.Matches(expected, await _bench.Proxy.GetAsync("/", headers: $"X-Forwarded-Proto: {schemes}\r\n"));
+    }
+
+    [Fact]
+    public async Task The_ingress_follows_no_redirect_and_keeps_no_cookie()
+    {
+        await _bench.StartAsync(_ => "HTTP/1.1 302 Très bien\r\nLocation: /next\r\nSet-Cookie: session=1\r\nContent-Length: 0\r\n\r\n");
+
+        await _bench.SendAsync("GET");
+        var response = await _bench.SendAsync("GET");
+
+        Assert.Equal(("HTTP/1.1 302 Found", 2), (response.FirstLine, _bench.Requests.Count));
+        Assert.Empty(_bench.Requests.Last().Head.ValuesOf("Cookie"));
+    }
+
+    [Fact]
+    public async Task An_open_route_gets_the_login_and_the_query_of_an_absolute_target()
+    {
+        await _bench.StartAsync(_ => Ok);
+
+        await _bench.SendAsync("GET", "http://127.0.0.1/a?b=1", "Authorization: Bearer 1\r\n");
+
+        var head = _bench.Requests.Single().Head;
+        Assert.Equal(("GET /a?b=1 HTTP/1.1", "Bearer 1"), (head.FirstLine, Assert.Single(head.ValuesOf("Authorization"))));
     }
 }

@@ -43,4 +43,24 @@ public sealed class IngressMetricsTests : IAsyncDisposable
         string gauge = Assert.Single(lines, line => line.StartsWith("fleet_ingress_endpoints", StringComparison.Ordinal));
         Assert.Equal("fleet_ingress_endpoints{route=\"a.test\"} 0", gauge);
     }
+
+    [Fact]
+    public async Task A_visitor_who_leaves_is_no_error_of_the_route()
+    {
+        var arrived = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        string instance = await _bench.ServeAsync(http =>
+        {
+            arrived.SetResult();
+            return Task.Delay(Timeout.Infinite, http.RequestAborted);
+        });
+        await _bench.StartAsync(TableOf(instance) with { LogsRequests = true });
+
+        await using (await ConnectAsync(_bench.Http, RawBench.RequestOf("GET", "/")))
+        {
+            await arrived.Task.Soon();
+        }
+
+        await Eventually.IsTrueAsync(() => _bench.Log.Any(line => line.Contains(" 499 ", StringComparison.Ordinal)), "no 499 is logged");
+        Assert.True((await _bench.AskAsync(new(WithTotals: true)))!.Totals is [{ Requests: 1, Errors: 0 }]);
+    }
 }

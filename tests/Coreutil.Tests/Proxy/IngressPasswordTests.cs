@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Coreutil.Http;
 using Coreutil.Proxy.Control;
+using Coreutil.Proxy.Sites;
 using Coreutil.Tests.Shared;
 using Microsoft.AspNetCore.Http;
 
@@ -150,6 +151,25 @@ public sealed class IngressPasswordTests : IAsyncDisposable
         Assert.Equal("401", await StatusAsync("/ADMIN", "ann:1"));
         Assert.Equal("401", await StatusAsync("/ADMIN", "bob:2"));
         Assert.Equal("200", await StatusAsync("/ADMIN", "both:3"));
+    }
+
+    [Fact]
+    public async Task A_secure_route_asks_for_no_password_without_TLS()
+    {
+        await StartAsync(new ProxyRoute("127.0.0.1", "", AllowsHttp: false, []).GuardedBy("ann:1"));
+
+        Assert.Equal("308", await StatusAsync("/"));
+    }
+
+    [Fact]
+    public async Task A_password_that_was_not_checked_in_time_opens_nothing()
+    {
+        var http = new DefaultHttpContext { RequestAborted = new(canceled: true) };
+        http.Request.Headers.Authorization = $"basic {Convert.ToBase64String("ann:wrong"u8)}";
+
+        var refusal = await new PasswordGate(new SteppedTime()).JudgeAsync(http, [new($"ann:{Passwords.OfNobody(4)}")], "client").Soon();
+
+        Assert.Equal(429, refusal?.Status);
     }
 
     private static string HeaderOf(string login) => $"Authorization: Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes(login))}\r\n";

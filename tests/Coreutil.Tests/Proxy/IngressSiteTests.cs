@@ -85,6 +85,28 @@ public sealed class IngressSiteTests : IAsyncDisposable
         Assert.Matches(expected, await _bench.GetAsync("/", host, "X-Forwarded-Proto: https\r\n"));
     }
 
+    [Fact]
+    public async Task A_redirect_has_the_headers_of_its_route_and_a_refusal_no_date_of_expiry()
+    {
+        var route = new ProxyRoute("a.test", "", AllowsHttp: true, []) { Headers = [new("Expires", "Fri, 01 Jan 2100 00:00:00 GMT")] };
+        await _bench.StartAsync(new([route, route with { Host = "www.a.test", RedirectsTo = "a.test" }], []));
+
+        Assert.Matches("Expires", await _bench.GetAsync("/", "www.a.test"));
+        Assert.DoesNotMatch("Expires", await _bench.GetAsync("/", "a.test"));
+    }
+
+    [Fact]
+    public async Task A_route_compresses_only_if_it_asks_for_it()
+    {
+        await _bench.StartAsync(ProxyBench.TableOf(await _bench.ServeAsync(http =>
+        {
+            http.Response.ContentType = "text/html";
+            return http.Response.WriteAsync("page");
+        })));
+
+        Assert.Matches("\r\n\r\npage$", await _bench.GetAsync("/", headers: "Accept-Encoding: gzip\r\n"));
+    }
+
     /// <summary>Returns the letter of the instance for each of many clients.</summary>
     private async Task<string> VisitAsync(params string[] instances)
     {

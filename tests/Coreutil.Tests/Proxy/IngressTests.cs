@@ -50,6 +50,8 @@ public sealed class IngressTests : IAsyncDisposable
     [InlineData("b.test", "/.well-known/acme-challenge/<b>", " 308 ")]
     [InlineData("a.test", "/.well-known/acme-challenge/t-1", " 503 ")]
     [InlineData("c.test", "/", " 404 ")]
+    [InlineData("c.test", "/.well-known/acme-challenge/t_1", @"(?s) 200 .*\nt_1\.print$")]
+    [InlineData("a.test", "/api?a=1", "(?s) 200 .*api$")]
     public async Task The_host_and_the_longest_prefix_choose_the_answer(string host, string target, string answer)
     {
         string api = await _bench.ServeAsync(http => http.Response.WriteAsync("api"));

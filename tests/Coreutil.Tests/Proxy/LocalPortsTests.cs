@@ -109,6 +109,25 @@ public sealed class LocalPortsTests : IDisposable
         await _time.PassUntilAsync(draining, _poll);
     }
 
+    [Fact]
+    public async Task A_client_waits_longer_for_the_successor_of_a_stopping_instance()
+    {
+        var pause = TimeSpan.FromMilliseconds(100);
+        _time.Advance(pause);
+        Apply(_port with { Endpoints = [], IsDraining = true });
+        await using var client = await ConnectAsync(_port.Port, "?");
+        await _time.UntilAwaitedAsync(pause);
+        _time.Advance(2 * BackendPool.Timeout);
+        await _time.PassRestAsync(pause);
+        await _time.UntilAwaitedAsync(pause);
+
+        Apply(_port);
+        _time.Advance(pause);
+
+        using var served = await _database.AcceptSocketAsync(Cancel).Soon();
+        Assert.Equal(1, await served.ReceiveAsync(new byte[1], Cancel).Soon());
+    }
+
     private void Apply(params ProxyPort[] ports)
     {
         _backends.Replace(new([], ports));

@@ -1,5 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
+using Coreutil.Proxy;
+using Coreutil.Proxy.Control;
 using Coreutil.Tests.Shared;
 using Microsoft.AspNetCore.Http;
 using static Coreutil.Tests.Proxy.ProxyBench;
@@ -99,5 +101,36 @@ public sealed class ProxyServerTests : IAsyncDisposable
         await _bench.StartAsync(table: null);
 
         Assert.NotNull(await _bench.AskAsync(new()));
+    }
+
+    [Fact]
+    public async Task A_proxy_that_cannot_give_up_its_privileges_serves_nothing()
+    {
+        var options = new ProxyOptions("a", _bench.ControlPath) { OnOpened = () => throw new IOException("no such user") };
+
+        var error = await Assert.ThrowsAsync<IOException>(() => ProxyServer.RunAsync(options, _ => { }, new SteppedTime(), Cancel).Soon());
+
+        Assert.Equal("no such user", error.Message);
+    }
+
+    [Fact]
+    public async Task A_proxy_without_an_ingress_serves_its_ports()
+    {
+        var (time, port) = (new SteppedTime(), FreePorts.Next());
+        using var stop = new CancellationTokenSource();
+        var proxy = ProxyServer.RunAsync(new("connect", _bench.ControlPath), _bench.Log.Enqueue, time, stop.Token);
+        var request = new ProxyRequest(new([], [new(port, [await _bench.ServeAsync(http => http.Response.WriteAsync("ok"))])]));
+        while (await _bench.AskAsync(request) is null)
+        {
+            await await Task.WhenAny(proxy, Task.Delay(20, Cancel));
+        }
+
+        await using (var client = await ConnectAsync(port, "GET / HTTP/1.0\r\n\r\n"))
+        {
+            Assert.EndsWith("ok", await ReadToEndAsync(client), StringComparison.Ordinal);
+        }
+
+        await stop.CancelAsync();
+        await time.PassUntilAsync(proxy, TimeSpan.FromSeconds(1));
     }
 }

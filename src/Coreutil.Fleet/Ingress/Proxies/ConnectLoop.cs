@@ -24,6 +24,11 @@ internal sealed class ConnectLoop(ProxyProcess process, RoutingView view, TimePr
     private volatile Served? _served;
     private IPAddress[] _addresses = [];
 
+    /// <summary>Returns why the address cannot be added to lo, or null.</summary>
+    public Func<IPAddress, string?> AddAddress { get; init; } = LoopbackAddresses.Add;
+
+    public Action<IPAddress> RemoveAddress { get; init; } = LoopbackAddresses.Remove;
+
     public async Task OpenAsync(Connection connection, CancellationToken cancel)
     {
         var (service, listener) = (connection.Service, connection.Listener);
@@ -95,11 +100,11 @@ internal sealed class ConnectLoop(ProxyProcess process, RoutingView view, TimePr
     {
         var earlier = _addresses;
         _addresses = [.. ofContainers.Select(one => IPAddress.Parse(one.Address!))];
-        Array.ForEach([.. earlier.Except(_addresses)], LoopbackAddresses.Remove);
+        Array.ForEach([.. earlier.Except(_addresses)], RemoveAddress);
         return
         [
             .. from pair in ofContainers.Zip(_addresses)
-               let reason = LoopbackAddresses.Add(pair.Second)
+               let reason = AddAddress(pair.Second)
                where reason is not null
                select (pair.First.Listener, $"fleetd cannot add this address to lo, which needs root: {reason}"),
         ];

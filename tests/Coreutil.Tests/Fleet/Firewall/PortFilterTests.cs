@@ -1,3 +1,4 @@
+using System.Net;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Agent;
@@ -8,12 +9,11 @@ using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
 using Coreutil.Tests.Fleet.Registry;
 using Coreutil.Tests.Shared.Fleet;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Tests.Fleet.Firewall;
 
 // docs/reference/private-ports.md. The functional PrivatePortsTests judge the rules in a real kernel.
-public sealed class PortFilterTests : IAsyncDisposable
+public sealed partial class PortFilterTests : IAsyncDisposable
 {
     private static readonly Host _own = new("a", "127.0.0.1", 2379, "YQ==");
     private static readonly Host _other = new("b", "127.0.0.2", 2379, "Yg==", IsWorker: true);
@@ -29,6 +29,9 @@ public sealed class PortFilterTests : IAsyncDisposable
     private readonly List<Task> _running = [];
     private readonly MemoryUnitManager _manager;
     private readonly LocalUnits _units;
+    private readonly RecordedLog _log = new();
+    private IPAddress? _source;
+    private int _changes;
     private Container? _container;
     private bool _hasIngress = true;
 
@@ -96,7 +99,7 @@ public sealed class PortFilterTests : IAsyncDisposable
         var filter = await StartAsync(_on);
         await CloseAsync(filter, 6379);
         filter.Keep(_units.Current);
-        foreach (int port in (int[])[22, 80, 443, 2381, 5432])
+        foreach (int port in (int[])[22, 80, 443, 2380, 2381, 2382, 5432])
         {
             await CloseAsync(filter, port);
         }
@@ -295,7 +298,7 @@ public sealed class PortFilterTests : IAsyncDisposable
 
     private static string TextOf(string command, int port) => $"[Service]\nExecStart={command}\n\n[X-Fleet]\nPort={port}\n";
 
-    private static RosterWatch NewWatch() => new(new("/fleet/", _own, IsClosed: true, []));
+    private static RosterWatch NewWatch() => new(new("/fleet/", _own, IsClosed: true, []) { IsAddressLocal = true });
 
     private Task CloseAsync(PortFilter filter, int port) =>
         filter.CloseAsync($"u{port}.service", _units.Recognise($"u{port}.service", TextOf("/bin/db", port)), _stop.Token);
@@ -303,7 +306,11 @@ public sealed class PortFilterTests : IAsyncDisposable
     private PortFilter NewFilter(RosterWatch watch)
     {
         var config = new FleetConfig { StateDirectory = _directory, Ingress = new() { IsEnabled = _hasIngress } };
-        return new(config, watch, new(_manager, _units, _ => _container), _nft, _time, NullLogger.Instance);
+        return new(config, watch, new(_manager, _units, _ => _container), _nft, _time, _log)
+        {
+            OnChanged = () => _changes++,
+            FindAddressTowards = (_, _) => _source,
+        };
     }
 
     private async Task<PortFilter> StartAsync(PrivatePorts setting)
@@ -323,11 +330,13 @@ public sealed class PortFilterTests : IAsyncDisposable
 
         public string? Failure { get; set; }
 
+        public string? Obstacle { get; set; }
+
         public int Calls { get; private set; }
 
         public void Change(string? table) => (Table, _generation) = (table, _generation + 1);
 
-        public string? FindObstacle() => null;
+        public string? FindObstacle() => Obstacle;
 
         public uint ReadGeneration() => _generation;
 

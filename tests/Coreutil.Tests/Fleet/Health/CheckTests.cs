@@ -48,6 +48,7 @@ public sealed class CheckTests
     [InlineData(400, 302, "^Passed .*status 400, and passes only without")]
     [InlineData(404, 400, "^BadStatus status 404$")]
     [InlineData(500, 301, "^BadStatus status 500$")]
+    [InlineData(300, 200, "^Passed .*a redirect passes")]
     public async Task The_answer_for_a_visitor_decides_unless_it_is_a_refusal(int forVisitor, int forMachine, string expected)
     {
         await using var program = await LoopbackServer.StartAsync(http =>
@@ -279,6 +280,67 @@ public sealed class CheckTests
         await _time.PassUntilAsync(Eventually.IsTrueAsync(() => requests == 2, "no check follows"), TimeSpan.FromSeconds(1));
 
         Assert.Equal(TroubleCode.CheckPending, checks.Follow("a.service", target).Trouble?.Code);
+    }
+
+    [Theory]
+    [InlineData("Passed BadStatus", true)]
+    [InlineData("Passed BadStatus Passed BadStatus", true)]
+    [InlineData("Passed BadStatus BadStatus", false)]
+    public void Only_two_failures_in_a_row_take_an_instance_out_of_service(string outcomes, bool isHealthy)
+    {
+        var check = new CheckHistory(TargetOf(_machine, Routed), _time);
+
+        Array.ForEach(outcomes.Split(' '), outcome => check.Add(new(Enum.Parse<CheckOutcome>(outcome), "redirect"), port: null));
+
+        Assert.Equal((isHealthy, isHealthy ? "redirect" : null), (check.Verdict.Trouble is null, check.Verdict.Warning));
+    }
+
+    [Fact]
+    public void The_first_error_of_an_inherited_instance_counts_at_once()
+    {
+        var check = new CheckHistory(TargetOf(_machine, Routed), _time) { IsInherited = true };
+
+        check.Add(new(CheckOutcome.BadStatus), port: null);
+
+        Assert.Equal(TroubleCode.CheckFailed, check.Verdict.Trouble?.Code);
+    }
+
+    [Fact]
+    public void A_bare_connection_is_repeated_only_until_it_has_passed()
+    {
+        var check = new CheckHistory(TargetOf(new("tcp://db.invalid:1"), ""), _time);
+        Assert.True(check.IsDue(TimeSpan.Zero));
+
+        check.Add(new(CheckOutcome.Passed), port: null);
+        _time.Advance(TimeSpan.FromHours(1));
+
+        Assert.False(check.IsDue(TimeSpan.Zero));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_check_on_loopback_blames_that_address_only_in_a_container(bool isInContainer)
+    {
+        var port = new ProgramPort("a.service", isInContainer ? new(ContainerEngine.Docker, "c") : null, 1);
+        var check = new CheckHistory(TargetOf(new("http://127.0.0.1:1"), Routed) with { Port = port }, _time);
+
+        check.Add(new(CheckOutcome.NoAnswer), new([new(IPAddress.Loopback, TcpSocketState.Listen, 0, IsAccepted: true)]));
+
+        Assert.Equal(isInContainer, check.Verdict.Trouble!.Text.Contains("listens only", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_check_follows_no_redirect()
+    {
+        await using var program = await LoopbackServer.StartAsync(http =>
+        {
+            http.Response.StatusCode = http.Request.Path == "/login" ? 500 : 302;
+            http.Response.Headers.Location = "/login";
+            return Task.CompletedTask;
+        });
+
+        Assert.Equal(new(CheckOutcome.Passed), await AskAsync(program.Url, "Check=/"));
     }
 
     private static async Task CheckUntilAsync(CheckTarget target, Func<HealthVerdict, bool> isReached)

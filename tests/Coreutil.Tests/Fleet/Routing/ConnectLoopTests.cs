@@ -1,3 +1,4 @@
+using System.Net;
 using Coreutil.Fleet.Ingress.Proxies;
 using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleet.Registry.Records;
@@ -122,5 +123,60 @@ public sealed class ConnectLoopTests : IAsyncLifetime
         await _bench.PassAsync(_loop);
 
         Assert.True(_bench.Machine.Manager.IsActive(Earlier));
+    }
+
+    [Fact]
+    public async Task A_port_that_changes_its_service_is_open_only_with_the_new_table()
+    {
+        var next = new Connection("next", _database.Port);
+        _loop.Keep([_database]);
+        await _bench.PassAsync(_loop);
+        _loop.Keep([next]);
+
+        var opening = _loop.OpenAsync(next, Cancel);
+        Assert.False(opening.IsCompleted);
+
+        await _bench.PassAsync(_loop);
+        await _time.PassUntilAsync(opening, _poll);
+    }
+
+    [Fact]
+    public async Task A_port_of_a_stopped_proxy_does_not_pass_for_open()
+    {
+        _loop.Keep([_database]);
+        await _bench.PassAsync(_loop);
+        _loop.Keep([]);
+        var idle = _loop.TryPassAsync(Cancel);
+
+        var opening = _loop.OpenAsync(_database, Cancel);
+        await idle.Soon();
+
+        Assert.False(opening.IsCompleted);
+    }
+
+    [Fact]
+    public async Task The_address_for_containers_is_added_at_each_pass_and_goes_with_its_last_unit()
+    {
+        var ofContainer = _database.ForContainer();
+        var errors = new Queue<string?>(["not permitted", null]);
+        List<IPAddress> removed = [];
+        var loop = new ConnectLoop(Proxy.NewProcess(), _bench.View, _time, _bench.Machine.Log)
+        {
+            AddAddress = _ => errors.Dequeue(),
+            RemoveAddress = removed.Add,
+        };
+        loop.Keep([ofContainer, _cache]);
+
+        await _bench.PassAsync(loop);
+        Assert.Matches("not permitted", (await Assert.ThrowsAsync<IOException>(() => loop.OpenAsync(ofContainer, Cancel).Soon())).Message);
+
+        await _bench.PassAsync(loop);
+        await loop.OpenAsync(ofContainer, Cancel).Soon();
+        Assert.Contains(Proxy.Table.Ports, port => port.Address == ofContainer.Address);
+        Assert.Equal((0, 0), (errors.Count, removed.Count));
+
+        loop.Keep([_cache]);
+        await _bench.PassAsync(loop);
+        Assert.Equal(ofContainer.Address, $"{Assert.Single(removed)}");
     }
 }

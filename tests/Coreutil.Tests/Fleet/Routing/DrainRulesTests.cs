@@ -31,7 +31,7 @@ public sealed class DrainRulesTests
     [InlineData(Other, true, false)]
     public void A_destroyed_unit_waits_if_a_deployment_has_pruned_it(string pruned, bool isCommitted, bool waits)
     {
-        var plan = PlanOf() with { Removals = [new(pruned, "00", CanReturn: true)] };
+        var plan = PlanOf() with { Removals = [new("db.service", "00", CanReturn: true), new(pruned, "00", CanReturn: true)] };
 
         Assert.Equal(waits, WaitsDuring(plan, DeployProgress.Start with { IsCommitted = isCommitted }));
     }
@@ -43,7 +43,8 @@ public sealed class DrainRulesTests
     [InlineData(OperationPhase.Running, Web, null, false)]
     public void A_destroyed_unit_waits_if_a_restore_takes_its_creation_back(OperationPhase phase, string unit, string? from, bool waits)
     {
-        var plan = PlanOf(new DeployStep(unit, "01", [], TargetState.Launched, RunsOnce: false, from));
+        var step = new DeployStep(unit, "01", [], TargetState.Launched, RunsOnce: false, from);
+        var plan = PlanOf(step with { Unit = "db.service" }, step);
 
         Assert.Equal(waits, WaitsDuring(plan, new(phase, 1, 0)));
     }
@@ -58,6 +59,42 @@ public sealed class DrainRulesTests
         var scale = new Operation("1", new(OperationKind.Scale), OperationPhase.Done, [step], [], _now.AddSeconds(-secondsAgo));
 
         Assert.Equal(waits, Waits(new() { Operations = _empty.Operations.Add("1", scale) }));
+    }
+
+    [Fact]
+    public void A_finished_deployment_explains_no_later_stop()
+    {
+        var plan = PlanOf() with { Removals = [new(Web, "00", CanReturn: true)] };
+
+        Assert.False(WaitsDuring(plan, new(OperationPhase.Done, 0, 0) { IsCommitted = true }));
+    }
+
+    [Theory]
+    [InlineData(StepAction.Start, StepAction.Destroy, true)]
+    [InlineData(StepAction.Destroy, StepAction.Start, false)]
+    public void The_latest_step_of_an_open_scale_decides_however_old_it_is(string earlier, string later, bool waits)
+    {
+        var first = new Operation("b", new(OperationKind.Scale), OperationPhase.Running, [], [new(earlier, [Web])], _now.AddHours(-2));
+        var second = first with { Id = "a", Pending = [new(later, [Web])], Time = _now.AddHours(-1) };
+
+        Assert.Equal(waits, Waits(new() { Operations = _empty.Operations.Add("b", first).Add("a", second) }));
+    }
+
+    [Theory]
+    [InlineData("m1:1", "m1:2", "Draining", 1)]
+    [InlineData("m1:2", "m1:2", "Unknown", 1)]
+    [InlineData("m1:2", "m1:1", "Drained", 0)]
+    public void An_instance_drains_until_the_last_ingress_is_done_or_its_machine_lost(string busy, string done, string state, int units)
+    {
+        var cluster = new SketchedCluster();
+        var published = cluster.Publish(cluster.Run(Web, FakeMachine.Text), "active", "running");
+        cluster.Set(published with { TroubleCode = TroubleCode.Stopping, Withdrawal = new("m1:1", WithdrawalReason.Stopping, default) });
+        cluster.Set(Fleets.Machine("m2") with { Ingress = new(80, 443, HasAcme: false) { Report = new([], ["m1:1"], [], []) } });
+        cluster.Set(Fleets.Machine("m3") with { Ingress = new(80, 443, HasAcme: false) { Report = new([busy], [done], [], []) } });
+
+        Assert.Equal((state, units), ($"{DrainRules.StateOf(cluster.Registry, "m1:1")}", DrainRules.FindDraining(cluster.Registry).Length));
+        cluster.Lose("m1");
+        Assert.Empty(DrainRules.FindDraining(cluster.Registry));
     }
 
     private static DeployPlan PlanOf(params DeployStep[] steps) => new(_now, new(1, 1, default, default), [.. steps]);

@@ -31,4 +31,31 @@ public sealed class EndpointProbesTests
             }
         }
     }
+
+    [Fact]
+    public async Task A_silent_endpoint_is_pending_until_its_timeout_and_then_unreachable_also_during_the_next_probe()
+    {
+        var (time, cancel) = (new SteppedTime(), TestContext.Current.CancellationToken);
+        using var program = new TcpListener(IPAddress.Loopback, 0);
+        program.Start(backlog: 0);
+
+        // This connection fills the queue, so the kernel ignores the later ones.
+        using var first = new TcpClient();
+        await first.ConnectAsync((IPEndPoint)program.LocalEndpoint, cancel);
+        Assert.True(program.Server.Poll(Eventually.Timeout, SelectMode.SelectRead));
+        string[] endpoints = [$"{program.LocalEndpoint}"];
+        var probes = new EndpointProbes(time);
+
+        await time.PassUntilAsync(probes.UpdateAsync([.. endpoints, .. endpoints], [], cancel), TimeSpan.FromMilliseconds(50));
+        Assert.Equal(endpoints, probes.Pending);
+
+        time.Advance(TimeSpan.FromSeconds(2));
+        await Eventually.IsTrueAsync(() => probes.Pending is [], "the probe goes on");
+        await probes.UpdateAsync(endpoints, [], cancel).Soon();
+        Assert.Equal(endpoints, probes.Unreachable);
+
+        await probes.UpdateAsync([], [], cancel).Soon();
+        Assert.Empty(probes.Unreachable);
+        time.Advance(TimeSpan.FromSeconds(2));
+    }
 }

@@ -20,8 +20,10 @@ internal sealed class FakeProxy(string role, MemoryUnitManager manager, TimeProv
 
     public ProxyTable Table => Received[^1].Table;
 
+    public string SocketDirectory => $"{_directory}/proxy";
+
     /// <summary>Returns the side of a new fleetd.</summary>
-    public ProxyProcess NewProcess() => new(role, "", _directory, manager, time);
+    public ProxyProcess NewProcess(string arguments = "") => new(role, arguments, _directory, manager, time);
 
     /// <summary>Lets a fleetd start the unit, and takes its name.</summary>
     public async Task<ProxyProcess> StartUnitAsync()
@@ -34,7 +36,7 @@ internal sealed class FakeProxy(string role, MemoryUnitManager manager, TimeProv
 
     public void Listen()
     {
-        _control.Bind(new UnixDomainSocketEndPoint($"{_directory}/proxy/{role}"));
+        _control.Bind(new UnixDomainSocketEndPoint($"{SocketDirectory}/{role}"));
         _control.Listen();
         _answering = AnswerAsync();
     }

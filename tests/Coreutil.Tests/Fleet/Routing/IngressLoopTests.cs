@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Coreutil.Fleet.Ingress.Certificates;
 using Coreutil.Fleet.Ingress.Proxies;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Settings;
@@ -12,6 +13,7 @@ namespace Coreutil.Tests.Fleet.Routing;
 // What an ingress is told, and what its machine reports: docs/reference/ingress.md and sites.md.
 public sealed class IngressLoopTests : IAsyncLifetime
 {
+    private const int StopDelay = 7;
     private const string Plain = "Route=http://a.test";
     private const string Secure = "Route=https://a.test";
     private const string Guarded = $"{Plain}\nRoutePassword=team";
@@ -176,6 +178,7 @@ public sealed class IngressLoopTests : IAsyncLifetime
 
         Assert.Empty(Served.Endpoints);
         Assert.Equal((stopping, frozen, stopping > 0), (Proxy.Table.Stopping.Count, Proxy.Table.Frozen.Length, Served.IsDraining));
+        Assert.All(Proxy.Table.Stopping.Values, streamTimeout => Assert.Equal(StopDelay + 1, streamTimeout.TotalSeconds));
     }
 
     [Fact]
@@ -273,6 +276,71 @@ public sealed class IngressLoopTests : IAsyncLifetime
         await Eventually.IsTrueAsync(() => !Machine.Manager.IsActive(Proxy.Status.Name), "the ingress goes on");
     }
 
+    [Fact]
+    public async Task A_route_has_the_headers_of_a_wanted_instance_and_the_affinity_of_any()
+    {
+        var stopped = SketchedCluster.Unit("web@1", $"[X-Fleet]\nPort=auto\n{Plain}\nRouteHeader=X-A: old\nRouteAffinity=true\n");
+        await Machine.Registry.CreateJobAsync(stopped.Name, stopped.Unit, TargetState.Loaded, Cancel);
+        await _bench.AddAsync("web@2", $"{Plain}\nRouteHeader=X-A: new");
+
+        await PassAsync();
+
+        Assert.Equal(("new", true, true), (Assert.Single(Served.Headers).Value, Served.HasAffinity, Served.AllowsHttp));
+    }
+
+    [Fact]
+    public async Task The_key_of_a_forgotten_host_leaves_the_proxy()
+    {
+        await IssueAsync("first", _bench.StoreWith());
+        await PassAsync();
+
+        await _bench.StoreWith().SwapAsync("a.test", Machine.Registry.Snapshot.Certificates["a.test"], wanted: null, Cancel);
+        await PassAsync();
+
+        Assert.Empty(Proxy.Table.Certificates);
+    }
+
+    [Fact]
+    public async Task Opened_secrets_are_not_read_again()
+    {
+        await _bench.AddAsync("web", Guarded);
+        await _bench.StoreWith().WriteAsync("team", "ann:hush", Cancel);
+        await IssueAsync("first", _bench.StoreWith());
+        await PassAsync();
+
+        await PassWithoutReadsAsync();
+
+        Assert.Equal(("ann:hush", null), (Served.Guard?.Users, _loop.Error));
+    }
+
+    [Fact]
+    public async Task A_password_with_another_key_closes_its_route()
+    {
+        await _bench.AddAsync("web", Guarded);
+        await _bench.StoreWith(ForeignKey).WriteAsync("team", "ann:hush", Cancel);
+
+        await PassAsync();
+
+        Assert.Equal("", Served.Guard?.Users);
+    }
+
+    [Fact]
+    public async Task A_failed_proxy_is_reported_once_and_holds_no_stop_back()
+    {
+        await using var failed = new FakeProxy(ProxyProcess.IngressRole, Machine.Manager, Machine.Time);
+        await Machine.Manager.UnloadAsync(Proxy.Status.Name, Cancel);
+        _loop = new(new() { IsEnabled = true }, await failed.StartUnitAsync(), _bench.View, _bench.Secrets, Machine.Time, Machine.Log);
+        Machine.Manager.Become(failed.Status.Name, "failed", "failed");
+        await AddWithdrawnAsync(WithdrawalReason.Stopping);
+
+        await PassAsync();
+        await PassAsync();
+
+        Assert.True(_loop.Report is { Draining: [], Drained: [_] });
+        Assert.Equal(1, Machine.Log.Count("the proxy has ended"));
+        Assert.Matches("the proxy has ended", (await Assert.ThrowsAsync<IOException>(_loop.ReadMetricsAsync)).Message);
+    }
+
     private IngressLoop NewLoop(IngressConfig config, SteppedTime? time = null) =>
         new(config, Proxy.NewProcess(), _bench.View, _bench.Secrets, time ?? Machine.Time, Machine.Log) { OnChanged = () => _changes++ };
 
@@ -288,7 +356,8 @@ public sealed class IngressLoopTests : IAsyncLifetime
     private async Task AddWithdrawnAsync(WithdrawalReason reason)
     {
         var state = await _bench.AddAsync("web", Plain);
-        await _bench.PublishAsync(state with { Endpoint = null, Withdrawal = new(_bench.Endpoint, reason, TimeSpan.Zero) });
+        var withdrawal = new Withdrawal(_bench.Endpoint, reason, TimeSpan.FromSeconds(StopDelay));
+        await _bench.PublishAsync(state with { Endpoint = null, Withdrawal = withdrawal });
     }
 
     private async Task IssueAsync(string pem, CertificateStore store)

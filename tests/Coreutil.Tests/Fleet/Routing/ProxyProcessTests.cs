@@ -93,4 +93,59 @@ public sealed class ProxyProcessTests : IAsyncLifetime
 
         Assert.True(_manager.IsActive(_fake.Status.Name));
     }
+
+    [Fact]
+    public void No_other_user_can_reach_the_control_socket() => Assert.Equal(
+        UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute, new DirectoryInfo(_fake.SocketDirectory).UnixFileMode);
+
+    [Fact]
+    public async Task A_proxy_that_does_not_answer_yet_is_started_once()
+    {
+        _time.Advance(TimeSpan.FromMinutes(1));
+
+        await _proxy.KeepAsync(table: null, Cancel);
+
+        Assert.Equal(["Load", "Reload", "Start"], _manager.Calls.Select(call => call.Split(' ')[0]));
+    }
+
+    [Fact]
+    public async Task A_proxy_that_has_served_starts_again_without_a_pause()
+    {
+        _fake.Listen();
+        await _proxy.KeepAsync(table: null, Cancel);
+        File.Delete($"{_fake.SocketDirectory}/{ProxyProcess.IngressRole}");
+        _manager.Become(_fake.Status.Name, "failed", "failed");
+
+        await _proxy.KeepAsync(table: null, Cancel);
+
+        Assert.True(_manager.IsActive(_fake.Status.Name));
+    }
+
+    [Fact]
+    public async Task Other_ports_start_a_successor_while_the_old_proxy_still_gets_the_tables()
+    {
+        _fake.Listen();
+
+        await _fake.NewProcess("--ports 81 444").KeepAsync(TableOf("a:1"), Cancel);
+
+        Assert.Equal((2, 1), ((await _manager.ReadLoadedUnitsAsync(Cancel)).Keys.Count(_manager.IsActive), _fake.Received.Count));
+    }
+
+    [Fact]
+    public async Task The_ingress_of_0_4_0_is_stopped_even_if_its_successor_fails_and_counts_until_it_is_down()
+    {
+        const string Earlier = "fleet-ingress-earlier.service";
+        await _manager.LoadAsync(Earlier, ProxyUnit.Heading, Cancel);
+        await _manager.StartAsync(Earlier, Cancel);
+        _manager.IsStoppingSlowly = true;
+        _manager.Become(_fake.Status.Name, "failed", "failed");
+        _proxy = _fake.NewProcess();
+
+        await _proxy.KeepAsync(table: null, Cancel);
+        Assert.False(_manager.IsActive(Earlier));
+
+        _fake.Listen();
+        await _proxy.KeepAsync(table: null, Cancel);
+        Assert.Equal("starting", _proxy.Error);
+    }
 }
