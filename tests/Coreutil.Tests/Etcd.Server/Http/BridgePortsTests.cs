@@ -18,7 +18,11 @@ public sealed class BridgePortsTests
     private readonly Bridge _docker = BridgeNamed("docker0");
     private volatile Bridge[] _present;
 
-    public BridgePortsTests() => _present = [_docker];
+    public BridgePortsTests()
+    {
+        Assert.SkipUnless(IsFree(BridgeNamed("any")), "another program listens on port 4001 of all addresses");
+        _present = [_docker];
+    }
 
     [Theory]
     [InlineData("/_coreos.com/fleet", 1)]
