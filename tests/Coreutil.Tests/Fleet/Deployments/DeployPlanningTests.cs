@@ -265,6 +265,20 @@ public sealed class DeployPlanningTests
         Assert.Equal(count, renames.Count);
     }
 
+    [Theory]
+    [InlineData("shared", false)]
+    [InlineData("other", true)]
+    public void A_volume_that_a_remaining_service_uses_too_suggests_no_rename(string volumeOfRemaining, bool isRefused)
+    {
+        var old = _cluster.Run("db", Container("Volume=own:/d\nVolume=shared:/s", "Sticky=true"));
+        var remaining = _cluster.Run("web", Container($"Volume={volumeOfRemaining}:/s"));
+
+        var (renames, refusal) = Renames.Find([old], [remaining, Unit("mail", Container("Volume=shared:/s"))], _cluster.Registry);
+
+        Assert.Empty(renames);
+        Assert.Equal(isRefused, refusal is not null);
+    }
+
     [Fact]
     public void A_reader_of_a_volume_is_no_successor()
     {
