@@ -39,8 +39,9 @@ internal sealed class ContainerCommands(UnitFile file, ApplicationSettings setti
 
     private const int EngineSeconds = 20;
 
-    // The scripts get the container's name as $0, and the client as their arguments. A missing container is not worth a line in the log.
-    private const string Stop = "exec >/dev/null 2>&1; \"$$@\" stop \"$$0\"";
+    // The scripts get the container's name as $0, and the client as their arguments.
+    private const string ExitIfNameDiffers =
+        "case $$(\"$$@\" container inspect --format '{{.Name}}' \"$$0\") in ''|\"$$0\"|\"/$$0\") ;; *) exit 0;; esac; ";
 
     // Gets the image as $0. It waits for an engine that is starting, and for an image that EngineCare brings back.
     private const string Await = "for try in $$(seq 60); do \"$$@\" image inspect \"$$0\" >/dev/null 2>&1 && break; sleep 1; done";
@@ -59,6 +60,12 @@ internal sealed class ContainerCommands(UnitFile file, ApplicationSettings setti
     private bool AwaitsHealth => _container.Notification == "healthy" && (IsDocker || !supplies.Host.HasSystemd);
 
     private bool RestartsAlways => file.Value("Service", "Restart") == "always";
+
+    /// <summary>If no container has a name such as "db", the engines take any container whose ID begins with these digits.</summary>
+    private bool NameLooksLikeId => _container.Name.All(char.IsAsciiHexDigit);
+
+    /// <summary>A missing container is not worth a line in the log.</summary>
+    private string Stop => $"exec >/dev/null 2>&1; {(NameLooksLikeId ? ExitIfNameDiffers : "")}\"$$@\" stop \"$$0\"";
 
     /// <summary>The flag deletes only volumes without a name, so never one that another container shares.</summary>
     private string Remove =>

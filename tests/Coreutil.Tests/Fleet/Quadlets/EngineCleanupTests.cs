@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Jobs.Quadlets;
@@ -25,6 +26,23 @@ public sealed class EngineCleanupTests : IDisposable
 
         Assert.DoesNotMatch("--volumes|--rm", EngineCommands.Load(file, ContainerEngine.Docker));
         Assert.DoesNotMatch("--volumes|--rm", EngineCommands.Load(file, ContainerEngine.Podman));
+    }
+
+    // Docker puts a slash before a name, and Podman does not.
+    [Theory]
+    [InlineData("/db", "stop db\nrm --force db\n")]
+    [InlineData("db", "stop db\nrm --force db\n")]
+    [InlineData("/other", "")]
+    public async Task A_container_whose_ID_begins_with_the_name_of_another_one_is_not_removed(string foundName, string calls)
+    {
+        string loaded = EngineCommands.Load(EngineCommands.Stored("ContainerName=db"), ContainerEngine.Docker);
+        string[] script = EngineCommands.ArgumentsOf(loaded, "ExecStopPost")[..^1];
+        string engine = $"if [ $1 = container ]; then echo {foundName}; else echo \"$*\" >>'{_calls}'; fi";
+
+        using var shell = Process.Start("/bin/sh", [.. script, "/bin/sh", "-c", engine, "engine"]);
+        await shell.WaitForExitAsync(Cancel);
+
+        Assert.Equal(calls, await File.ReadAllTextAsync(_calls, Cancel));
     }
 
     [Fact]

@@ -45,12 +45,12 @@ internal static class EngineCommands
         return LoadedText.Of(stored.Serialise(), SettingsOf(stored), new([], fetched, "/permit") { Container = supplies, Port = port });
     }
 
-    /// <summary>Returns the arguments that the unit manager would give to the main command.</summary>
-    public static string[] ArgumentsOf(string service)
+    /// <summary>Returns the arguments that the unit manager would give to the only command of a setting.</summary>
+    public static string[] ArgumentsOf(string service, string setting = "ExecStart")
     {
         var file = new UnitFile([.. UnitFileReader.Read(service).Options.Select(placed => placed.Option)]);
         var variables = file.Values("Service", "Environment").SelectMany(line => EnvironmentText.ParseAssignments(line, Expand));
-        var line = Assert.IsType<ExecLineResult.Parsed>(ExecLine.Parse(file.Values("Service", "ExecStart").Single(), Expand));
+        var line = Assert.IsType<ExecLineResult.Parsed>(ExecLine.Parse(file.Values("Service", setting).Single(), Expand));
         return [.. ExecLine.Substitute(Assert.Single(line.Commands).Words.Skip(1), variables.ToDictionary())];
 
         static string Expand(string word) => Specifiers.Expand(word, Unit, new() { HostName = "n1" });
