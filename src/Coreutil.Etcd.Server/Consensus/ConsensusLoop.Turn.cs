@@ -21,6 +21,9 @@ internal sealed partial class ConsensusLoop
     private bool TakeStep()
     {
         var ready = node.TakeReady();
+
+        // Publish the commit before its entries are applied, so that no client sees an applied index above the committed one.
+        Volatile.Write(ref _committedIndex, node.CommitIndex);
         if (!ready.IsEmpty)
         {
             peers.Send(ready.MessagesBeforePersist);
@@ -205,7 +208,6 @@ internal sealed partial class ConsensusLoop
     private void Publish()
     {
         Volatile.Write(ref _pendingCount, _pending.Count + _held.Count);
-        Volatile.Write(ref _committedIndex, node.CommitIndex);
         Volatile.Write(ref _awaitedIndex, _reads.AwaitedIndex);
         var before = _status;
         if (node.Role == before.Role && node.Leader == before.Leader && node.Term == before.Term)

@@ -24,8 +24,9 @@ internal sealed class MaintenanceService(V3Member member, CorruptionCheck corrup
             DbSize = bytes,
             DbSizeInUse = bytes,
             Leader = status.Leader?.Value ?? 0,
-            RaftIndex = member.Loop.CommittedIndex,
+            // Read the applied index first, because both grow meanwhile and it must not be the larger one.
             RaftAppliedIndex = member.Loop.AppliedIndex,
+            RaftIndex = member.Loop.CommittedIndex,
             RaftTerm = status.Term,
             Errors = { errors.OfType<string>() },
             IsLearner = member.Local.IsLearner,

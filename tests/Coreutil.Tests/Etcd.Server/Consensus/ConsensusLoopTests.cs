@@ -101,6 +101,22 @@ public sealed class ConsensusLoopTests
         Assert.Equal(0, member.Loop.PendingCount);
     }
 
+    // "etcdctl3 endpoint status" shows both indexes. The continuation runs inside the loop, at the moment of the answer.
+    [Fact]
+    public async Task A_write_is_reported_as_committed_before_its_client_gets_the_answer()
+    {
+        await using var member = await StartLeaderAsync();
+        ulong written = member.Loop.AppliedIndex + 1;
+        var answer = new TaskCompletionSource<ProposalResult>();
+        var indexes = answer.Task.ContinueWith(
+            _ => (member.Loop.CommittedIndex, member.Loop.AppliedIndex), TaskContinuationOptions.ExecuteSynchronously);
+        var proposal = new Proposal(EntryKind.Command, Encode(new RequestOrigin(Self.Value, 1), Set("/k")));
+
+        member.Loop.TryPost(new Input.Propose(1, proposal, answer, member.Time.GetTimestamp() + Times.Request.Ticks));
+
+        Assert.Equal((written, written), await indexes.Soon());
+    }
+
     // The three messages of upstream etcd.
     [Theory]
     [InlineData(null, false, "etcdserver: request timed out")]
