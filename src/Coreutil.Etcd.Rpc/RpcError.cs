@@ -39,7 +39,7 @@ public sealed record RpcError(RpcCode Code, string Message)
     public override string ToString() => $"rpc error: code = {Code} desc = {Message}";
 }
 
-public sealed class RpcException(RpcError error) : Exception(error.Message)
+public sealed class RpcException(RpcError error, Exception? cause = null) : Exception(error.Message, cause)
 {
     public RpcError Error => error;
 

@@ -84,7 +84,7 @@ internal sealed record Store(RpcClient Client, long Revision, DescribeResponse? 
         const string Method = "coreutil.Copy/Describe";
         try
         {
-            return await client.CallAsync(Method, new EmptyRequest(), DescribeResponse.Parser, cancel);
+            return await client.ProbeAsync(Method, DescribeResponse.Parser, cancel);
         }
         catch (RpcException unknown) when (unknown.Error.Code == RpcCode.Unimplemented)
         {

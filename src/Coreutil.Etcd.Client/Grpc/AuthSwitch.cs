@@ -31,7 +31,7 @@ public static class AuthSwitch
     {
         try
         {
-            return (await client.CallAsync("Auth/AuthStatus", new EmptyRequest(), AuthStatusResponse.Parser, cancel)).Enabled;
+            return (await client.ProbeAsync("Auth/AuthStatus", AuthStatusResponse.Parser, cancel)).Enabled;
         }
         catch (RpcException unknown) when (unknown.Error.Code == RpcCode.Unimplemented)
         {

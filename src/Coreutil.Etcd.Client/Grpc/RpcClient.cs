@@ -12,6 +12,7 @@ namespace Coreutil.Etcd.Client.Grpc;
 public sealed class RpcClient(EtcdClientOptions options, TimeSpan patience, TimeProvider time) : IDisposable
 {
     private const string Late = "context deadline exceeded";
+    private const int ProbeAttempts = 5;
 
     private readonly EtcdHttpClient _http = new(options);
     private readonly Turns _connecting = new();
@@ -34,6 +35,26 @@ public sealed class RpcClient(EtcdClientOptions options, TimeSpan patience, Time
 
     public Task<EmptyResponse> CallAsync(string method, IMessage request, CancellationToken cancel) =>
         CallAsync(method, request, EmptyResponse.Parser, cancel);
+
+    /// <summary>
+    /// Calls a method that only reads, and that the server may not know. Upstream etcd with TLS refuses an unknown method at once, and
+    /// resets the stream if the request's body arrives later. The reset can discard the refusal, so the call is then repeated.
+    /// </summary>
+    public async Task<T> ProbeAsync<T>(string method, MessageParser<T> parser, CancellationToken cancel)
+        where T : class, IMessage<T>
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return await CallAsync(method, new EmptyRequest(), parser, cancel);
+            }
+            catch (RpcException failure) when (failure.GetBaseException() is HttpProtocolException && attempt < ProbeAttempts)
+            {
+                // The server has reset the stream.
+            }
+        }
+    }
 
     public Task<RangeResponse> RangeAsync(RangeRequest request, CancellationToken cancel) =>
         CallAsync("KV/Range", request, RangeResponse.Parser, cancel);
@@ -223,7 +244,7 @@ public sealed class RpcClient(EtcdClientOptions options, TimeSpan patience, Time
             string reason = isClosed && endpoint.Scheme == Uri.UriSchemeHttps
                 ? $"{endpoint.Authority} has closed the connection: it may need a client certificate that it trusts, see its log"
                 : GoNetError.Describe(failure, endpoint);
-            throw new RpcException(new(RpcCode.Unavailable, reason));
+            throw new RpcException(new(RpcCode.Unavailable, reason), failure);
         }
     }
 

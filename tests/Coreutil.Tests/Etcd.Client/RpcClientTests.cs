@@ -1,4 +1,5 @@
 using Coreutil.Etcd.Client;
+using Coreutil.Etcd.Client.Copying;
 using Coreutil.Etcd.Client.Grpc;
 using Coreutil.Etcd.Rpc;
 using Google.Protobuf;
@@ -30,16 +31,18 @@ public sealed class RpcClientTests
         Assert.Equal([chosen], _asked);
     }
 
-    [Fact]
-    public async Task A_write_that_fails_is_not_repeated_and_the_next_one_goes_elsewhere()
+    [Theory]
+    [InlineData("failing")]
+    [InlineData("resetting")]
+    public async Task A_write_that_fails_is_not_repeated_and_the_next_one_goes_elsewhere(string first)
     {
-        await using LoopbackServer one = await StartAsync("failing"), two = await StartAsync("voter");
+        await using LoopbackServer one = await StartAsync(first), two = await StartAsync("voter");
         using var client = ClientOf(one, two);
 
         await Assert.ThrowsAsync<RpcException>(() => PutAsync(client));
         await PutAsync(client);
 
-        Assert.Equal(["failing", "voter"], _asked);
+        Assert.Equal([first, "voter"], _asked);
     }
 
     [Theory]
@@ -119,6 +122,47 @@ public sealed class RpcClientTests
         }
     }
 
+    // etcd 3.4 knows neither method. With TLS, about one of its refusals in 10,000 is lost in a reset of the stream.
+    [Theory]
+    [InlineData("Describe")]
+    [InlineData("AuthStatus")]
+    public async Task An_unknown_method_is_recognised_although_a_reset_discards_its_first_refusal(string unknown)
+    {
+        await using var upstream = await ScriptedRpc.StartAsync(Answer);
+        using var client = ClientOf(upstream);
+
+        var store = await Store.OpenAsync(client, Cancel).Soon();
+
+        Assert.Equal((false, false), (store.IsCoreutil, store.Accounts.IsOn));
+        Assert.Equal(2, _asked.Count(method => method == unknown));
+
+        IEnumerable<IMessage> Answer(string method, byte[] request)
+        {
+            bool isFirst = !_asked.Contains(method);
+            _asked.Add(method);
+            return method switch
+            {
+                _ when method == unknown && isFirst => throw new EndOfStreamException(),
+                "Describe" or "AuthStatus" => throw new RpcException(new(RpcCode.Unimplemented, "unknown service")),
+                "Authenticate" => throw new RpcException(new(RpcCode.FailedPrecondition, "etcdserver: authentication is not enabled")),
+                _ => [method == "Range" ? new RangeResponse { Header = new() } : new EmptyResponse()],
+            };
+        }
+    }
+
+    [Theory]
+    [InlineData("resetting", 5)]
+    [InlineData("failing", 1)]
+    public async Task A_probe_is_repeated_only_after_a_reset_and_not_for_ever(string kind, int attempts)
+    {
+        await using var member = await StartAsync(kind);
+        using var client = ClientOf(member);
+
+        await Assert.ThrowsAsync<RpcException>(() => client.ProbeAsync("Auth/AuthStatus", AuthStatusResponse.Parser, Cancel).Soon());
+
+        Assert.Equal(attempts, _asked.Count);
+    }
+
     private static Task<EmptyResponse> PutAsync(RpcClient client) => client.CallAsync("KV/Put", new PutRequest(), Cancel).Soon();
 
     private RpcClient ClientOf(params LoopbackServer[] members) => new(
@@ -139,7 +183,12 @@ public sealed class RpcClientTests
         IEnumerable<IMessage> Answer(string method, byte[] request)
         {
             _asked.Add(kind);
-            return kind == "failing" ? throw unavailable : [new EmptyResponse()];
+            return kind switch
+            {
+                "failing" => throw unavailable,
+                "resetting" => throw new EndOfStreamException(),
+                _ => [new EmptyResponse()],
+            };
         }
     }
 }

@@ -2,6 +2,7 @@ using Coreutil.Etcd.Client.Grpc;
 using Coreutil.Etcd.Rpc;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace Coreutil.Tests.Etcd.Client;
@@ -9,7 +10,12 @@ namespace Coreutil.Tests.Etcd.Client;
 /// <summary>A member with a leader, whose other answers of gRPC come from the test. A watch breaks after its messages.</summary>
 internal static class ScriptedRpc
 {
-    /// <param name="answer">Gets the name of the method, and the request. It refuses with an <see cref="RpcException"/>.</param>
+    private const int StreamClosed = 5;
+
+    /// <param name="answer">
+    /// Gets the name of the method, and the request. It refuses with an <see cref="RpcException"/>, and resets the stream with an
+    /// <see cref="EndOfStreamException"/>.
+    /// </param>
     public static Task<LoopbackServer> StartAsync(Func<string, byte[], IEnumerable<IMessage>> answer, Func<IMessage>? status = null) =>
         LoopbackServer.StartAsync(http => AnswerAsync(http, answer, status), HttpProtocols.Http2);
 
@@ -41,6 +47,10 @@ internal static class ScriptedRpc
         {
             http.Response.AppendTrailer("grpc-status", $"{(int)refusal.Error.Code}");
             http.Response.AppendTrailer("grpc-message", refusal.Message);
+        }
+        catch (EndOfStreamException)
+        {
+            http.Features.GetRequiredFeature<IHttpResetFeature>().Reset(StreamClosed);
         }
     }
 }
