@@ -815,14 +815,17 @@ public sealed class EngineLoopTests : IAsyncLifetime
         },
         () => $"it does not come to that; log:\n{string.Join('\n', _machine.Log.Lines)}");
 
-    /// <summary>Lets the engine work, interval by interval, until the condition holds.</summary>
+    /// <summary>
+    /// Lets the engine work, interval by interval, until the condition holds. The real pause grows to seconds, because the mirror has its
+    /// own thread, which a busy machine can hold up while the engine uses up its intervals.
+    /// </summary>
     private async Task UntilAsync(Func<bool> isReached, Func<string>? otherwise = null)
     {
         for (int turn = 0; !isReached(); turn++)
         {
             Assert.True(turn < 60, $"the condition does not become true: {otherwise?.Invoke()}; log:\n{string.Join('\n', _machine.Log.Lines)}");
             await _machine.Time.PassRestAsync(_interval);
-            await Task.Delay(5, TestContext.Current.CancellationToken);
+            await Task.Delay(5 << (turn / 6), TestContext.Current.CancellationToken);
         }
     }
 }
