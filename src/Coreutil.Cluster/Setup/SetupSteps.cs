@@ -89,7 +89,7 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         }
 
         List<string> changed = [.. units.Select(unit => unit.Name).Distinct(), .. addresses.IsEmpty ? [] : (string[])[EnvironmentFile]];
-        var services = new StartedServices(member, _cluster, time);
+        var services = new StartedServices(member, _cluster, new($"unix://{InstalledServices.FleetSocket}"), time);
         await WaitAsync(services, choices, changes, hasNewConfd: startsConfd && changed.Contains(InstalledServices.Confd), cancel);
         if (choices.EnablesV3)
         {

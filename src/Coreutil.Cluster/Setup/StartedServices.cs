@@ -9,7 +9,7 @@ using Coreutil.Fleet.Registry.Records;
 namespace Coreutil.Cluster.Setup;
 
 /// <summary>Waits until the services that systemd has started do their work.</summary>
-internal sealed class StartedServices(ClusterMember member, ClusterDirectory cluster, TimeProvider time)
+internal sealed class StartedServices(ClusterMember member, ClusterDirectory cluster, Uri fleetSocket, TimeProvider time)
 {
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(200);
@@ -93,7 +93,7 @@ internal sealed class StartedServices(ClusterMember member, ClusterDirectory clu
     /// <summary>Waits until fleet lists this machine. From then on, it can run units.</summary>
     public async Task WaitUntilListedAsync(CancellationToken cancel)
     {
-        using var fleet = new FleetApiClient(new($"unix://{InstalledServices.FleetSocket}"));
+        using var fleet = new FleetApiClient(fleetSocket);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         limit.CancelAfter(_timeout);
         string cause = "the machine is not in its list";
@@ -125,7 +125,7 @@ internal sealed class StartedServices(ClusterMember member, ClusterDirectory clu
 
     public async Task WaitForIngressAsync(CancellationToken cancel)
     {
-        using var fleet = new FleetApiClient(new($"unix://{InstalledServices.FleetSocket}"));
+        using var fleet = new FleetApiClient(fleetSocket);
         string? error = IngressState.Starting;
         for (long begun = time.GetTimestamp(); error == IngressState.Starting && time.GetElapsedTime(begun) < _timeout;)
         {

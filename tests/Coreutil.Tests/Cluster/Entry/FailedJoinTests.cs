@@ -62,6 +62,20 @@ public sealed class FailedJoinTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_member_that_never_answers_is_named_and_may_be_asked_again()
+    {
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
+        silent.Start();
+        var target = new JoinTarget("127.0.0.1", ((IPEndPoint)silent.LocalEndpoint).Port, new("fingerprint", "secret"));
+        var request = new JoinRequest("secret", "claim", "w", "", _nodes.Request("w").Member.AsHost("w", MachineKey.Make()));
+
+        var failure = await Assert.ThrowsAsync<JoinException>(() => JoinClient.AskAsync(target, request, Cancel));
+
+        Assert.StartsWith($"cannot join at {target}: no answer", failure.Message, StringComparison.Ordinal);
+        Assert.True(failure.MayPass);
+    }
+
+    [Fact]
     public async Task A_join_names_the_ports_of_the_member_that_it_does_not_reach()
     {
         // A node that has never invited has its ports closed, so only the port for joins is open here.

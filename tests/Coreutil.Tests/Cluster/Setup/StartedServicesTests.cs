@@ -1,11 +1,16 @@
+using System.Text.Json;
 using Coreutil.Cluster.Setup;
 using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Overview;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Tests.Etcd.Client;
+using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Tests.Cluster.Setup;
 
 public sealed class StartedServicesTests : PreparedMember
 {
-    private StartedServices Services => new(Member, Files, TimeProvider.System);
+    private StartedServices Services => new(Member, Files, Place.FleetSocket, TimeProvider.System);
 
     [Fact]
     public async Task A_member_tells_the_cluster_its_machine_key_and_its_peer_URL()
@@ -24,8 +29,9 @@ public sealed class StartedServicesTests : PreparedMember
     {
         await StartAsync();
         await Store.Roster.WriteAsync(await AddWorkerAsync() with { State = HostState.Removed }, Cancel);
+        var services = new StartedServices(Member, FilesOf("w"), Place.FleetSocket, Time);
 
-        Assert.Matches("was removed", await RefusalOfAsync(new StartedServices(Member, FilesOf("w"), Time).RegisterAsync(Cancel)));
+        Assert.Matches("was removed", await RefusalOfAsync(services.RegisterAsync(Cancel)));
     }
 
     [Fact]
@@ -36,4 +42,44 @@ public sealed class StartedServicesTests : PreparedMember
         Assert.True(await Services.EnableV3Async(Cancel));
         Assert.False(await Services.EnableV3Async(Cancel));
     }
+
+    [Fact]
+    public async Task Setup_waits_through_an_election_until_its_own_machine_is_listed()
+    {
+        var answers = new Queue<string?>([null, """{"machines":[{"id":"b"}]}""", """{"machines":[{"id":"b"},{"id":"a"}]}"""]);
+        await using var fleet = await StartFleetAsync(answers);
+
+        await new StartedServices(Member, Files, fleet.Url, TimeProvider.System).WaitUntilListedAsync(Cancel);
+
+        Assert.Empty(answers);
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("port 80 is in use")]
+    public async Task Setup_succeeds_only_if_its_own_ingress_has_started(string? error)
+    {
+        var other = new IngressRow("b", "10.0.0.2", 80, 443, Error: null);
+        var starting = other with { Machine = "a", Error = IngressState.Starting };
+        var answers = new Queue<string?>(
+            [OverviewOf(other), null, OverviewOf(other, starting), OverviewOf(other, starting with { Error = error })]);
+        await using var fleet = await StartFleetAsync(answers);
+        var services = new StartedServices(Member, Files, fleet.Url, TimeProvider.System);
+
+        var failure = await Record.ExceptionAsync(() => services.WaitForIngressAsync(Cancel));
+
+        Assert.Empty(answers);
+        Assert.Equal(error, failure?.Message.Split('(', ')')[1]);
+    }
+
+    private static string OverviewOf(params IngressRow[] ingresses) =>
+        JsonSerializer.Serialize(new([], [], []) { Ingresses = ingresses }, OverviewJson.Default.ClusterOverview);
+
+    /// <summary>Gives each answer once. Null stands for the error of a fleetd whose etcd has no leader.</summary>
+    private static Task<LoopbackServer> StartFleetAsync(Queue<string?> answers) => LoopbackServer.StartAsync(http =>
+    {
+        string? answer = answers.Dequeue();
+        http.Response.StatusCode = answer is null ? StatusCodes.Status500InternalServerError : StatusCodes.Status200OK;
+        return http.Response.WriteAsync(answer ?? """{"error":{"code":500,"message":"no leader"}}""", http.RequestAborted);
+    });
 }
