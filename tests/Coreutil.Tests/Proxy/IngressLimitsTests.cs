@@ -132,6 +132,25 @@ public sealed class IngressLimitsTests : IAsyncDisposable
         }
     }
 
+    [Fact]
+    public void A_client_gets_back_exactly_the_connections_that_it_has_closed()
+    {
+        var counts = new ClientCounts(new() { ConnectionsOfClient = 3 });
+        Assert.Equal(3, EnterAll());
+
+        foreach (int closed in (int[])[1, 2, 3, 1])
+        {
+            for (int left = 0; left < closed; left++)
+            {
+                counts.Leave(IPAddress.Loopback);
+            }
+
+            Assert.Equal(closed, EnterAll());
+        }
+
+        int EnterAll() => Enumerable.Range(0, 4).Count(_ => counts.TryEnter(IPAddress.Loopback, isTrusted: false));
+    }
+
     private static string HeadersOf(int count, int length) => string.Concat(Enumerable.Repeat($"A: {new string('a', length)}\r\n", count));
 
     private async Task<RawServer> StartAsync(Func<RawMessage, string> responseTo)

@@ -348,6 +348,20 @@ public sealed class UnitStatePublisherTests : IAsyncLifetime
         Assert.Contains("has no running container", State, StringComparison.Ordinal);
     }
 
+    // The state in the registry is that of the old file, and would go on calling the unit healthy.
+    [Fact]
+    public async Task A_state_that_this_fleetd_has_published_is_replaced_without_waiting_for_the_engine()
+    {
+        await _machine.Publisher.PublishAsync(CancellationToken.None);
+        await _machine.Manager.LoadAsync(Unit, "[Service]\nExecStart=/usr/bin/docker run --name db image\n", CancellationToken.None);
+        await _machine.Manager.StartAsync(Unit, CancellationToken.None);
+        await _machine.Units.ReadAsync(CancellationToken.None);
+
+        await _machine.Publisher.PublishAsync(CancellationToken.None);
+
+        Assert.Contains("has no running container", State, StringComparison.Ordinal);
+    }
+
     private async Task<StartResult?> PublishStartAsync()
     {
         await _machine.Publisher.PublishAsync(CancellationToken.None);

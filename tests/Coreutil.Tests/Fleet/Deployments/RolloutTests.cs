@@ -186,6 +186,16 @@ public sealed class RolloutTests
     }
 
     [Fact]
+    public void Nobody_is_told_to_give_the_current_secret_to_a_stand_in()
+    {
+        _cluster.SetSecret("pw", "k-2");
+        var web = _cluster.Run("web", Text("v", "Surge=true\nCredential=pw\nCredentialVersion=pw:k-1"));
+
+        Assert.Equal(["pw"], StaleSecrets.Of(web, _cluster.Registry));
+        Assert.Empty(StaleSecrets.Of(StandIn.Of(web, deployment: 1), _cluster.Registry));
+    }
+
+    [Fact]
     public void A_stand_in_stays_only_until_its_own_unit_is_restored()
     {
         var one = _cluster.Run("one", Text("v", "Surge=true"));

@@ -43,6 +43,19 @@ public sealed class DataMeterTests : IDisposable
         Assert.Equal(expected, await new DataMeter(() => null).HasFilesAsync(new(DataKind.Path, $"{_root}/{name}"), Cancel));
     }
 
+    // The name leads out of /var/lib, so that the test writes nothing there.
+    [Theory]
+    [InlineData("full", true)]
+    [InlineData("empty", false)]
+    [InlineData("missing", false)]
+    public async Task Only_root_can_tell_whether_a_state_directory_has_files(string name, bool hasFiles)
+    {
+        CreateFullAndEmpty();
+        var place = new DataPlace(DataKind.StateDirectory, Path.GetRelativePath("/var/lib", $"{_root}/{name}"));
+
+        Assert.Equal(Environment.IsPrivilegedProcess ? hasFiles : null, await new DataMeter(() => null).HasFilesAsync(place, Cancel));
+    }
+
     [Theory]
     [InlineData("full", true)]
     [InlineData("empty", false)]

@@ -95,6 +95,22 @@ public sealed class DataRecordingTests
         Assert.Equal([DataStanding.Current, DataStanding.BegunEmpty], Follow("a.service", "b.service").Select(use => use.Standing));
     }
 
+    // The machine can publish the unit's state before the engine has recorded the placement.
+    [Theory]
+    [InlineData(false, DataStanding.Current)]
+    [InlineData(true, DataStanding.BegunEmpty)]
+    public void A_running_service_has_a_current_copy_only_if_no_other_is_on_record(bool isOnRecord, DataStanding standing)
+    {
+        if (isOnRecord)
+        {
+            _fleet.RecordUse("state:db", _owner with { Unit = "db.service" });
+        }
+
+        _fleet.Run("db", Service("Sticky=true"), on: "m1");
+
+        Assert.Equal(standing, Follow("db.service").Single(use => use.Machine == "m1").Standing);
+    }
+
     [Theory]
     [InlineData("other.service", "m2", false, DataStanding.Older)]
     [InlineData("other.service", "m2", true, DataStanding.Current)]

@@ -114,6 +114,18 @@ public sealed class DataViewTests
     }
 
     [Fact]
+    public void A_job_waits_for_a_silent_machine_only_until_its_service_is_unloaded()
+    {
+        _fleet.Add("db", Service("Sticky=true"), on: "m3");
+        _fleet.Lose("m3");
+        Assert.True(ViewOf("dump", Service("Once=true")).IsStrict);
+
+        _fleet.Unload("db");
+
+        Assert.False(ViewOf("dump", Service("Once=true")).IsStrict);
+    }
+
+    [Fact]
     public void A_dump_that_demands_another_machine_gets_no_copy_of_its_own()
     {
         _fleet.Add("db", Service("Sticky=strict\nMachineID=m2"), on: "m2");

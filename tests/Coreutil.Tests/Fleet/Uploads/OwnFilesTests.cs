@@ -8,6 +8,7 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
 using Coreutil.Tests.Fleet.Registry;
+using Coreutil.Tests.Fleet.Simulation;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Tests.Fleet.Uploads;
@@ -57,6 +58,26 @@ public sealed class OwnFilesTests : IDisposable
 
         await AssertRefusedAsync(StoreAsync("v4"), "do not fit into the upload_limit of 6");
         Assert.Equal(["v1", "v2", "v3"], Contents);
+    }
+
+    // The check of so large a file gives its thread away, and the upload ends meanwhile.
+    [Fact]
+    public async Task An_upload_survives_the_check_of_the_damaged_file_that_it_replaces()
+    {
+        await StoreAsync("v1");
+        await File.WriteAllBytesAsync(_first.Store.PathOf(SumOf("v1")), new byte[5 << 20], Cancel);
+        _time.Advance(TimeSpan.FromMinutes(1));
+        var (check, upload) = (Task.FromResult(false), Task.CompletedTask);
+
+        new OneThread().Run(() =>
+        {
+            check = _first.Store.TryUseAsync(SumOf("v1"), Cancel);
+            upload = _first.Store.AddAsync(SumOf("v1"), StreamOf("v1"), 2, Cancel);
+        });
+
+        await upload.Soon();
+        Assert.True(await check.Soon());
+        Assert.Equal(["v1"], Contents);
     }
 
     [Fact]

@@ -51,6 +51,15 @@ public sealed class PreparationTests : IDisposable
         _fleet.Type("drain --dry-run m1").Says("Would move a.service");
     }
 
+    // The end of the run is the only change, so nothing else makes the engine write the orders again.
+    [Fact]
+    public void A_machine_learns_that_its_finished_job_needs_no_download()
+    {
+        _fleet.Start(Text("v", $"Once=true\n{Line("v")}"), "job");
+
+        Assert.Equal(["job.service"], _fleet.Registry.Assignments["m1"].Orders!.Finished);
+    }
+
     [Fact]
     public void A_finished_job_moves_without_its_download_and_needs_it_to_run_again()
     {
