@@ -119,6 +119,22 @@ public sealed class OperationRunnerTests
         Assert.Equal((phase, moves), (rebalance.Phase, rebalance.Finished.Length));
     }
 
+    [Fact]
+    public async Task A_rebalance_counts_a_move_once_and_then_ends_it()
+    {
+        var web = _fleet.Run("web", Text("v"), "m2");
+        await BeginAsync(OperationKind.Rebalance);
+        await BeginAsync(new Move([web.Name], [web.Name], "m1", "m2", IsDrain: false, HasLeft: true) { Operation = "1" });
+        await WaitAsync(TimeSpan.FromSeconds(5));
+        Assert.NotNull(_fleet.Written.Move);
+        _fleet.Registry = _fleet.Registry with { Operations = _fleet.Written.Operations };
+
+        await PassAsync();
+
+        Assert.Single(_fleet.Written.Operations["1"].Finished);
+        Assert.Null(_fleet.Written.Move);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
