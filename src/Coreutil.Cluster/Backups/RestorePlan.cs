@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Coreutil.Cluster.Join;
 using Coreutil.Core.Files;
+using Coreutil.Fleet.Recovery;
 
 namespace Coreutil.Cluster.Backups;
 
@@ -21,8 +22,19 @@ public enum Fate
     Stranded,
 }
 
+/// <summary>The lists after the sticky units are null in the plan of an earlier release.</summary>
 public sealed record OtherMachine(
-    string Id, string Address, Fate Fate, string[] StickyUnits, string[]? StrictUnits = null, string[]? BackedUpUnits = null);
+    string Id,
+    string Address,
+    Fate Fate,
+    string[] StickyUnits,
+    string[]? StrictUnits = null,
+    string[]? BackedUpUnits = null,
+    string[][]? Groups = null)
+{
+    internal static OtherMachine Of(RecordedMachine known, Fate fate) =>
+        new(known.Id, known.Address, fate, [.. known.StickyUnits], [.. known.StrictUnits], [.. known.BackedUpUnits], [.. known.Groups]);
+}
 
 /// <param name="ClosedSecrets">The names of the secrets that no key opens.</param>
 public sealed record Succession(OtherMachine[] Machines, string[] ClosedSecrets, bool HadTokens = false);

@@ -22,9 +22,7 @@ internal sealed class Takeover(ThisMachine machine, RestoreSource source, Cluste
 
         recorded.Remove(machine.Id);
         var others = await Task.WhenAll(recorded.Values.OrderBy(known => known.Address, StringComparer.Ordinal).Select(async known =>
-            new OtherMachine(
-                known.Id, known.Address, await DecideAsync(known, roster, cancel), [.. known.StickyUnits], [.. known.StrictUnits],
-                [.. known.BackedUpUnits])));
+            OtherMachine.Of(known, await DecideAsync(known, roster, cancel))));
         var lastSeen = source.Backup?.Manifest?.Time ?? time.GetUtcNow();
         foreach (var other in others)
         {

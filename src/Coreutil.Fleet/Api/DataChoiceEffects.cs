@@ -48,8 +48,11 @@ internal static class DataChoiceEffects
             var peers = Dependents.Of(job.Name, name => state.Jobs.GetValueOrDefault(name)?.Requirements.Peers ?? []);
             if (peers.FirstOrDefault(name => Leaves(name, machineId)) is { } peer && !Leaves(job.Name, machineId))
             {
+                string next = job.Requirements.IsStrict
+                    ? "Afterwards choose its data with 'fleetctl data use' too, and start it again"
+                    : "Afterwards start it again";
                 return $"{job.Name} follows {peer}, but {job.Requirements.StickySetting} keeps it on {DataTexts.Label(machineId, state)}: "
-                    + $"run 'fleetctl unload {job.Name}' first, and start it again afterwards";
+                    + $"run 'fleetctl unload {job.Name}' first. {next}";
             }
         }
 

@@ -3,6 +3,7 @@ using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Recovery;
 
@@ -17,6 +18,9 @@ public sealed record RecordedMachine(string Id, string Address, Uri? Api, Immuta
 
     /// <summary>Those of them that have <c>Backup=</c>.</summary>
     public ImmutableArray<string> BackedUpUnits { get; init; } = [];
+
+    /// <summary>The sticky units, in groups that can leave the machine only together.</summary>
+    public ImmutableArray<string[]> Groups { get; init; } = [];
 }
 
 /// <summary>
@@ -42,7 +46,8 @@ public sealed class RestoredRegistry(IKeysApi keys, RegistryKeys layout)
             .Where(job => job.Requirements.IsSticky && job.TargetState != TargetState.Inactive && job.TargetMachine is not null)
             .ToLookup(job => job.TargetMachine!, job => job.Name, StringComparer.Ordinal);
         var ids = _snapshot.Machines.Keys.Union(_snapshot.LostMachines).Union(sticky.Select(units => units.Key));
-        return [.. ids.Order(StringComparer.Ordinal).Select(id => Describe(id, [.. sticky[id]]))];
+        var board = new Board(ClusterState.Of(_snapshot));
+        return [.. ids.Order(StringComparer.Ordinal).Select(id => Describe(id, [.. sticky[id]], board))];
     }
 
     /// <summary>Lets the units of a machine move at once. Its address stays on record.</summary>
@@ -84,15 +89,17 @@ public sealed class RestoredRegistry(IKeysApi keys, RegistryKeys layout)
         }
     }
 
-    private RecordedMachine Describe(string id, ImmutableArray<string> stickyUnits)
+    private RecordedMachine Describe(string id, ImmutableArray<string> stickyUnits, Board board)
     {
         string apiText = _listing.GetValueOrDefault(RegistryTree.RelativeName(layout.MachineApi(id), layout.Root)!).Value;
         var api = Uri.TryCreate(apiText, UriKind.Absolute, out var parsed) ? parsed : null;
         var (address, _) = _snapshot.HostOf(id);
+        var groups = board.GroupsOn(id).Select(group => group.Select(job => job.Name).Where(stickyUnits.Contains).ToArray());
         return new(id, address.Length > 0 ? address : api?.DnsSafeHost ?? "", api, stickyUnits)
         {
             StrictUnits = [.. stickyUnits.Where(unit => _snapshot.Jobs[unit].Requirements.IsStrict)],
             BackedUpUnits = [.. stickyUnits.Where(unit => _snapshot.Jobs[unit].Application.Backup is not null)],
+            Groups = [.. groups.Where(group => group.Length > 0)],
         };
     }
 

@@ -50,15 +50,16 @@ internal sealed class RestoreCommand(AppletContext context, string applet)
             yield return DescribeFate(machine, hasMember);
         }
 
-        foreach (var machine in machines.Where(machine => machine.Fate is Fate.Revoked or Fate.Forgotten))
+        var lost = Array.FindAll(machines, machine => machine.Fate is Fate.Revoked or Fate.Forgotten);
+        foreach (string line in lost.SelectMany(machine => StickyAdvice.For(machine, LabelOf(machine))))
         {
-            foreach (string unit in machine.StickyUnits)
-            {
-                string wayOut = machine.BackedUpUnits?.Contains(unit) == true
-                    ? $"If that is switched off: fleetctl data restore --force {unit}"
-                    : $"To start it without its data: {CommandsFor(unit, machine)}";
-                yield return $"{unit} is sticky, and waits until {LabelOf(machine)} is back. {wayOut}";
-            }
+            yield return line;
+        }
+
+        if (lost.Any(machine => machine.BackedUpUnits is [_, ..]))
+        {
+            yield return "'fleetctl data restore' takes the newest snapshot in the repository. "
+                + "Until then, 'fleetctl data list' lacks those that are newer than this copy of the cluster.";
         }
 
         if (closedSecrets.Length > 0)
@@ -96,8 +97,4 @@ internal sealed class RestoreCommand(AppletContext context, string applet)
     };
 
     private static string LabelOf(OtherMachine machine) => machine.Address.Length > 0 ? machine.Address : machine.Id;
-
-    private static string CommandsFor(string unit, OtherMachine machine) => machine.StrictUnits?.Contains(unit) == true
-        ? $"fleetctl data use --empty {unit}"
-        : $"fleetctl unload {unit} && fleetctl start {unit}";
 }

@@ -25,6 +25,7 @@ public sealed class BackupReportTests
     [InlineData("plain is sticky.*fleetctl unload plain")]
     [InlineData("strict is sticky.*fleetctl data use --empty strict")]
     [InlineData("saved is sticky.*fleetctl data restore --force saved")]
+    [InlineData("'fleetctl data list' lacks those that are newer")]
     [InlineData("are not applied: FLEET_MEMORY")]
     public async Task A_restore_says_what_is_left_to_do(string advice)
     {

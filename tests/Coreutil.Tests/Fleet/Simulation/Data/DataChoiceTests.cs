@@ -161,7 +161,7 @@ public sealed class DataChoiceTests : IDisposable
         _fleet.Start(Service("Sticky=strict\nMachineOf=db.service", "uploads"), "web");
         _fleet.LoseSecond();
 
-        _fleet.Fails("data use --empty db", "'fleetctl unload web.service'");
+        _fleet.Fails("data use --empty db", "'fleetctl unload web.service' first. Afterwards choose its data");
         _fleet.Type("unload web", "data use --empty db", "data use --empty web", "start web");
 
         Assert.Equal("db/m1/db web/m1/db", _fleet.Running);

@@ -1,0 +1,67 @@
+using Coreutil.Cluster.Backups;
+
+namespace Coreutil.Applets.Membership;
+
+/// <summary>Tells how to start the sticky units of a machine that a restored cluster has lost.</summary>
+internal static class StickyAdvice
+{
+    public static IEnumerable<string> For(OtherMachine machine, string label)
+    {
+        var groups = machine.Groups ?? [.. machine.StickyUnits.Select(unit => new[] { unit })];
+        foreach (string[] group in groups)
+        {
+            // One restore takes the whole group along, but only if each of its units has a backup.
+            if (group.Length == 1 || group.All(unit => HasBackup(machine, unit)))
+            {
+                foreach (string unit in group)
+                {
+                    yield return $"{unit} is sticky, and waits until {label} is back. {AdviseAlone(machine, unit)}";
+                }
+            }
+            else
+            {
+                yield return $"{string.Join(" and ", group)} are sticky, and wait together until {label} is back. "
+                    + AdviseTogether(machine, group);
+            }
+        }
+    }
+
+    private static string AdviseAlone(OtherMachine machine, string unit)
+    {
+        if (HasBackup(machine, unit))
+        {
+            return $"If that is switched off: {Restore(unit)}";
+        }
+
+        string commands = IsStrict(machine, unit) ? UseEmpty(unit) : $"fleetctl unload {unit} && fleetctl start {unit}";
+        return $"To start it without its data: {commands}";
+    }
+
+    /// <summary>
+    /// fleet moves no placed unit away from its group, so all are unloaded first. The restores follow the empty starts, because these
+    /// would give up restored data that two units share.
+    /// </summary>
+    private static string AdviseTogether(OtherMachine machine, string[] group)
+    {
+        string[] saved = Array.FindAll(group, unit => HasBackup(machine, unit));
+        string[] commands =
+        [
+            $"fleetctl unload {string.Join(' ', group)}",
+            .. group.Except(saved).Where(unit => IsStrict(machine, unit)).Select(UseEmpty),
+            .. saved.Select(Restore),
+            $"fleetctl start {string.Join(' ', group)}",
+        ];
+        string purpose = saved.Length == 0
+            ? "To start them without their data"
+            : $"If that is switched off, to start them with only the data of {string.Join(" and ", saved)}";
+        return $"{purpose}: {string.Join(" && ", commands)}";
+    }
+
+    private static bool HasBackup(OtherMachine machine, string unit) => machine.BackedUpUnits?.Contains(unit) == true;
+
+    private static bool IsStrict(OtherMachine machine, string unit) => machine.StrictUnits?.Contains(unit) == true;
+
+    private static string Restore(string unit) => $"fleetctl data restore --force {unit}";
+
+    private static string UseEmpty(string unit) => $"fleetctl data use --empty {unit}";
+}
