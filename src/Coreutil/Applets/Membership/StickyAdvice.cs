@@ -10,8 +10,9 @@ internal static class StickyAdvice
         var groups = machine.Groups ?? [.. machine.StickyUnits.Select(unit => new[] { unit })];
         foreach (string[] group in groups)
         {
-            // One restore takes the whole group along, but only if each of its units has a backup.
-            if (group.Length == 1 || group.All(unit => HasBackup(machine, unit)))
+            // Only a strict unit holds its group back. One restore takes the group along, but only if each unit has a backup.
+            bool isHeldBack = group.Length > 1 && group.Any(unit => IsStrict(machine, unit));
+            if (!isHeldBack || group.All(unit => HasBackup(machine, unit)))
             {
                 foreach (string unit in group)
                 {

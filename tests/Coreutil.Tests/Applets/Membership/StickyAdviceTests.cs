@@ -56,6 +56,19 @@ public sealed class StickyAdviceTests : IDisposable
         Assert.Equal(("album/m1/db", "m2"), (_fleet.Running, _fleet.PlaceOf("db")));
     }
 
+    // Scripts may read these lines, because 0.4.0 prints them.
+    [Fact]
+    public void Tied_units_that_are_not_strict_keep_a_line_each()
+    {
+        Deploy("db", "Sticky=true");
+        Deploy("album", "Sticky=true\nMachineOf=db.service");
+
+        Assert.Equal([LineOf("db.service"), LineOf("album.service")], LoseSecond());
+
+        static string LineOf(string unit) => $"{unit} is sticky, and waits until m2 is back. "
+            + $"To start it without its data: fleetctl unload {unit} && fleetctl start {unit}";
+    }
+
     private void Deploy(string unit, string demands)
     {
         _fleet.Vault.Disks[("m2", $"/var/lib/{unit}")] = 1;
