@@ -26,4 +26,15 @@ public sealed class ControlGroupMountsTests : IDisposable
 
     [Fact]
     public void A_group_that_has_vanished_has_no_processes() => Assert.Empty(new ControlGroup("", $"{_proc}/gone").ReadProcesses());
+
+    // A link to nothing is listed and cannot be read, like the file of a group that was removed in between.
+    [Fact]
+    public void A_subgroup_that_vanishes_during_the_read_hides_no_other_process()
+    {
+        Directory.CreateDirectory($"{_proc}/gone");
+        File.CreateSymbolicLink($"{_proc}/gone/cgroup.procs", $"{_proc}/nothing");
+        File.WriteAllText($"{_proc}/cgroup.procs", "7\n");
+
+        Assert.Equal([7], new ControlGroup("", _proc).ReadProcesses());
+    }
 }

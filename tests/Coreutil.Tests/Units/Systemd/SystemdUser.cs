@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Coreutil.Core.Linux;
 
 namespace Coreutil.Tests.Units.Systemd;
 
@@ -58,23 +59,12 @@ internal sealed class SystemdUser : IAsyncDisposable
     /// <summary>Ends the bus. systemd starts another one for the next client.</summary>
     public async Task EndBusAsync()
     {
-        foreach (string member in Hierarchies.SelectMany(MembersOf).Where(IsBus))
+        foreach (int member in Hierarchies.SelectMany(MembersOf).Where(IsBus))
         {
             await KillAsync(member);
         }
 
-        static bool IsBus(string member)
-        {
-            try
-            {
-                return File.ReadAllText($"/proc/{member}/comm") == "dbus-daemon\n";
-            }
-            catch (IOException)
-            {
-                // The process has ended since it was listed.
-                return false;
-            }
-        }
+        static bool IsBus(int member) => SmallFile.TryReadText($"/proc/{member}/comm") == "dbus-daemon\n";
     }
 
     public async ValueTask DisposeAsync()
@@ -90,13 +80,12 @@ internal sealed class SystemdUser : IAsyncDisposable
 
     private string[] Hierarchies => [$"/sys/fs/cgroup/unified/{_name}", $"/sys/fs/cgroup/systemd/{_name}"];
 
-    private static string[] MembersOf(string directory) => Directory.Exists(directory)
-        ? [.. Directory.EnumerateFiles(directory, "cgroup.procs", SearchOption.AllDirectories).SelectMany(File.ReadLines)]
-        : [];
+    /// <summary>Skips a group that vanishes during the read, because systemd removes that of each unit that stops.</summary>
+    private static int[] MembersOf(string directory) => new ControlGroup("", directory).ReadProcesses();
 
-    private static async Task KillAsync(string process)
+    private static async Task KillAsync(int process)
     {
-        using var kill = Process.Start("kill", ["-9", process]);
+        using var kill = Process.Start("kill", ["-9", $"{process}"]);
         await kill.WaitForExitAsync();
     }
 
@@ -104,7 +93,7 @@ internal sealed class SystemdUser : IAsyncDisposable
     {
         for (int attempt = 0; attempt < 100 && Directory.Exists(directory); attempt++)
         {
-            foreach (string member in MembersOf(directory))
+            foreach (int member in MembersOf(directory))
             {
                 await KillAsync(member);
             }
