@@ -51,7 +51,7 @@ public static class CompletionScript
           local -a before=("${(@)words[2,CURRENT-1]}") offers=() flags=()
           compset -P 1 '-*=' && before+=("${IPREFIX%=}")
         {{FindPlace(places)}}
-        {{FindOffers(places, word => Quote(word.Summary.Length == 0 ? word.Name : $"{word.Name}:{word.Summary}"))}}
+        {{FindOffers(places, word => ShellWord.Quote(word.Summary.Length == 0 ? word.Name : $"{word.Name}:{word.Summary}"))}}
           if [[ -z $option && $PREFIX == -* ]]; then
             offers=("${flags[@]}")
             [[ $PREFIX == -[a-z]?* ]] && PREFIX=-$PREFIX
@@ -90,7 +90,7 @@ public static class CompletionScript
 
     private static string Fish(string program, Place[] places)
     {
-        var lines = places.SelectMany(place => place.Words.Select(word => $"-f -a {word.Name} -d {Quote(word.Summary)}")
+        var lines = places.SelectMany(place => place.Words.Select(word => $"-f -a {word.Name} -d {ShellWord.Quote(word.Summary)}")
             .Concat(place.Options.Select(FishOption))
             // Go's flags may have one dash. fish finds such a word inside the names with two dashes.
             .Append($"-n 'commandline -ct | string match -qr ^-[a-z].' -a '{string.Join(' ', place.Flags.Select(flag => flag.Name))}'")
@@ -120,7 +120,7 @@ public static class CompletionScript
         string names = string.Join(' ', GoFlags.Names(option).Select(name => name.Length == 1 ? $"-s {name}" : $"-l {name}"));
         string choices = string.Join(' ', Choices(option).Select(choice => choice.Name));
         string value = GoFlags.IsBoolean(option) ? "" : choices.Length > 0 ? $" -x -a '{choices}'" : " -r -F";
-        return $"{names}{value} -d {Quote(Listed.Summary(option))}";
+        return $"{names}{value} -d {ShellWord.Quote(Listed.Summary(option))}";
     }
 
     private static IEnumerable<Place> Places(string name, ImmutableArray<Command> path) =>
@@ -129,9 +129,8 @@ public static class CompletionScript
     private static IEnumerable<Word> Choices(Symbol symbol) =>
         symbol is Option<bool> ? [] : symbol.GetCompletions(CompletionContext.Empty).Select(item => new Word(item.Label, ""));
 
-    private static string Patterns(IEnumerable<string> texts, char separator) => string.Join(separator, texts.DefaultIfEmpty("").Select(Quote));
-
-    private static string Quote(string text) => $"'{text.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+    private static string Patterns(IEnumerable<string> texts, char separator) =>
+        string.Join(separator, texts.DefaultIfEmpty("").Select(ShellWord.Quote));
 
     private sealed record Word(string Name, string Summary);
 

@@ -1,3 +1,4 @@
+using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Registry.Records;
 
@@ -47,7 +48,10 @@ internal sealed record AlertKind(string Name, int DelaySeconds)
     }
 
     /// <param name="cause">A sentence that names the subject, without a full stop.</param>
-    /// <param name="next">A command.</param>
-    public Fault Of(string subject, string cause, string next) =>
-        new(new(Name, Shorten(subject), Shorten(cause), Shorten(next)), TimeSpan.FromSeconds(DelaySeconds));
+    /// <param name="next">A command without quotes. Its words get them here, because a unit's name may have a backslash.</param>
+    public Fault Of(string subject, string cause, string next)
+    {
+        string command = ShellWord.Join(next.Split(' '));
+        return new(new(Name, Shorten(subject), Shorten(cause), Shorten(command)), TimeSpan.FromSeconds(DelaySeconds));
+    }
 }

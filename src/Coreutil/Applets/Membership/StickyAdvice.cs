@@ -1,4 +1,5 @@
 using Coreutil.Cluster.Backups;
+using Coreutil.Core.CommandLine;
 
 namespace Coreutil.Applets.Membership;
 
@@ -34,7 +35,7 @@ internal static class StickyAdvice
             return $"If that is switched off: {Restore(unit)}";
         }
 
-        string commands = IsStrict(machine, unit) ? UseEmpty(unit) : $"fleetctl unload {unit} && fleetctl start {unit}";
+        string commands = IsStrict(machine, unit) ? UseEmpty(unit) : $"{Command("unload", unit)} && {Command("start", unit)}";
         return $"To start it without its data: {commands}";
     }
 
@@ -47,10 +48,10 @@ internal static class StickyAdvice
         string[] saved = Array.FindAll(group, unit => HasBackup(machine, unit));
         string[] commands =
         [
-            $"fleetctl unload {string.Join(' ', group)}",
+            Command("unload", group),
             .. group.Except(saved).Where(unit => IsStrict(machine, unit)).Select(UseEmpty),
             .. saved.Select(Restore),
-            $"fleetctl start {string.Join(' ', group)}",
+            Command("start", group),
         ];
         string purpose = saved.Length == 0
             ? "To start them without their data"
@@ -62,7 +63,9 @@ internal static class StickyAdvice
 
     private static bool IsStrict(OtherMachine machine, string unit) => machine.StrictUnits?.Contains(unit) == true;
 
-    private static string Restore(string unit) => $"fleetctl data restore --force {unit}";
+    private static string Restore(string unit) => Command("data restore --force", unit);
 
-    private static string UseEmpty(string unit) => $"fleetctl data use --empty {unit}";
+    private static string UseEmpty(string unit) => Command("data use --empty", unit);
+
+    private static string Command(string verb, params string[] units) => $"fleetctl {verb} {ShellWord.Join(units)}";
 }

@@ -69,11 +69,25 @@ public sealed class StickyAdviceTests : IDisposable
             + $"To start it without its data: fleetctl unload {unit} && fleetctl start {unit}";
     }
 
-    private void Deploy(string unit, string demands)
+    // systemd-escape puts backslashes into names, and a shell drops them from a word without quotes.
+    [Theory]
+    [MemberData(nameof(Pairs))]
+    public void A_name_with_a_backslash_is_quoted_in_each_command(string db, string album)
     {
-        _fleet.Vault.Disks[("m2", $"/var/lib/{unit}")] = 1;
+        Deploy("db", db);
+        Deploy(@"my\x2dalbum", $"{album}\nMachineOf=db.service", "album");
+
+        string commands = string.Join('\n', LoseSecond().Select(line => line.Split(": fleetctl ")[1]));
+
+        Assert.Contains(@" 'my\x2dalbum.service'", commands, StringComparison.Ordinal);
+        Assert.DoesNotContain(@" my\x2dalbum", commands, StringComparison.Ordinal);
+    }
+
+    private void Deploy(string unit, string demands, string? directory = null)
+    {
+        _fleet.Vault.Disks[("m2", $"/var/lib/{directory ?? unit}")] = 1;
         _fleet.Type($"secret set vault {_fleet.Write("vault.env", BackupFleet.Secret)}");
-        _fleet.TypeOnSecond($"deploy {_fleet.Write($"{unit}.service", Service(demands, unit))}");
+        _fleet.TypeOnSecond($"deploy {_fleet.Write($"{unit}.service", Service(demands, directory ?? unit))}");
     }
 
     /// <summary>Forgets the machine as a restore does, and returns the advice. Only m1 takes units afterwards.</summary>

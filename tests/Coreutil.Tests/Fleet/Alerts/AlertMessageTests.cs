@@ -28,6 +28,17 @@ public sealed class AlertMessageTests
         Assert.Contains($"and {100 - message.Entries.Length} more", content, StringComparison.Ordinal);
     }
 
+    // systemd-escape puts backslashes into names, and a shell drops them from a word without quotes.
+    [Fact]
+    public void The_next_command_can_be_pasted_into_a_shell()
+    {
+        const string Unit = @"web@my\x2dshop.service";
+
+        var fault = AlertKind.UnitFailed.Of(Unit, $"{Unit} has failed", $"fleetctl logs {Unit}");
+
+        Assert.Equal((Unit, $"fleetctl logs '{Unit}'"), (fault.Alert.Subject, fault.Alert.Next));
+    }
+
     [Fact]
     public void No_name_or_reason_leaves_the_block_of_code_or_mentions_anybody()
     {

@@ -1,4 +1,4 @@
-using Coreutil.Applets.Fleetctl.Ssh;
+using Coreutil.Core.CommandLine;
 
 namespace Coreutil.Applets.Fleetctl.Import;
 

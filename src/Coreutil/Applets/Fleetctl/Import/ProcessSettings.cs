@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using Coreutil.Applets.Fleetctl.Ssh;
+using Coreutil.Core.CommandLine;
 using Coreutil.Core.Go;
 using Coreutil.Units.Files;
 
@@ -111,7 +111,7 @@ internal sealed class ProcessSettings(ComposeValue service, ContainerText unit, 
                 AddHealthScript(test, script.Trim());
                 break;
             case ["CMD", .. var words] when passwords.AreIn(string.Join(' ', words)):
-                HideHealthScript(test, string.Join(' ', words.Select(ShellWord.QuoteIfNeeded)));
+                HideHealthScript(test, ShellWord.Join(words));
                 break;
             case ["CMD", .. var words]:
                 // Podman gives a list of one word to the shell.

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Coreutil.Core.CommandLine;
 
 namespace Coreutil.Applets.Fleetctl.Ssh;
 

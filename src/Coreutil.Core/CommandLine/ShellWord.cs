@@ -1,11 +1,13 @@
-namespace Coreutil.Applets.Fleetctl.Ssh;
+namespace Coreutil.Core.CommandLine;
 
-/// <summary>Writes a word so that a shell passes it on unchanged. ssh gives each command to a shell as one line.</summary>
-internal static class ShellWord
+/// <summary>Writes a word so that a shell passes it on unchanged, in a line that ssh runs or that a user pastes.</summary>
+public static class ShellWord
 {
     public static string Quote(string word) => $"'{word.Replace("'", "'\\''", StringComparison.Ordinal)}'";
 
     public static string QuoteIfNeeded(string word) => word.Length > 0 && word.All(IsPlain) ? word : Quote(word);
+
+    public static string Join(IEnumerable<string> words) => string.Join(' ', words.Select(QuoteIfNeeded));
 
     /// <summary>Uses the double quotes of upstream fleetctl where they are safe. A shell would replace $ and ` between them.</summary>
     public static string QuoteLikeUpstream(string word) =>
