@@ -147,8 +147,8 @@ internal static partial class EtcdTour
             GET /v2/stats/store
             PUT /config/local/log {"Level":"INFO"}
             """);
-        await VisitRatesAsync(tour, "etcd", "sendPkgRate");
-        await VisitRatesAsync(tour, "follower", "recvPkgRate");
+        await VisitRatesAsync(tour, "etcd", "sendBandwidthRate");
+        await VisitRatesAsync(tour, "follower", "recvBandwidthRate");
         await tour.AskAllAsync("etcd-peer", """
             GET /version
             GET /members
@@ -163,7 +163,10 @@ internal static partial class EtcdTour
         await tour.AskAsync("etcd-peer", "DELETE /remove/none", 404);
     }
 
-    /// <summary>The statistics of a member have rates only shortly after a write.</summary>
+    /// <summary>
+    /// The statistics of a member have rates only shortly after a write. The rate of bytes can appear after that of packages, because an
+    /// append without entries counts as a package of no bytes.
+    /// </summary>
     private static Task VisitRatesAsync(Tour tour, string member, string rate) => tour.UntilAsync(
         async () =>
         {
