@@ -26,3 +26,16 @@ until_true() {
 
 # unit NAME LINE …
 unit() { printf '%s\n' "${@:2}" >"/run/$1"; }
+
+# join_worker ID PORT [OPTION_OF_SYSTEMD_RUN …]: the worker is a node, because a host has room for only one machine of setup.
+join_worker() {
+  mkdir -m 700 "/srv/$1"
+  echo "$1" >"/srv/$1/machine-id"
+  coreutil setup invite --worker >"/run/invitation-$1" &
+  local invite=$!
+  until_true grep NODE_TOKEN= "/run/invitation-$1"
+  systemd-run --quiet --unit "node-$1" --property KillMode=mixed --setenv "$(grep -o 'NODE_TOKEN=[^ ]*' "/run/invitation-$1")" \
+    "${@:3}" coreutil node --data-dir "/srv/$1" --address 127.0.0.1 --port "$2" --join 127.0.0.1:2381
+  wait $invite
+  until_true sh -c "fleetctl list-machines --full | grep $1"
+}

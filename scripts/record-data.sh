@@ -178,5 +178,6 @@ record_node
 "$scripts/record-v3.sh"
 "$scripts/record-host.sh" setup
 "$scripts/record-host.sh" application
+"$scripts/record-host.sh" repository
 find . \( -type s -o -type p -o -name unitd.log \) -delete
 tar --sort=name --numeric-owner -czf "$archive" -- *

@@ -8,19 +8,24 @@ scripts=$(dirname "$0")
 . "$scripts/record-common.sh"
 
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/coreutil
-# The layer of the shop has openssl.
-debian=$cache/bookworm-systemd layer=$cache/bookworm-shop pebble=$cache/pebble/usr/bin/pebble
-if [ ! -d "$layer" ] || [ ! -x "$pebble" ] || ! command -v systemd-nspawn >/dev/null; then
-  echo "record-host.sh: this needs systemd-nspawn, $layer and $pebble: use ./build.sh record, which provides them" >&2
-  exit 1
-fi
+# The layer of the shop has openssl and Node.js, and that of the network has nftables.
+debian=$cache/bookworm-systemd shop=$cache/bookworm-shop network=$cache/bookworm-net
+pebble=$cache/pebble/usr/bin/pebble restic=$cache/restic-0.14/usr/bin/restic
+for needed in /usr/bin/systemd-nspawn "$shop" "$network" "$pebble" "$restic"; do
+  if [ ! -e "$needed" ]; then
+    echo "record-host.sh: $needed is missing: use ./build.sh record, which provides it" >&2
+    exit 1
+  fi
+done
 
 host=/run/recording
-mkdir -p "$name" $host/{upper,work,root,docker}
-mount -t overlay overlay -o "lowerdir=$layer:$debian,upperdir=$host/upper,workdir=$host/work" $host/root
+mkdir "$name"
+mkdir -p $host/{upper,work,root,docker}
+mount -t overlay overlay -o "lowerdir=$shop:$network:$debian,upperdir=$host/upper,workdir=$host/work" $host/root
 echo "$machine" >$host/root/etc/machine-id
 echo fixture >$host/root/etc/hostname
 cp "$(command -v coreutil)" "$pebble" "$scripts"/record-{common,"$name"}.sh $host/root/root
+cp "$restic" $host/root/usr/bin
 cat >$host/root/etc/systemd/system/record.service <<UNIT
 [Unit]
 Wants=dbus.service

@@ -8,19 +8,6 @@ need_recording_host
 export PATH=/opt/bin:$PATH
 worker=11111111111111111111111111111111 removed=22222222222222222222222222222222
 
-# join_worker ID PORT: the worker is a node, because a host has room for only one machine of setup.
-join_worker() {
-  mkdir -m 700 "/srv/$1"
-  echo "$1" >"/srv/$1/machine-id"
-  coreutil setup invite --worker >"/run/invitation-$1" &
-  local invite=$!
-  until_true grep NODE_TOKEN= "/run/invitation-$1"
-  systemd-run --quiet --unit "node-$1" --property KillMode=mixed --setenv "$(grep -o 'NODE_TOKEN=[^ ]*' "/run/invitation-$1")" \
-    coreutil node --data-dir "/srv/$1" --address 127.0.0.1 --port "$2" --join 127.0.0.1:2381
-  wait $invite
-  until_true sh -c "fleetctl list-machines --full | grep $1"
-}
-
 # The removal replaces the key, so the first secret is sealed anew, and the second one has only ever had the new key.
 write_secrets() {
   printf 'before the change' | fleetctl secret set before
