@@ -1,5 +1,6 @@
 using System.Text;
 using Coreutil.Core.Linux;
+using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
 using Microsoft.Win32.SafeHandles;
 using static Coreutil.Fleet.Fetching.FetchException;
@@ -12,8 +13,8 @@ namespace Coreutil.Fleet.Fetching;
 /// </summary>
 internal sealed class TreeWriter(string root, ulong limit, CancellationToken cancel)
 {
-    public const int MaxEntries = 250_000;
-    public const int MaxPathBytes = 1024;
+    public const int MaxEntries = UploadLimits.Entries;
+    public const int MaxPathBytes = UploadLimits.PathBytes;
     public const int MaxNameBytes = FetchItem.MaxNameBytes;
 
     // The kernel follows as many (path_resolution(7)).

@@ -5,12 +5,6 @@ using Coreutil.Units;
 
 namespace Coreutil.Fleet.Overview;
 
-/// <summary>What a machine knows without a quorum.</summary>
-/// <param name="Name">Its host name.</param>
-public sealed record LocalView(string Machine, string Name, EtcdHealth Etcd, LocalUnitRow[] Units);
-
-public sealed record LocalUnitRow(string Name, string ActiveState, string SubState);
-
 /// <summary>Asks the unit manager and the members of etcd, with requests that need no quorum.</summary>
 internal sealed class LocalSurvey(
     string machineId, IUnitManager manager, LocalUnits units, EtcdSurvey members, IKeysApi keys, RegistryKeys paths)

@@ -238,7 +238,7 @@ internal sealed class ContainerCommands(UnitFile file, ApplicationSettings setti
 
     private IEnumerable<string> Fill(string[] arguments) =>
         arguments.Select(word => InnerPort is { } port ? UnitPort.Fill(word, port) : word)
-            .Select(word => paths.FetchDirectory is { } directory ? LoadedText.WithFetchDirectory(word, directory) : word)
+            .Select(word => paths.FetchDirectory is { } directory ? SettingPaths.WithFetchDirectory(word, directory) : word)
             .Select(word => CommandWords.KeepVariables(word, IsVariableOfService));
 
     /// <summary>As in Quadlet, a value may use the variables of [Service]. A secret stays out, because all can read a command.</summary>

@@ -82,7 +82,7 @@ public static partial class LoadedText
                 options.Add(Service("ReadOnlyPaths", $"-{directory}"));
             }
 
-            options = options.ConvertAll(option => option with { Value = WithFetchDirectory(option.Value, directory) });
+            options = options.ConvertAll(option => option with { Value = SettingPaths.WithFetchDirectory(option.Value, directory) });
             options.Add(Service("Environment", $"FETCH_DIRECTORY={directory}"));
         }
 
@@ -129,14 +129,6 @@ public static partial class LoadedText
     /// <summary>Returns the last <c>$PORT</c> of a loaded text, or null.</summary>
     public static int? PortOf(string loaded) =>
         int.TryParse(PortLine().Match(loaded).Groups["port"].Value, CultureInfo.InvariantCulture, out int port) ? port : null;
-
-    /// <summary>
-    /// fleet replaces the variable itself, because the unit manager does that neither in the name of a program nor in paths.
-    /// </summary>
-    public static string WithFetchDirectory(string text, string directory) => FetchVariable().Replace(text, _ => directory);
-
-    /// <summary>True if the path means the same in each setting, without quotes.</summary>
-    public static bool IsPlainPath(string path) => path.All(letter => char.IsLetterOrDigit(letter) || "/._-+@,".Contains(letter));
 
     /// <summary>The unit manager would drop the word <c>$CREDENTIALS_DIRECTORY/NAME</c> from a command.</summary>
     private static UnitOption WithBraces(UnitOption option) => option.Name.StartsWith("Exec", StringComparison.Ordinal)
@@ -203,10 +195,6 @@ public static partial class LoadedText
 
     [GeneratedRegex("^Environment=PORT=(?<port>[0-9]+)$", RegexOptions.Multiline | RegexOptions.RightToLeft)]
     private static partial Regex PortLine();
-
-    // Two dollar signs stand for one that the unit manager leaves to a shell.
-    [GeneratedRegex(@"(?<!\$)\$(\{FETCH_DIRECTORY\}|FETCH_DIRECTORY\b)")]
-    private static partial Regex FetchVariable();
 
     [GeneratedRegex(@"(?<!\$)\$CREDENTIALS_DIRECTORY(?=/)")]
     private static partial Regex BareCredentialsVariable();

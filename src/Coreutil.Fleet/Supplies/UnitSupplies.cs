@@ -233,7 +233,7 @@ public sealed partial class UnitSupplies(
             return;
         }
 
-        if (cache.DirectoryOf(needs.Fetches) is var directory && !LoadedText.IsPlainPath(directory))
+        if (cache.DirectoryOf(needs.Fetches) is var directory && !SettingPaths.IsPlainPath(directory))
         {
             throw new InvalidDataException($"{directory} cannot stand in a unit file: choose a fetch_dir without blanks and quotes");
         }

@@ -20,6 +20,7 @@ public enum ExecMessage
 public sealed class ExecChannel(Stream stream) : IAsyncDisposable
 {
     public const string Protocol = "fleet-exec";
+    public const string ForwardProtocol = "fleet-forward";
     public const int LargestMessage = 1 << 20;
     private const int HeaderSize = 5;
     private const int PieceSize = 32 << 10;

@@ -9,8 +9,6 @@ namespace Coreutil.Fleet.Agent.Inspection;
 /// </summary>
 internal sealed class PortRelay(Socket unit, ExecChannel channel, TimeProvider time)
 {
-    public const string Protocol = "fleet-forward";
-
     private static readonly TimeSpan _beat = TimeSpan.FromSeconds(5);
 
     private readonly TaskCompletionSource _inputEnded = Waiting.NewSignal();

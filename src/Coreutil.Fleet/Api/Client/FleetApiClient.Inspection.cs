@@ -28,7 +28,7 @@ public sealed partial class FleetApiClient : IInspectionApi
     }
 
     public Task<ExecChannel> OpenPortAsync(string name, string machineId, CancellationToken cancel) =>
-        UpgradeAsync(PathOnMachine(name, "forward", machineId), PortRelay.Protocol, cancel);
+        UpgradeAsync(PathOnMachine(name, "forward", machineId), ExecChannel.ForwardProtocol, cancel);
 
     private async Task<ExecChannel> UpgradeAsync(string path, string protocol, CancellationToken cancel)
     {

@@ -49,7 +49,7 @@ internal sealed class ExecHandler(
 
     private Task AnswerOnAsync(HttpContext http, string name, string action, string where)
     {
-        string protocol = action == Forward ? PortRelay.Protocol : ExecChannel.Protocol;
+        string protocol = action == Forward ? ExecChannel.ForwardProtocol : ExecChannel.Protocol;
         bool canUpgrade = http.Features.Get<IHttpUpgradeFeature>() is { IsUpgradableRequest: true };
         if (!canUpgrade || http.Request.Headers.Upgrade != protocol)
         {
@@ -99,14 +99,14 @@ internal sealed class ExecHandler(
         Caller.Of(http).RecordRecurring(MachineForwarder.IsForwarded(http) ? "forward, passed on" : Forward, name, where);
         if (where != machineId)
         {
-            await forwarder.ForwardAsync(http, registry.Snapshot.Machines.GetValueOrDefault(where), where, PortRelay.Protocol);
+            await forwarder.ForwardAsync(http, registry.Snapshot.Machines.GetValueOrDefault(where), where, ExecChannel.ForwardProtocol);
             return;
         }
 
         try
         {
             using var unit = await ports.ConnectAsync(name, http.RequestAborted);
-            await ServeAsync(http, PortRelay.Protocol, channel => RelayAsync(unit, channel, http.RequestAborted));
+            await ServeAsync(http, ExecChannel.ForwardProtocol, channel => RelayAsync(unit, channel, http.RequestAborted));
         }
         catch (IOException closed) when (!http.Response.HasStarted)
         {

@@ -17,7 +17,7 @@ internal static class OperationStages
         request.Kind switch
         {
             OperationKind.Restart => RestartOperation.Plan(request, state),
-            OperationKind.Scale => ScaleOperation.Plan(request, state),
+            OperationKind.Scale => ScalePlan.For(request, state),
             _ => ([], null),
         };
 

@@ -5,7 +5,6 @@ using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units;
-using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Engine.Runners;
 
@@ -21,39 +20,6 @@ internal sealed class ScaleOperation(Operation operation, RegistrySnapshot snaps
     private readonly OperationRequest _request = operation.Request;
 
     private bool IsWatching => _request.Wait > TimeSpan.Zero;
-
-    /// <param name="heirs">The instances that a rename needs. They are created before any other.</param>
-    public static (ImmutableArray<OperationStep> Steps, string? Refusal) Plan(
-        OperationRequest request, ClusterState state, IEnumerable<string>? heirs = null)
-    {
-        if (request is not { Units: [var template], Count: >= 0 and <= OperationRequest.MaxUnits } || !UnitName.IsTemplate(template))
-        {
-            return ([], $"a scale needs one template and a count from 0 to {OperationRequest.MaxUnits}");
-        }
-
-        var unavailable = new StopRule(state).AllUnavailable.Select(one => one.Instance.Unit).ToHashSet(StringComparer.Ordinal);
-        var instances = state.Jobs.Values.Where(job => UnitName.Template(job.Name) == template).Select(Describe);
-        bool hasTemplate = state.Jobs.ContainsKey(template) || request.Files.Any(file => file.Name == template);
-        string[] withData = [.. heirs ?? [], .. FormerInstances.Of(template, state)];
-        var plan = ScalePlan.For(template, request.Count.Value, [.. instances], hasTemplate, withData);
-        var surplus = plan.Steps.Where(step => step.Action == StepAction.Destroy).Select(step => state.Jobs[step.Unit]);
-        if (request.Count > 0 && surplus.FirstOrDefault(job => HoldsDeploymentBack(job, state)) is { } sick)
-        {
-            return ([], $"{sick.Name} is not healthy with its new file, and without it the deployment would go on to a healthy instance\n"
-                + "Wait for the end of the deployment, or abort it with 'fleetctl rollback'.");
-        }
-
-        return plan;
-
-        ScaledInstance Describe(Job job) => new(
-            job.Name,
-            job.Requirements,
-            IsLaunched: job.TargetState == TargetState.Launched,
-            IsWorking: job.TargetState == TargetState.Launched && IsWorking(job),
-            IsUnavailable: unavailable.Contains(job.Name));
-
-        bool IsWorking(Job job) => Readiness.IsPresumedHealthy(state, new(job.Name)) || RunningJobs.IsRunning(state, job, machineId: null);
-    }
 
     /// <summary>
     /// True if the request must not be planned before the scale has made its writes. The wait for a job can be long, so it holds back only
@@ -114,14 +80,6 @@ internal sealed class ScaleOperation(Operation operation, RegistrySnapshot snaps
         var observation = Readiness.Observation(jobs, _request.Wait, _request.Limits.Timeout);
         return waits.MinBy(wait => wait.Timeout ?? TimeSpan.MaxValue)
             ?? OperationStages.Finish(operation, after: watched.Length > 0 ? observation : TimeSpan.Zero);
-    }
-
-    private static bool HoldsDeploymentBack(Job job, ClusterState state)
-    {
-        bool isTested = state.Deployment is { IsRestoring: false } deployment
-            && deployment.Batch.Any(step => step.Unit == job.Name && step.To == job.Unit.Hash);
-        bool isUp = state.StateOf(job, job.TargetMachine)?.State.Activity.IsUp() == true;
-        return isTested && isUp && !Readiness.IsPresumedHealthy(state, new(job.Name));
     }
 
     private static bool IsWait(OperationStep step) => step.Action is StepAction.Start or StepAction.Check;

@@ -2,6 +2,9 @@ using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Scheduling;
+using Coreutil.Units;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Engine.Runners;
 
@@ -13,6 +16,39 @@ public sealed record ScaledInstance(string Name, XFleetRequirements Requirements
 /// <summary>Plans the steps that give a template a number of numbered instances.</summary>
 public static class ScalePlan
 {
+    /// <param name="heirs">The instances that a rename needs. They are created before any other.</param>
+    internal static (ImmutableArray<OperationStep> Steps, string? Refusal) For(
+        OperationRequest request, ClusterState state, IEnumerable<string>? heirs = null)
+    {
+        if (request is not { Units: [var template], Count: >= 0 and <= OperationRequest.MaxUnits } || !UnitName.IsTemplate(template))
+        {
+            return ([], $"a scale needs one template and a count from 0 to {OperationRequest.MaxUnits}");
+        }
+
+        var unavailable = new StopRule(state).AllUnavailable.Select(one => one.Instance.Unit).ToHashSet(StringComparer.Ordinal);
+        var instances = state.Jobs.Values.Where(job => UnitName.Template(job.Name) == template).Select(Describe);
+        bool hasTemplate = state.Jobs.ContainsKey(template) || request.Files.Any(file => file.Name == template);
+        string[] withData = [.. heirs ?? [], .. FormerInstances.Of(template, state)];
+        var plan = For(template, request.Count.Value, [.. instances], hasTemplate, withData);
+        var surplus = plan.Steps.Where(step => step.Action == StepAction.Destroy).Select(step => state.Jobs[step.Unit]);
+        if (request.Count > 0 && surplus.FirstOrDefault(job => HoldsDeploymentBack(job, state)) is { } sick)
+        {
+            return ([], $"{sick.Name} is not healthy with its new file, and without it the deployment would go on to a healthy instance\n"
+                + "Wait for the end of the deployment, or abort it with 'fleetctl rollback'.");
+        }
+
+        return plan;
+
+        ScaledInstance Describe(Job job) => new(
+            job.Name,
+            job.Requirements,
+            IsLaunched: job.TargetState == TargetState.Launched,
+            IsWorking: job.TargetState == TargetState.Launched && IsWorking(job),
+            IsUnavailable: unavailable.Contains(job.Name));
+
+        bool IsWorking(Job job) => Readiness.IsPresumedHealthy(state, new(job.Name)) || RunningJobs.IsRunning(state, job, machineId: null);
+    }
+
     /// <summary>
     /// Keeps healthy instances first, and then low numbers, so a healthy one goes only if all that stay are healthy. New numbers continue
     /// from the lowest one, because the numbers may be ports. The surplus goes first, because it may occupy machines.
@@ -61,4 +97,12 @@ public static class ScalePlan
 
     /// <summary>An instance with leading zeros does not count, because <c>app@01</c> and <c>app@1</c> would have the same number.</summary>
     private static bool IsNumbered(string unit) => InstanceNumber.Of(unit) is not null && InstanceNumber.PaddingOf(unit) is null;
+
+    private static bool HoldsDeploymentBack(Job job, ClusterState state)
+    {
+        bool isTested = state.Deployment is { IsRestoring: false } deployment
+            && deployment.Batch.Any(step => step.Unit == job.Name && step.To == job.Unit.Hash);
+        bool isUp = state.StateOf(job, job.TargetMachine)?.State.Activity.IsUp() == true;
+        return isTested && isUp && !Readiness.IsPresumedHealthy(state, new(job.Name));
+    }
 }

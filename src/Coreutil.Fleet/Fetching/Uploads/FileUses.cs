@@ -49,12 +49,6 @@ public sealed record FileUses(ImmutableArray<string> Current, ImmutableArray<str
         ? ItemsOf(RegistryJson.ReadUnit(stored) ?? "").Select(item => item.Sha256)
         : [];
 
-    /// <summary>Returns the files that may give way to a new one, the least useful first.</summary>
-    internal IEnumerable<StoredFile> FindSpare(IEnumerable<StoredFile> files) => files
-        .Where(file => !Current.Contains(file.Sum))
-        .OrderBy(file => Earlier.Contains(file.Sum))
-        .ThenByDescending(file => Earlier.IndexOf(file.Sum));
-
     private static bool MayNameUpload(string text) => text.Contains(FetchItem.UploadPrefix, StringComparison.OrdinalIgnoreCase)
         || text.Contains(PinnedImage.Section, StringComparison.Ordinal);
 }

@@ -64,7 +64,7 @@ internal sealed class OwnFiles(
 
         try
         {
-            var spare = (await ReadUsesAsync(cancel)).FindSpare(idle);
+            var spare = FindSpare(idle, await ReadUsesAsync(cancel));
             return [.. spare.Select(file => new SpareFile(SpareKind.Upload, file.Length, () => store.RemoveIfIdle(file.Sum, Hold)))];
         }
         catch (UploadException)
@@ -99,7 +99,7 @@ internal sealed class OwnFiles(
         }
 
         var replaced = new List<StoredFile>();
-        foreach (var file in (await ReadUsesAsync(cancel)).FindSpare(files).Where(file => file.Idle >= Hold))
+        foreach (var file in FindSpare(files, await ReadUsesAsync(cancel)).Where(file => file.Idle >= Hold))
         {
             replaced.Add(file);
             excess -= file.Length;
@@ -114,4 +114,10 @@ internal sealed class OwnFiles(
             $"{Resources.Size(length)} do not fit into the upload_limit of {Resources.Size(limit)}, beside {Resources.Size(kept)} of "
             + $"stored units and of the last {Hold.TotalMinutes} minutes: raise that setting of fleetd, or ship less");
     }
+
+    /// <summary>Returns the files that may give way to a new one, the least useful first.</summary>
+    private static IEnumerable<StoredFile> FindSpare(IEnumerable<StoredFile> files, FileUses uses) => files
+        .Where(file => !uses.Current.Contains(file.Sum))
+        .OrderBy(file => uses.Earlier.Contains(file.Sum))
+        .ThenByDescending(file => uses.Earlier.IndexOf(file.Sum));
 }

@@ -4,6 +4,6 @@ namespace Coreutil.Fleet.Fetching.Uploads;
 public static class UploadLimits
 {
     public const long Bytes = 4L << 30;
-    public const int Entries = TreeWriter.MaxEntries;
-    public const int PathBytes = TreeWriter.MaxPathBytes;
+    public const int Entries = 250_000;
+    public const int PathBytes = 1024;
 }

@@ -319,7 +319,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
                 return ComparedTextOf(await PackAsync(local, cancel)) == ComparedTextOf(present.File);
             }
 
-            var packed = _shipment.Pack(_loader.Load(local).File, Shipment.DirectoryOf(local.Path), cancel);
+            var packed = _shipment.Pack(_loader.Load(local).File, UnitSource.DirectoryOf(local.Path), cancel);
             return ComparedTextOf(PinnedImage.Remove(packed)) == ComparedTextOf(PinnedImage.Remove(present.File));
         }
         catch (FleetApiException)

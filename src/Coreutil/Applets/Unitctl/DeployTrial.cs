@@ -30,7 +30,7 @@ internal static class DeployTrial
         var files = new Dictionary<string, StoredUnit>(StringComparer.Ordinal);
         foreach (var unit in units)
         {
-            var stored = Store(unit.Name, paths.PackToRun(unit.Name, unit.File, Shipment.DirectoryOf(unit.Path), cancel));
+            var stored = Store(unit.Name, paths.PackToRun(unit.Name, unit.File, UnitSource.DirectoryOf(unit.Path), cancel));
             if (!files.TryAdd(unit.Name, stored) && files[unit.Name] != stored)
             {
                 throw new FleetApiException($"{unit.Name} is given twice, with different contents");

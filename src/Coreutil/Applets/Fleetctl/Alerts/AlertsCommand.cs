@@ -30,7 +30,7 @@ internal static class AlertsCommand
     /// <summary>Returns two lines, because a table would cut off the cause or the command.</summary>
     public static string Describe(Alert alert)
     {
-        string since = alert.Since is null ? "" : $" since {ListMachinesCommand.TimeText(alert.Since)}";
+        string since = alert.Since is null ? "" : $" since {ListCommand.TimeText(alert.Since)}";
         return $"{PlainText.Of($"Alert {alert.Name}{since}: {alert.Cause}")}\n  next: {PlainText.Of(alert.Next)}\n";
     }
 

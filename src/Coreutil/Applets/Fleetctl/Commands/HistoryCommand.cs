@@ -70,7 +70,7 @@ internal static class HistoryCommand
         var columns = new Dictionary<string, Func<Row, string>>
         {
             ["number"] = row => $"{row.Deployment.Number}",
-            ["time"] = row => ListMachinesCommand.TimeText(row.Deployment.Plan.Time),
+            ["time"] = row => ListCommand.TimeText(row.Deployment.Plan.Time),
             ["unit"] = row => row.Change.Unit,
             ["from"] = row => Hash(row.Change.From),
             ["to"] = row => Hash(row.Change.To),
@@ -95,7 +95,7 @@ internal static class HistoryCommand
         var machines = (await api.ListMachinesAsync(cancel)).AddRange(absent);
         var columns = new Dictionary<string, Func<ClusterEvent, string>>
         {
-            ["time"] = change => ListMachinesCommand.TimeText(change.Time),
+            ["time"] = change => ListCommand.TimeText(change.Time),
             ["by"] = change => change.By,
             ["change"] = change => change.Text,
             ["unit"] = change => ListCommand.OrDash(change.Unit),

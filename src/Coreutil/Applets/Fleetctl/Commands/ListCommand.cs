@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.CommandLine;
+using System.Globalization;
 using System.Text.Json.Nodes;
 using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
@@ -155,4 +156,8 @@ internal static class ListCommand
     public static string OrDash(string? text) => string.IsNullOrEmpty(text) ? "-" : text;
 
     public static JsonNode? OrNull(string? text) => text is null or "" or "-" ? null : JsonValue.Create(text);
+
+    /// <summary>Formats the time as one word, in UTC.</summary>
+    public static string TimeText(DateTimeOffset? time) =>
+        time?.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture) ?? "-";
 }

@@ -26,7 +26,7 @@ internal static class ListMachinesCommand
         var rows = machines.Select(machine => new Row(machine, "now"));
         if (request.IsAll)
         {
-            rows = rows.Concat(lost.Select(machine => new Row(MachineLegend.EntryOf(machine), TimeText(machine.LastSeen))));
+            rows = rows.Concat(lost.Select(machine => new Row(MachineLegend.EntryOf(machine), ListCommand.TimeText(machine.LastSeen))));
             rows = WithAway([.. rows], await api.ReadOverviewAsync(cancel)).OrderBy(row => row.Machine.Id, StringComparer.Ordinal);
         }
         else if (lost.Length > 0)
@@ -39,9 +39,6 @@ internal static class ListMachinesCommand
         request = request with { TerminalColumn = ("host", "ip") };
         return await ListCommand.PrintAsync(context, request, Columns(request.IsFull), rows, cancel, JsonValues());
     }
-
-    /// <summary>Formats the time as one word, in UTC.</summary>
-    internal static string TimeText(DateTimeOffset? time) => time?.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture) ?? "-";
 
     internal static Dictionary<string, Func<Row, string>> Columns(bool isFull) => new()
     {

@@ -58,7 +58,7 @@ internal static class ListUnitsCommand
         [
             .. states.Select(state => alive.Contains(state.MachineId)
                     ? new Row(state, "")
-                    : new Row(state with { ActiveState = Lost, SubState = "" }, $"the machine does not answer, last seen {ListMachinesCommand.TimeText(sights.GetValueOrDefault(state.MachineId))}"))
+                    : new Row(state with { ActiveState = Lost, SubState = "" }, $"the machine does not answer, last seen {ListCommand.TimeText(sights.GetValueOrDefault(state.MachineId))}"))
                 .Concat(absences.Units.Select(unit => new Row(new(unit.Name, "", "", "", Pending, ""), unit.Reason)))
                 .OrderBy(row => row.State.Name, StringComparer.Ordinal)
                 .ThenBy(row => row.State.MachineId, StringComparer.Ordinal),

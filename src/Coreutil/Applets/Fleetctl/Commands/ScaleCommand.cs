@@ -103,7 +103,7 @@ internal static class ScaleCommand
         string[] paths = [.. wanted.Select(name => Path.Combine(Path.GetDirectoryName(path) ?? "", name))];
         if (!hasEngine)
         {
-            return await OlderScale.RunAsync(api, context, [.. units[StepAction.Destroy]], paths, request.Policy, cancel);
+            return await RunWithoutEngineAsync(api, context, [.. units[StepAction.Destroy]], paths, request.Policy, cancel);
         }
 
         if (local is not null)
@@ -139,4 +139,13 @@ internal static class ScaleCommand
     /// <summary>Returns null for an instance or an invalid name.</summary>
     private static string? TemplateOf(string name) =>
         $"{UnitName.Prefix(name)}@.{UnitName.Suffix(name)}" is var template && !UnitName.IsInstance(name) && UnitName.Refusal(template) is null ? template : null;
+
+    /// <summary>Scales with the requests of upstream's API.</summary>
+    private static async Task<int> RunWithoutEngineAsync(
+        IFleetApi api, AppletContext context, string[] surplus, string[] wanted, WaitPolicy policy, CancellationToken cancel)
+    {
+        int code = surplus.Length == 0 ? ExitCode.Success : await DestroyCommand.RunAsync(api, context, surplus, atOnce: 1, cancel);
+        var start = new TargetCommand.Request("start", "launched", wanted, IsReplacing: false, policy) { OffersReplace = false };
+        return code != ExitCode.Success || wanted.Length == 0 ? code : await TargetCommand.RunAsync(api, context, start, cancel);
+    }
 }

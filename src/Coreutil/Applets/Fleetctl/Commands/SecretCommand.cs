@@ -214,7 +214,7 @@ internal static class SecretCommand
             ["secret"] = secret => secret.Name,
             ["version"] = secret =>
                 request.IsFull ? ListCommand.OrDash(secret.Version) : DeployRun.ShortHash(secret.Version?.Split('-')[^1]),
-            ["time"] = secret => ListMachinesCommand.TimeText(secret.Time),
+            ["time"] = secret => ListCommand.TimeText(secret.Time),
             ["units"] = secret =>
                 ListCommand.OrDash(string.Join(',', request.IsFull ? secret.Units : secret.Units.Select(Instance.ServiceOf).Distinct())),
         };

@@ -96,7 +96,7 @@ internal sealed partial class StatusOverview(AppOption app)
             .Select(unit => (string[])[unit.Name, NameOf(unit.Machine), unit.State, $"{unit.Restarts}", DetailOf(unit)]);
         var events = overview.Events.Take(LongestTable).Reverse().Select(happened => (string[])
         [
-            ListMachinesCommand.TimeText(happened.Time), happened.Unit, NameOf(happened.Machine),
+            ListCommand.TimeText(happened.Time), happened.Unit, NameOf(happened.Machine),
             happened.By.Length > 0 ? $"{happened.Text} by {happened.By}" : happened.Text,
         ]);
         return $"Machines: {CountMachines(overview)}\nUnits: {string.Join(", ", counts.Select(count => $"{count.Value} {count.Key}"))}\n"
@@ -137,7 +137,7 @@ internal sealed partial class StatusOverview(AppOption app)
             .Select(one => (string[])[one.Machine, one.Ip, $"{one.HttpPort},{one.HttpsPort}", one.Error ?? "serving"]);
         var routes = (overview.Routes ?? []).OrderBy(route => ProblemsOf(route).Length == 0).Select(route => (string[])
         [
-            route.Url, route.Service, $"{route.Healthy}", route.Expires is null ? "" : ListMachinesCommand.TimeText(route.Expires),
+            route.Url, route.Service, $"{route.Healthy}", route.Expires is null ? "" : ListCommand.TimeText(route.Expires),
             ProblemsOf(route),
         ]);
         return Table(["INGRESS", "IP", "PORTS", "STATE"], [.. ingresses], terminal)
@@ -161,7 +161,7 @@ internal sealed partial class StatusOverview(AppOption app)
     }
 
     private static string LastSeenOf(MachineRow machine) =>
-        machine.State is MachineRow.Lost or MachineRow.Away ? ListMachinesCommand.TimeText(machine.LastSeen) : "now";
+        machine.State is MachineRow.Lost or MachineRow.Away ? ListCommand.TimeText(machine.LastSeen) : "now";
 
     /// <summary>The reason of a pending unit has a part for each machine. One part is enough here.</summary>
     private static string DetailOf(UnitRow unit) => unit.State == UnitRow.Pending ? $"{unit.Detail.Split("; ")[0]}; see 'fleetctl why'" : unit.Detail;

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Coreutil.Applets.Fleetctl.Shipping;
+using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Jobs;
@@ -31,7 +31,7 @@ internal sealed partial class ContainerFile(string directory)
             throw new FleetApiException(reasons);
         }
 
-        var converter = new ContainerFile(Shipment.DirectoryOf(path));
+        var converter = new ContainerFile(UnitSource.DirectoryOf(path));
         UnitOption[] options = [.. file.Options.Select(converter.Settle).OfType<UnitOption>()];
         return new([.. options, .. AliasesOf(unit, file), .. converter._fetches]);
     }

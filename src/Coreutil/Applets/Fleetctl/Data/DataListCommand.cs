@@ -47,7 +47,7 @@ internal static class DataListCommand
         {
             ["machine"] = copy => copy.MachineId,
             ["size"] = copy => copy.Bytes,
-            ["used"] = copy => copy.InUse ? null : ListCommand.OrNull(ListMachinesCommand.TimeText(copy.LastUsed)),
+            ["used"] = copy => copy.InUse ? null : ListCommand.OrNull(ListCommand.TimeText(copy.LastUsed)),
             ["units"] = copy => new JsonArray([.. copy.Users.Select(user => ListCommand.OrNull(user.Unit))]),
         };
         var rows = request.Words.Count == 0 ? names.Copies : [.. request.Words.SelectMany(names.Select).Distinct()];

@@ -70,7 +70,7 @@ internal static class SnapshotTable
         };
         var values = new Dictionary<string, Func<Row, JsonNode?>>
         {
-            ["made"] = row => ListCommand.OrNull(ListMachinesCommand.TimeText(row.Snapshot.Time)),
+            ["made"] = row => ListCommand.OrNull(ListCommand.TimeText(row.Snapshot.Time)),
             ["size"] = row => row.Snapshot.Bytes,
             ["files"] = row => row.Snapshot.Files,
             ["pause"] = row => row.Snapshot.Pause.TotalSeconds,

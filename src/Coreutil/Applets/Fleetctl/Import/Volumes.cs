@@ -1,5 +1,4 @@
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Supplies;
 
 namespace Coreutil.Applets.Fleetctl.Import;
 
@@ -48,7 +47,7 @@ internal sealed class Volumes(ComposeValue project, string home, string? checkou
         mount["tmpfs"]["mode"].Octal is { } mode ? $"mode={mode}" : null);
 
     private static bool IsPlaceForData(string source) =>
-        source.StartsWith('/') && LoadedText.IsPlainPath(source) && !source.Contains('@') && new DataPlace(DataKind.Path, source).IsLasting;
+        source.StartsWith('/') && SettingPaths.IsPlainPath(source) && !source.Contains('@') && new DataPlace(DataKind.Path, source).IsLasting;
 
     private static bool HasEntries(string path)
     {

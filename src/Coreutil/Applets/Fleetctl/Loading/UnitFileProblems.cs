@@ -3,7 +3,6 @@ using System.Text.RegularExpressions;
 using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
-using Coreutil.Fleet.Supplies;
 using Coreutil.Supervisor.Loading;
 using Coreutil.Units.Files;
 
@@ -88,7 +87,7 @@ internal static partial class UnitFileProblems
             text += "\n\n[Service]\nExecStart=/bin/sh\n";
         }
 
-        return text.Contains("Fetch", StringComparison.Ordinal) ? LoadedText.WithFetchDirectory(text, UnitVerifier.FetchDirectory) : text;
+        return text.Contains("Fetch", StringComparison.Ordinal) ? SettingPaths.WithFetchDirectory(text, UnitVerifier.FetchDirectory) : text;
     }
 
     [GeneratedRegex(@"\.(container|network|volume)(?![\w.@-])")]

@@ -15,6 +15,13 @@ internal sealed record UnitSource(UnitFile File, string Path = "", TextFile? Tex
     /// <summary>The unit or template that the local file stands for.</summary>
     public string Name => ContainerPaths.AsService(System.IO.Path.GetFileName(Path));
 
+    /// <summary>Returns the directory where a unit file's paths begin. An instance that links to its template has that one's.</summary>
+    public static string DirectoryOf(string unitPath)
+    {
+        string path = System.IO.Path.GetFullPath(unitPath);
+        return System.IO.Path.GetDirectoryName(System.IO.File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path)!;
+    }
+
     public static UnitFileResult Parse(string path, TextFile text) =>
         TypedUnitFile.Parse(ContainerPaths.IsContainer(path) ? TypedUnitFile.Tidy(text.Text) : text.WithOwnLineEnds);
 

@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using Coreutil.Applets.Fleetctl.Commands;
-using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Engine.Runners;
 using Coreutil.Fleet.Jobs;
@@ -11,7 +9,7 @@ using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Older;
 
-/// <summary>Scales a template with the requests of upstream's API.</summary>
+/// <summary>Plans the scale of a template with the requests of upstream's API.</summary>
 internal static class OlderScale
 {
     public static async Task<ImmutableArray<OperationStep>> PlanAsync(
@@ -35,13 +33,5 @@ internal static class OlderScale
             IsLaunched: unit.DesiredState == "launched",
             IsWorking: working.Contains(unit.Name),
             IsUnavailable: unavailable.Contains(unit.Name));
-    }
-
-    public static async Task<int> RunAsync(
-        IFleetApi api, AppletContext context, string[] surplus, string[] wanted, WaitPolicy policy, CancellationToken cancel)
-    {
-        int code = surplus.Length == 0 ? ExitCode.Success : await DestroyCommand.RunAsync(api, context, surplus, atOnce: 1, cancel);
-        var start = new TargetCommand.Request("start", "launched", wanted, IsReplacing: false, policy) { OffersReplace = false };
-        return code != ExitCode.Success || wanted.Length == 0 ? code : await TargetCommand.RunAsync(api, context, start, cancel);
     }
 }

@@ -1,3 +1,4 @@
+using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Terminals;
@@ -17,7 +18,7 @@ internal sealed class PackedPaths(AppletContext context) : IDisposable
     public IEnumerable<Parcel> Parcels => _parcels.Values;
 
     /// <summary>Returns the file with a line <c>Fetch=cluster:NAME sha256:SUM</c> for each local path. It sends nothing.</summary>
-    /// <param name="directory">The result of <see cref="Shipment.DirectoryOf"/>.</param>
+    /// <param name="directory">The result of <see cref="UnitSource.DirectoryOf"/>.</param>
     /// <exception cref="FleetApiException">A path cannot be packed.</exception>
     public UnitFile Pack(UnitFile file, string directory, CancellationToken cancel)
     {

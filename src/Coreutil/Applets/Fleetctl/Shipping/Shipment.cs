@@ -23,13 +23,6 @@ internal sealed class Shipment(IFleetApi api, AppletContext context, bool pushes
 
     private IEnumerable<Parcel> Parcels => _paths.Parcels.Concat(Pins.Parcels);
 
-    /// <summary>Returns the directory where a unit file's paths begin. An instance that links to its template has that one's.</summary>
-    public static string DirectoryOf(string unitPath)
-    {
-        string path = Path.GetFullPath(unitPath);
-        return Path.GetDirectoryName(File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path)!;
-    }
-
     /// <inheritdoc cref="PackedPaths.Pack(UnitFile, string, CancellationToken)"/>
     public UnitFile Pack(UnitFile file, string directory, CancellationToken cancel) => _paths.Pack(file, directory, cancel);
 
@@ -38,7 +31,7 @@ internal sealed class Shipment(IFleetApi api, AppletContext context, bool pushes
     public async Task<UnitFile> PrepareAsync(LocalUnit unit, CancellationToken cancel)
     {
         await Revision.RequireAsync(unit.File, cancel);
-        var packed = _paths.PackToRun(unit.Name, unit.File, DirectoryOf(unit.Path), cancel);
+        var packed = _paths.PackToRun(unit.Name, unit.File, UnitSource.DirectoryOf(unit.Path), cancel);
         return await Pins.PinAsync(unit.Name, packed, cancel);
     }
 

@@ -1,6 +1,6 @@
 using System.Formats.Tar;
 using System.Text;
-using Coreutil.Fleet.Supplies;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Fleetctl.Shipping;
@@ -44,7 +44,7 @@ internal sealed class ShippedPrograms(ShippedFiles files, string project)
         Path.GetFileName(program) is "chmod" or "sed" or "dos2unix" && argument.Contains(ShippedFiles.Root, StringComparison.Ordinal);
 
     private static IEnumerable<ExecCommandLine> CommandsOf(UnitFile file, string setting) => file.ListValues("Service", setting)
-        .Select(line => ExecLine.Parse(LoadedText.WithFetchDirectory(line, ShippedFiles.Root), word => word))
+        .Select(line => ExecLine.Parse(SettingPaths.WithFetchDirectory(line, ShippedFiles.Root), word => word))
         .OfType<ExecLineResult.Parsed>()
         .SelectMany(line => line.Commands);
 

@@ -1,5 +1,6 @@
 using System.Formats.Tar;
 using System.IO.Compression;
+using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Applets.Fleetctl.Shipping;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Fetching;
@@ -159,7 +160,7 @@ public sealed class PackedPathsTests : IDisposable
         File.CreateSymbolicLink($"{_root}/web@1.service", Write("shop/web@.service"));
         File.CreateSymbolicLink($"{_root}/web@2.service", "web@1.service");
 
-        Assert.Equal($"{_root}/shop", Shipment.DirectoryOf($"{_root}/web@2.service"));
+        Assert.Equal($"{_root}/shop", UnitSource.DirectoryOf($"{_root}/web@2.service"));
     }
 
     [Fact]
