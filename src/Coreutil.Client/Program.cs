@@ -1,4 +1,4 @@
-using Coreutil;
-using Coreutil.Applets.Fleetctl;
+using Coreutil.Core.CommandLine;
+using Coreutil.Fleetctl;
 
 return await ProcessContext.RunAsync((context, cancel) => FleetctlApplet.Declaration.InvokeAsync(context, args, cancel));

@@ -16,6 +16,7 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
+using Coreutil.Fleet.Secrets;
 using Coreutil.Fleet.Settings;
 using Coreutil.Fleet.Supplies;
 using Coreutil.Units;

@@ -18,6 +18,7 @@ using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Metrics;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Secrets;
 using Coreutil.Fleet.Settings;
 using Coreutil.Fleet.Supplies;
 using Coreutil.Units;

@@ -1,17 +1,16 @@
 using System.CommandLine;
-using Coreutil.Applets.Fleetctl.Alerts;
-using Coreutil.Applets.Fleetctl.Apps;
-using Coreutil.Applets.Fleetctl.Commands;
-using Coreutil.Applets.Fleetctl.Data;
-using Coreutil.Applets.Fleetctl.Import;
-using Coreutil.Applets.Fleetctl.Inspection;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Settings;
+using Coreutil.Fleetctl.Commands;
+using Coreutil.Fleetctl.Data;
+using Coreutil.Fleetctl.Import;
+using Coreutil.Fleetctl.Inspection;
+using Coreutil.Fleetctl.Sessions;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl;
 
 /// <summary>The command line of fleet 1.0. It also accepts the single-dash options of 0.x, which old scripts use.</summary>
-internal static class FleetctlApplet
+public static class FleetctlApplet
 {
     public static Applet Declaration { get; } = new()
     {

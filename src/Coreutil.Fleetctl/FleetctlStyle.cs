@@ -4,7 +4,7 @@ using System.Text;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Go;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl;
 
 /// <summary>
 /// The command line of fleetctl. It accepts everything that fleet 0.x (Go's flag package) and 1.0 (cobra) accept: one or two dashes, <c>=</c> or a blank, and

@@ -6,8 +6,6 @@ using Coreutil.Applets.Discovery;
 using Coreutil.Applets.Etcd;
 using Coreutil.Applets.Etcdctl;
 using Coreutil.Applets.Etcdctl3;
-using Coreutil.Applets.Fleetctl;
-using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Applets.Fleetd;
 using Coreutil.Applets.Node;
 using Coreutil.Applets.PaasMonitor;
@@ -16,6 +14,8 @@ using Coreutil.Applets.Setup;
 using Coreutil.Applets.Unitctl;
 using Coreutil.Applets.Unitd;
 using Coreutil.Core.CommandLine;
+using Coreutil.Fleetctl;
+using Coreutil.Fleetctl.Ssh;
 
 namespace Coreutil;
 

@@ -1,4 +1,5 @@
 using Coreutil;
+using Coreutil.Core.CommandLine;
 using Coreutil.Supervisor.Exec;
 using Coreutil.Units;
 

@@ -3,7 +3,8 @@ using Coreutil.Fleet.Backups.Work;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Supplies;
+using Coreutil.Fleet.Repositories;
+using Coreutil.Fleet.Secrets;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Cluster.Backups;

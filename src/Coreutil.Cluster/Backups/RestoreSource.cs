@@ -4,7 +4,7 @@ using Coreutil.Core.Net;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Supplies;
+using Coreutil.Fleet.Secrets;
 
 namespace Coreutil.Cluster.Backups;
 

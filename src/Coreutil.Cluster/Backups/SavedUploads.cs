@@ -2,6 +2,7 @@ using Coreutil.Cluster.Join;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Fetching.Uploads;
+using Coreutil.Fleet.Uploads;
 
 namespace Coreutil.Cluster.Backups;
 

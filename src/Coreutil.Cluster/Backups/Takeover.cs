@@ -1,7 +1,7 @@
 using Coreutil.Cluster.Join;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Recovery;
-using Coreutil.Fleet.Supplies;
+using Coreutil.Fleet.Secrets;
 
 namespace Coreutil.Cluster.Backups;
 

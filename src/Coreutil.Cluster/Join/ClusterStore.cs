@@ -1,10 +1,10 @@
 using System.Net;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Api.Client;
-using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Supplies;
+using Coreutil.Fleet.Secrets;
+using Coreutil.Fleet.Uploads;
 
 namespace Coreutil.Cluster.Join;
 

@@ -1,14 +1,13 @@
 using System.Text;
-using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 
-namespace Coreutil.Output;
+namespace Coreutil.Core.CommandLine;
 
 /// <summary>
 /// Keeps control characters away from a terminal, because units, journals and metadata come from other users and machines. Only
 /// <see cref="PaintedText.WritePaintedAsync"/> gets past it, so output that forgets about this is safe. A line stays in one piece.
 /// </summary>
-internal sealed class PlainWriter(TextWriter screen) : TextWriter
+public sealed class PlainWriter(TextWriter screen) : TextWriter
 {
     public TextWriter Screen => screen;
 
@@ -39,7 +38,7 @@ internal sealed class PlainWriter(TextWriter screen) : TextWriter
     public override void Flush() => screen.Flush();
 }
 
-internal static class PaintedText
+public static class PaintedText
 {
     /// <summary>Writes a text with the program's own colours. The caller has cleaned all foreign text in it, as a table does.</summary>
     public static Task WritePaintedAsync(this TextWriter writer, string text, CancellationToken cancel) =>

@@ -1,14 +1,13 @@
 using System.Collections;
 using System.Collections.Immutable;
-using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Portable;
 using Coreutil.Core.Terminals;
 
-namespace Coreutil;
+namespace Coreutil.Core.CommandLine;
 
 /// <summary>The process around an applet: its streams, its environment, and the <see cref="StopSignals"/>.</summary>
-internal static class ProcessContext
+public static class ProcessContext
 {
     public static async Task<int> RunAsync(Func<AppletContext, CancellationToken, Task<int>> run)
     {

@@ -43,7 +43,7 @@ public sealed class AgentLoop(
     public bool IsCutOff => watch.IsReplaced || watch.SinceBeat > settings.Fence;
 
     /// <summary>Null on a machine without a roster.</summary>
-    internal IPortFilter? Filter { get; init; }
+    public IPortFilter? Filter { get; init; }
 
     public async Task RunAsync(CancellationToken cancel)
     {

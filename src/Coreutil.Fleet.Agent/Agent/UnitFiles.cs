@@ -26,7 +26,7 @@ public sealed class UnitFiles(
     public Action<string[]>? OnStickyContainer { get; init; }
 
     /// <summary>Null in a simulation without data.</summary>
-    internal DataKeeper? Data { get; init; }
+    public DataKeeper? Data { get; init; }
 
     /// <summary>Removes the tasks that must wait, because a unit lacks something. A stop that a user wants does not wait.</summary>
     /// <param name="wake">Called when a unit has got what it waited for.</param>

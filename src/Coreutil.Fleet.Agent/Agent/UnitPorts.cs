@@ -44,7 +44,7 @@ public sealed class UnitPorts(LocalUnits units, string machineId)
     }
 
     /// <summary>Returns the address as an engine takes it, or null if the machine has it only through a router.</summary>
-    internal static string? FindPublishable(string host)
+    public static string? FindPublishable(string host)
     {
         if (!IPAddress.TryParse(host, out var address) || !CanBind(new(address, port: 0)))
         {
@@ -72,7 +72,7 @@ public sealed class UnitPorts(LocalUnits units, string machineId)
 }
 
 /// <summary>The filter of <c>--private-ports</c>, as the agent sees it.</summary>
-internal interface IPortFilter
+public interface IPortFilter
 {
     /// <summary>Returns when the unit's port is closed, or need not be.</summary>
     /// <exception cref="IOException">The port is open, so the unit must not run.</exception>

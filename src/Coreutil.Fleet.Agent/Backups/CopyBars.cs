@@ -6,7 +6,7 @@ using Coreutil.Fleet.Jobs;
 namespace Coreutil.Fleet.Backups;
 
 /// <summary>Notes the copies on this machine on which no unit may start. The notes also bind a registry from an older backup.</summary>
-internal sealed class CopyBars(string directory)
+public sealed class CopyBars(string directory)
 {
     public const string Incomplete = "incomplete";
     public const string Superseded = "superseded";

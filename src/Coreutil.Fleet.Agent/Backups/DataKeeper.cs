@@ -9,7 +9,7 @@ namespace Coreutil.Fleet.Backups;
 
 /// <summary>Carries out the tasks for data in this machine's assignment, and has their answers. Only the agent's loop changes it.</summary>
 /// <param name="listLoaded">Returns the loaded units with the data that they name.</param>
-internal sealed class DataKeeper(
+public sealed class DataKeeper(
     IDataWorker worker, CopyBars bars, Func<IEnumerable<(string Unit, IEnumerable<NamedData> Data)>> listLoaded, TimeProvider time)
 {
     /// <summary>A thawed unit must first answer what has queued up, and its container's own check must pass again.</summary>

@@ -3,7 +3,7 @@ using Coreutil.Fleet.Jobs.Backups;
 namespace Coreutil.Fleet.Backups;
 
 /// <summary>Does the work on files for a <see cref="DataKeeper"/>. The work outlasts fleetd.</summary>
-internal interface IDataWorker
+public interface IDataWorker
 {
     /// <summary>Begins the task unless it has begun, and waits for its result.</summary>
     /// <param name="writers">The loaded units that write the data.</param>

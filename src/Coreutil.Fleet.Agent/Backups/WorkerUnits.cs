@@ -13,7 +13,7 @@ namespace Coreutil.Fleet.Backups;
 /// </summary>
 /// <param name="directory">A private directory in memory, so that a full disk loses no result.</param>
 /// <param name="stateDirectory">Keeps the marks of the copies, and the cache of restic.</param>
-internal sealed class WorkerUnits(IUnitManager manager, string directory, string stateDirectory, TimeProvider time) : IDataWorker
+public sealed class WorkerUnits(IUnitManager manager, string directory, string stateDirectory, TimeProvider time) : IDataWorker
 {
     private const string Heading = "# fleetd runs this unit for Backup=.\n";
     private static readonly TimeSpan _poll = TimeSpan.FromMilliseconds(50);

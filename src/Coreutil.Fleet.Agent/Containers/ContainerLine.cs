@@ -1,7 +1,7 @@
 namespace Coreutil.Fleet.Containers;
 
 /// <summary>Adds a line about the unit's container to the output of <c>systemctl status</c>.</summary>
-internal static class ContainerLine
+public static class ContainerLine
 {
     /// <summary>
     /// Inserts the line after the last line of the header, before the blank line that separates it from the journal. Scripts that count lines from the

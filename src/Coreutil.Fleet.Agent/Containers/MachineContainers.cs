@@ -53,7 +53,7 @@ public sealed class MachineContainers : IDisposable
         Of(container.Engine).FindRunningAsync(container.Name, cancel);
 
     /// <inheritdoc cref="DockerContainers.FindKnown"/>
-    internal Container? FindKnown(ContainerReference container) => Of(container.Engine).FindKnown(container.Name);
+    public Container? FindKnown(ContainerReference container) => Of(container.Engine).FindKnown(container.Name);
 
     /// <inheritdoc cref="DockerContainers.IsUnasked"/>
     internal bool IsUnasked(ContainerReference container) => Of(container.Engine).IsUnasked(container.Name);

@@ -1,7 +1,7 @@
 namespace Coreutil.Fleet.Fetching;
 
 /// <summary>The kinds of spare files, in the order in which they give way. A download and a tree can be made again from an upload.</summary>
-internal enum SpareKind
+public enum SpareKind
 {
     Download,
     Tree,
@@ -10,7 +10,7 @@ internal enum SpareKind
 
 /// <summary>A file or tree that no present unit needs.</summary>
 /// <param name="Remove">Does nothing if the file was used since it was listed.</param>
-internal sealed record SpareFile(SpareKind Kind, long Length, Action Remove);
+public sealed record SpareFile(SpareKind Kind, long Length, Action Remove);
 
 internal readonly record struct DiskSize(long Total, long Free);
 
@@ -35,7 +35,7 @@ public sealed class DiskSpace
 
     /// <summary>Adds a directory with spare files. All are added before the first transfer.</summary>
     /// <param name="list">Returns the spare files, the least useful first.</param>
-    internal void Add(string directory, Func<CancellationToken, Task<SpareFile[]>> list) => _owners.Add((directory, list));
+    public void Add(string directory, Func<CancellationToken, Task<SpareFile[]>> list) => _owners.Add((directory, list));
 
     /// <summary>Frees the bytes beside the reserve. If all spare files together are too few, none is removed.</summary>
     internal Task MakeRoomAsync(string directory, long bytes, CancellationToken cancel) =>

@@ -79,7 +79,7 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
     }
 
     /// <summary>Lists the entries that may give way on a full disk, the oldest first.</summary>
-    internal SpareFile[] ListSpare()
+    public SpareFile[] ListSpare()
     {
         lock (_lock)
         {

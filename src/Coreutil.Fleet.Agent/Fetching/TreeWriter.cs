@@ -1,7 +1,7 @@
 using System.Text;
 using Coreutil.Core.Linux;
-using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Uploads;
 using Microsoft.Win32.SafeHandles;
 using static Coreutil.Fleet.Fetching.FetchException;
 

@@ -7,7 +7,7 @@ using Coreutil.Units;
 namespace Coreutil.Fleet.Firewall;
 
 /// <summary>The units whose ports are closed: each from before its load until after its unload.</summary>
-internal sealed class FilteredUnits(IUnitManager manager, LocalUnits local, Func<ContainerReference, Container?> findContainer)
+public sealed class FilteredUnits(IUnitManager manager, LocalUnits local, Func<ContainerReference, Container?> findContainer)
 {
     private readonly Lock _lock = new();
     private ImmutableSortedDictionary<string, LocalUnit> _units = local.Current;

@@ -7,7 +7,7 @@ using Coreutil.Core.Tasks;
 namespace Coreutil.Fleet.Firewall;
 
 /// <summary>The kernel's nftables. A failure is an <see cref="IOException"/>.</summary>
-internal interface INftables
+public interface INftables
 {
     /// <summary>Returns why the other calls would fail, or null. It starts no process.</summary>
     string? FindObstacle();

@@ -13,7 +13,7 @@ using Microsoft.Extensions.Logging;
 namespace Coreutil.Fleet.Firewall;
 
 /// <summary>Keeps the table of <c>--private-ports</c> in step with the roster and the units. The table outlasts this fleetd.</summary>
-internal sealed partial class PortFilter(
+public sealed partial class PortFilter(
     FleetConfig config, RosterWatch roster, FilteredUnits filtered, INftables nft, TimeProvider time, ILogger log) : IPortFilter
 {
     private const int UsualPort = 2379;

@@ -4,7 +4,7 @@ namespace Coreutil.Fleet.Firewall;
 
 /// <summary>A port of the machine on which an engine has published the <c>Port=</c> of a unit.</summary>
 /// <param name="Family"><c>ipv4</c> or <c>ipv6</c>. Null stands for both.</param>
-internal sealed record SeenPort(int Port, string? Family)
+public sealed record SeenPort(int Port, string? Family)
 {
     /// <param name="port">The value of <c>Port=</c>, which names a port of the machine, or else one in the container.</param>
     public static SeenPort[] Of(Container? container, int port)

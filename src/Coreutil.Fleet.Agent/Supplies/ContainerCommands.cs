@@ -5,6 +5,7 @@ using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Jobs.Routes;
+using Coreutil.Fleet.Secrets;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Supplies;

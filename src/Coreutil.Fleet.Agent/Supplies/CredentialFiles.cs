@@ -3,6 +3,7 @@ using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleet.Secrets;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 using Microsoft.Win32.SafeHandles;

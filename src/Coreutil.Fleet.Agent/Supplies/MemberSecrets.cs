@@ -1,12 +1,13 @@
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Secrets;
 
 namespace Coreutil.Fleet.Supplies;
 
 /// <summary>Asks the members for secrets, because a worker has no key for them.</summary>
 /// <param name="tls">The certificate of this worker.</param>
-internal sealed class MemberSecrets(RosterWatch roster, EtcdClientOptions tls) : ISecretSource
+public sealed class MemberSecrets(RosterWatch roster, EtcdClientOptions tls) : ISecretSource
 {
     private const int MostMembers = 7;
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(3);

@@ -30,15 +30,15 @@ public sealed partial class UnitSupplies(
     private readonly Dictionary<string, (SupplyNote Note, long Stamp)> _told = new(StringComparer.Ordinal);
 
     /// <summary>Provides the downloads of a unit in a simulation. Null: the cache does that.</summary>
-    internal Func<IEnumerable<FetchItem>, CancellationToken, Task>? Fetch { get; init; }
+    public Func<IEnumerable<FetchItem>, CancellationToken, Task>? Fetch { get; init; }
 
     /// <summary>Opens the ports of <c>Connect=</c>. Null in a simulation.</summary>
-    internal ILocalPorts? Ports { get; init; }
+    public ILocalPorts? Ports { get; init; }
 
     /// <summary>Null in a simulation.</summary>
-    internal MachineImages? Images { get; init; }
+    public MachineImages? Images { get; init; }
 
-    internal Func<ContainerHost> ReadHost { get; init; } = () => new("", Address: null, HasSystemd: false);
+    public Func<ContainerHost> ReadHost { get; init; } = () => new("", Address: null, HasSystemd: false);
 
     /// <summary>Returns true if this file of the unit has all that it needs. Otherwise the work begins or continues.</summary>
     /// <param name="onEnd">Called when work that has continued in the background ends, well or not.</param>

@@ -7,7 +7,7 @@ namespace Coreutil.Fleet.Alerts;
 /// <summary>All that the rules see.</summary>
 /// <param name="Overview">Its <c>Etcd</c> is null until this leader has asked the members.</param>
 /// <param name="Known">The alerts that fire or are pending.</param>
-internal sealed record AlertFacts(
+public sealed record AlertFacts(
     RegistrySnapshot Snapshot, ClusterOverview Overview, DateTimeOffset Now, RestartHistory Restarts, IReadOnlyList<Alert> Known)
 {
     /// <summary>The registry at this leader's last look. Null at its first one.</summary>

@@ -5,10 +5,10 @@ using Coreutil.Fleet.Registry.Records;
 namespace Coreutil.Fleet.Alerts;
 
 /// <summary>Something that is wrong at this moment. It becomes an alert when it has lasted for the delay.</summary>
-internal sealed record Fault(Alert Alert, TimeSpan Delay);
+public sealed record Fault(Alert Alert, TimeSpan Delay);
 
 /// <summary>The names and delays of the alerts. Each has a rule of the same name in packaging/prometheus/alerts.yml.</summary>
-internal sealed record AlertKind(string Name, int DelaySeconds)
+public sealed record AlertKind(string Name, int DelaySeconds)
 {
     public static readonly AlertKind RouteDown = new("RouteIsDown", 20);
     public static readonly AlertKind RouteFails = new("RouteFails", 30);

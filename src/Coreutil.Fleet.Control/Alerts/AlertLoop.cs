@@ -10,7 +10,7 @@ namespace Coreutil.Fleet.Alerts;
 /// Records the alerts while this machine leads, and sends the messages and the heartbeat. It shares only the mirror with the engine. A
 /// later pass collects the result of each call, so a slow receiver does not even delay this loop.
 /// </summary>
-internal sealed partial class AlertLoop(AlertGround ground, EtcdSurvey members, Func<bool> isLeader, TimeSpan agentTtl, ILogger log)
+public sealed partial class AlertLoop(AlertGround ground, EtcdSurvey members, Func<bool> isLeader, TimeSpan agentTtl, ILogger log)
 {
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan _heartbeatInterval = TimeSpan.FromMinutes(1);

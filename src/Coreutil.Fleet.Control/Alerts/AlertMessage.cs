@@ -7,7 +7,7 @@ namespace Coreutil.Fleet.Alerts;
 
 /// <summary>The body of one request to the webhook. docs/reference/alerts.md says what each service needs.</summary>
 /// <param name="Entries">Those that have fitted in.</param>
-internal sealed record AlertMessage(byte[] Body, FiredAlert[] Entries)
+public sealed record AlertMessage(byte[] Body, FiredAlert[] Entries)
 {
     /// <summary>
     /// ntfy turns more than 4,096 bytes into an attachment. The body has the text twice, so that stays below Discord's 2,000 characters.

@@ -5,7 +5,7 @@ using Coreutil.Fleet.Registry.Records;
 namespace Coreutil.Fleet.Alerts;
 
 /// <summary>Decides what is wrong. The leader records the result, and every command, page and metric shows that record.</summary>
-internal static class AlertRules
+public static class AlertRules
 {
     /// <summary>With this limit for each name, neither the record nor the number of messages grows with the cluster.</summary>
     public const int MostSubjects = 20;

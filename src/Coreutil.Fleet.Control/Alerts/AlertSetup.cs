@@ -4,20 +4,20 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
-using Coreutil.Fleet.Supplies;
+using Coreutil.Fleet.Secrets;
 
 namespace Coreutil.Fleet.Alerts;
 
 /// <summary>What the alerts need from a machine.</summary>
 /// <param name="Sender">The machine's name in messages.</param>
-internal sealed record AlertGround(
+public sealed record AlertGround(
     IRegistry Registry, IKeysApi Keys, RegistryKeys Paths, ISecretSource Secrets, Webhook Webhook, string Sender, TimeProvider Time);
 
 /// <summary>The response to a change of the receiver.</summary>
 public sealed record AlertReceipt(bool HasHeartbeat);
 
 /// <summary>Enables and disables the messages.</summary>
-internal sealed class AlertSetup(AlertGround ground)
+public sealed class AlertSetup(AlertGround ground)
 {
     private static readonly TimeSpan _mirrorTimeout = TimeSpan.FromSeconds(3);
 

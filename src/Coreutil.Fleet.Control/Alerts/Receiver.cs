@@ -1,10 +1,10 @@
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Supplies;
+using Coreutil.Fleet.Secrets;
 
 namespace Coreutil.Fleet.Alerts;
 
 /// <summary>The URLs in the secret of the alerts. They are passwords, so no error repeats any part of them.</summary>
-internal sealed class Receiver(Uri alerts, Uri? heartbeat)
+public sealed class Receiver(Uri alerts, Uri? heartbeat)
 {
     public const string AlertVariable = "ALERT_URL";
     public const string HeartbeatVariable = "HEARTBEAT_URL";

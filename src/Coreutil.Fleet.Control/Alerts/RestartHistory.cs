@@ -3,7 +3,7 @@ using Coreutil.Fleet.Overview;
 namespace Coreutil.Fleet.Alerts;
 
 /// <summary>Remembers when this leader has seen the units' counts of restarts rise.</summary>
-internal sealed class RestartHistory
+public sealed class RestartHistory
 {
     private const int MostRemembered = 10;
     private static readonly TimeSpan _window = TimeSpan.FromMinutes(15);

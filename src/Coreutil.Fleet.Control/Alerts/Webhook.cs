@@ -5,7 +5,7 @@ using Coreutil.Fleet.Settings;
 namespace Coreutil.Fleet.Alerts;
 
 /// <summary>Calls a receiver. Each method returns why that has failed, or null.</summary>
-internal sealed class Webhook(TimeProvider time)
+public sealed class Webhook(TimeProvider time)
 {
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(10);
 

@@ -5,7 +5,7 @@ using Coreutil.Fleet.Scheduling;
 namespace Coreutil.Fleet.Api;
 
 /// <summary>Finds machines that vanished, and units that should run but have no machine or lack a download.</summary>
-internal static class Absences
+public static class Absences
 {
     public static AbsenceReport Of(RegistrySnapshot snapshot)
     {

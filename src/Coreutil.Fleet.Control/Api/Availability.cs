@@ -16,7 +16,7 @@ public sealed record Availability(ImmutableArray<UnavailableInstance> Unavailabl
     /// <summary>The revision of the fleetd that answers. Null before 0.5.0.</summary>
     public int? Revision { get; init; }
 
-    internal static Availability Of(RegistrySnapshot snapshot)
+    public static Availability Of(RegistrySnapshot snapshot)
     {
         var all = new StopRule(ClusterState.Of(snapshot)).AllUnavailable;
         var instances = all.Select(one => new UnavailableInstance(one.Instance.Unit, one.Reason, one.Instance.Machine));

@@ -5,7 +5,7 @@ namespace Coreutil.Fleet.Api;
 /// fleetd may have carried it out. That repetition also hides a stale connection, so these requests use only young ones.
 /// </summary>
 /// <param name="usual">The handler of the other requests, which tells how to connect.</param>
-internal sealed class ChangeSender(SocketsHttpHandler usual) : IDisposable
+public sealed class ChangeSender(SocketsHttpHandler usual) : IDisposable
 {
     /// <summary>Too short for a reboot or an idle timeout, but a command for many units does not need a handshake for each.</summary>
     public static readonly TimeSpan ConnectionLifetime = TimeSpan.FromMilliseconds(250);

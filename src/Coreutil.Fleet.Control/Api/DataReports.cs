@@ -3,7 +3,7 @@ using Coreutil.Fleet.Registry.Data;
 namespace Coreutil.Fleet.Api;
 
 /// <summary>Turns the records of data into the answers of <see cref="IDataApi"/>.</summary>
-internal static class DataReports
+public static class DataReports
 {
     public static IEnumerable<DataCopy> CopiesOf(DataRecord record)
     {

@@ -12,7 +12,7 @@ using Coreutil.Units.Files;
 namespace Coreutil.Fleet.Api;
 
 /// <summary>The JSON of fleet's v1 API. The members have upstream fleet's order. Empty members are left out, and there is no newline at the end.</summary>
-internal static class FleetJson
+public static class FleetJson
 {
     private static readonly JsonWriterOptions _options = new() { Encoder = GoJsonEncoder.Instance };
 
@@ -310,4 +310,4 @@ internal static class FleetJson
 }
 
 /// <summary>The body of a request that creates or changes a unit. Members that the client left out are null.</summary>
-internal sealed record UnitBody(string? Name, string? DesiredState, ImmutableArray<UnitOption> Options);
+public sealed record UnitBody(string? Name, string? DesiredState, ImmutableArray<UnitOption> Options);

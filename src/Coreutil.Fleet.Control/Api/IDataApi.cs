@@ -40,7 +40,7 @@ public sealed record DataChoice(string Unit, string? MachineId = null, bool IsEm
 public sealed record DataChoiceResult(string[] Warnings);
 
 /// <param name="HasFiles">Null if the machine cannot tell.</param>
-internal sealed record DataPresence(bool? HasFiles = null);
+public sealed record DataPresence(bool? HasFiles = null);
 
 /// <param name="Name">A unit, or the key of one volume or directory.</param>
 /// <param name="MachineId">Null selects all copies.</param>

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Containers;
-using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
+using Coreutil.Fleet.Uploads;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 

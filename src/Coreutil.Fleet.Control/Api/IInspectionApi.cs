@@ -1,4 +1,4 @@
-using Coreutil.Fleet.Agent.Inspection;
+using Coreutil.Fleet.Inspection;
 
 namespace Coreutil.Fleet.Api;
 

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using Coreutil.Fleet.Admission;
-using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Alerts;
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Engine.Moves;
+using Coreutil.Fleet.Inspection;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
@@ -163,4 +163,4 @@ public sealed record MoveReport(
 [JsonSerializable(typeof(LocalView))]
 [JsonSerializable(typeof(ImageRequest))]
 [JsonSerializable(typeof(ImageAnswer))]
-internal sealed partial class OperationsApiJson : JsonSerializerContext;
+public sealed partial class OperationsApiJson : JsonSerializerContext;

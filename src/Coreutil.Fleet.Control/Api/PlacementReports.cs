@@ -11,7 +11,7 @@ using Coreutil.Fleet.Scheduling;
 namespace Coreutil.Fleet.Api;
 
 /// <summary>Collects the engine's reasons for one unit.</summary>
-internal static class PlacementReports
+public static class PlacementReports
 {
     public static PlacementReport Of(RegistrySnapshot snapshot, Job job)
     {

@@ -4,7 +4,7 @@ using Coreutil.Fleet.Registry;
 namespace Coreutil.Fleet.Api;
 
 /// <summary>Keeps the secrets in the command lines of a unit's status from workers and read-only listeners.</summary>
-internal static partial class ProcessList
+public static partial class ProcessList
 {
     /// <summary>False only if the machine is known to run a file without secrets. An earlier file may have had some.</summary>
     public static bool MayShowSecrets(RegistrySnapshot snapshot, string unit, string machineId)

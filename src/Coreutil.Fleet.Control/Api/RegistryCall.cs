@@ -5,7 +5,7 @@ using Coreutil.Fleet.Registry;
 namespace Coreutil.Fleet.Api;
 
 /// <summary>Turns a failure of the store into a <see cref="FleetApiException"/>.</summary>
-internal static class RegistryCall
+public static class RegistryCall
 {
     public static async Task<T> RunAsync<T>(Task<T> call)
     {

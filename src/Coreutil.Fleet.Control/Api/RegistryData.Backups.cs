@@ -11,7 +11,7 @@ using static Coreutil.Fleet.Api.FleetApiException;
 namespace Coreutil.Fleet.Api;
 
 // The methods of IBackupsApi.
-internal sealed partial class RegistryData
+public sealed partial class RegistryData
 {
     private const int LongestId = 64;
     private const int ShortSnapshotId = 8;

@@ -11,7 +11,7 @@ namespace Coreutil.Fleet.Api;
 
 /// <summary>Reads and changes the records of data. fleetd's API uses it, and so does fleetctl with --driver=etcd.</summary>
 /// <param name="read">Returns the present registry.</param>
-internal sealed partial class RegistryData(
+public sealed partial class RegistryData(
     IRegistry registry, Func<CancellationToken, Task<RegistrySnapshot>> read, TimeProvider time) : IDataApi
 {
     private const int MostAttempts = 10;

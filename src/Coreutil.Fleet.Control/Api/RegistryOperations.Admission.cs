@@ -10,7 +10,7 @@ using Coreutil.Fleet.Scheduling;
 namespace Coreutil.Fleet.Api;
 
 // Puts each kind of operation before the rules of admission. Each method throws a refusal, and returns the warnings or null.
-internal sealed partial class RegistryOperations
+public sealed partial class RegistryOperations
 {
     private static string[]? Enforce(Verdict verdict)
     {

@@ -1,19 +1,19 @@
 using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Deployments.Planning;
-using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
+using Coreutil.Fleet.Uploads;
 using Coreutil.Units.Files;
 using static Coreutil.Fleet.Api.FleetApiException;
 
 namespace Coreutil.Fleet.Api;
 
 // Plans, begins and aborts deployments.
-internal sealed partial class RegistryOperations
+public sealed partial class RegistryOperations
 {
     public Task<Deployment> DeployAsync(DeployRequest request, CancellationToken cancel) => DeployAsync(request, by: null, cancel);
 

@@ -6,7 +6,7 @@ using static Coreutil.Fleet.Api.FleetApiException;
 namespace Coreutil.Fleet.Api;
 
 // Turns a rollback into a deployment of the old files or secrets, which is then judged like any other.
-internal sealed partial class RegistryOperations
+public sealed partial class RegistryOperations
 {
     public Task<Deployment> RollBackAsync(DeployRequest request, CancellationToken cancel) => RollBackAsync(request, by: null, cancel);
 

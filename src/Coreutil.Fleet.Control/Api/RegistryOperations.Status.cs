@@ -2,19 +2,19 @@ using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Engine.Moves;
 using Coreutil.Fleet.Engine.Runners;
-using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
+using Coreutil.Fleet.Uploads;
 using Coreutil.Units.Files;
 using static Coreutil.Fleet.Api.FleetApiException;
 
 namespace Coreutil.Fleet.Api;
 
 // The one way to begin, read and abort operations.
-internal sealed partial class RegistryOperations
+public sealed partial class RegistryOperations
 {
     private const int LongestId = 64;
 

@@ -1,19 +1,19 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Engine.Moves;
-using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
+using Coreutil.Fleet.Uploads;
 using static Coreutil.Fleet.Api.FleetApiException;
 
 namespace Coreutil.Fleet.Api;
 
 /// <summary>Begins operations in the registry. fleetd's API uses it, and so does fleetctl with --driver=etcd.</summary>
 /// <param name="read">Returns the present registry.</param>
-internal sealed partial class RegistryOperations(
+public sealed partial class RegistryOperations(
     IRegistry registry, Func<CancellationToken, Task<RegistrySnapshot>> read, TimeProvider time) : IOperationsApi
 {
     private const int MaxListedMoves = 1000;

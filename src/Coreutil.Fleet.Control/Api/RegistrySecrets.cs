@@ -1,19 +1,19 @@
 using System.Security.Cryptography;
 using Coreutil.Fleet.Alerts;
-using Coreutil.Fleet.Backups.Work;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Ingress.Certificates;
-using Coreutil.Fleet.Ingress.Proxies;
+using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Repositories;
 using Coreutil.Fleet.Scheduling;
-using Coreutil.Fleet.Supplies;
+using Coreutil.Fleet.Secrets;
 
 namespace Coreutil.Fleet.Api;
 
 /// <summary>Keeps secrets in the registry. fleetd's API uses it, and so does fleetctl with --driver=etcd, which has no key.</summary>
 /// <param name="read">Returns the present registry.</param>
-internal sealed class RegistrySecrets(
+public sealed class RegistrySecrets(
     IRegistry registry, Func<CancellationToken, Task<RegistrySnapshot>> read, SecretKeys? key, TimeProvider time) : ISecretsApi
 {
     /// <summary>A new version must last until its deployment has begun.</summary>

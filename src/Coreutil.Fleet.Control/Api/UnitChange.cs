@@ -1,15 +1,15 @@
 using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Admission.Proposals;
-using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Uploads;
 using Coreutil.Units.Files;
 using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Fleet.Api;
 
 /// <summary>A change of a unit. <see cref="Unit"/> is the new unit file, or null to keep the present one.</summary>
-internal sealed record UnitChange(StoredUnit? Unit, TargetState Target)
+public sealed record UnitChange(StoredUnit? Unit, TargetState Target)
 {
     /// <summary>Also ends a unit that is only loaded, and runs because another unit has started it.</summary>
     public static UnitChange Stop { get; } = new(null, TargetState.Loaded) { IsStop = true };
@@ -118,7 +118,7 @@ internal sealed record UnitChange(StoredUnit? Unit, TargetState Target)
     }
 }
 
-internal sealed record Refusal(int Status, string Message)
+public sealed record Refusal(int Status, string Message)
 {
     public static Refusal BadRequest(string message) => new(StatusCodes.Status400BadRequest, message);
 }

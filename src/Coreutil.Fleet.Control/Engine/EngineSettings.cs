@@ -20,5 +20,5 @@ public sealed record EngineSettings
 
     public TimeSpan LeaseTtl => Interval * EngineLoop.LeaseIntervals;
 
-    internal IPassWitness? Witness { get; init; }
+    public IPassWitness? Witness { get; init; }
 }

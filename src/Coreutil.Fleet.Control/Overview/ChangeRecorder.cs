@@ -11,7 +11,7 @@ namespace Coreutil.Fleet.Overview;
 /// Logs who has changed what through this machine's API, and writes it into a ring of keys that all machines share. The writes happen in
 /// the background, so that a command for many units is not slower, and a change does not fail because of its record.
 /// </summary>
-internal sealed partial class ChangeRecorder(IRegistry registry, IKeysApi keys, RegistryKeys paths, TimeProvider time, ILogger log)
+public sealed partial class ChangeRecorder(IRegistry registry, IKeysApi keys, RegistryKeys paths, TimeProvider time, ILogger log)
 {
     public const int LargestBatch = 50;
 

@@ -1,7 +1,7 @@
 namespace Coreutil.Fleet.Overview;
 
 /// <summary>Recognises the alarms in a member's health.</summary>
-internal static class EtcdAlarms
+public static class EtcdAlarms
 {
     public const string DiskFull = "disk_full";
 

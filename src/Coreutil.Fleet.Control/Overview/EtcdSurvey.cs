@@ -10,7 +10,7 @@ namespace Coreutil.Fleet.Overview;
 /// </summary>
 /// <param name="check">Finds out the health. It may fail like any request to etcd.</param>
 /// <param name="time">The clock.</param>
-internal sealed class EtcdSurvey(Func<CancellationToken, Task<EtcdHealth>> check, TimeProvider time)
+public sealed class EtcdSurvey(Func<CancellationToken, Task<EtcdHealth>> check, TimeProvider time)
 {
     public static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(3);
     public static readonly TimeSpan LongestCheck = TimeSpan.FromSeconds(10);

@@ -7,7 +7,7 @@ namespace Coreutil.Fleet.Overview;
 /// Copies the address and the host name of each machine into a key without a time to live, while this machine leads. The machine's own
 /// object expires, and no engine sees that if the leader is lost too, or if the registry comes from a backup.
 /// </summary>
-internal sealed class HostRecorder(IRegistry registry, IKeysApi keys, RegistryKeys paths, Func<bool> isLeader, TimeProvider time)
+public sealed class HostRecorder(IRegistry registry, IKeysApi keys, RegistryKeys paths, Func<bool> isLeader, TimeProvider time)
 {
     /// <summary>How long a record stays after the last other key that names its machine.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);

@@ -14,7 +14,7 @@ namespace Coreutil.Fleet.Overview;
 /// members alone do not tell whether a fleetd belongs beside them, because an etcd may have hosts of its own. So each fleetd that finds a
 /// member on its host writes a key that outlasts it. The key counts for as long as etcd lists the member.
 /// </summary>
-internal sealed class MemberHosts(EtcdHttpClient http, IKeysApi keys, RegistryKeys paths)
+public sealed class MemberHosts(EtcdHttpClient http, IKeysApi keys, RegistryKeys paths)
 {
     private static readonly TimeSpan _retry = TimeSpan.FromSeconds(30);
 

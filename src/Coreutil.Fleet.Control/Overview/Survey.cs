@@ -7,7 +7,7 @@ using Coreutil.Units.Files;
 namespace Coreutil.Fleet.Overview;
 
 /// <summary>Computes the overview from the registry.</summary>
-internal static class Survey
+public static class Survey
 {
     public static ClusterOverview Of(RegistrySnapshot snapshot, EtcdHealth etcd) => WithEtcd(Of(snapshot), etcd, snapshot);
 

@@ -181,7 +181,7 @@ internal sealed class Planner(RegistrySnapshot first, IPassWitness? witness = nu
 }
 
 /// <summary>Sees the results of each pass, so that a simulation can compare them with those of a pass over the whole cluster.</summary>
-internal interface IPassWitness
+public interface IPassWitness
 {
     /// <inheritdoc cref="Planner.Decide"/>
     void OnDecided(ClusterState state, int most, ImmutableArray<Decision> decisions);

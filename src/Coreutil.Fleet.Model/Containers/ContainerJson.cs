@@ -6,7 +6,7 @@ namespace Coreutil.Fleet.Containers;
 /// The JSON of a unit's container, in the registry and in the API. It is an additional member in upstream fleet's object, and upstream readers ignore it. A
 /// unit without a container has no such member, so its state is identical to upstream's.
 /// </summary>
-internal static class ContainerJson
+public static class ContainerJson
 {
     private const string Member = "x-container";
 

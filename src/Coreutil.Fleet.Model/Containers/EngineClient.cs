@@ -84,7 +84,7 @@ public sealed record EngineClient(ContainerEngine Engine, ImmutableArray<string>
     }
 
     /// <exception cref="Win32Exception">The program is missing.</exception>
-    internal static ProcessStartInfo StartInfoOf(string program, IEnumerable<string> arguments)
+    public static ProcessStartInfo StartInfoOf(string program, IEnumerable<string> arguments)
     {
         var start = new ProcessStartInfo(ProgramPath.Find(program), arguments) { RedirectStandardError = true };
         Array.ForEach(_variablesOfUnit, variable => start.Environment.Remove(variable));

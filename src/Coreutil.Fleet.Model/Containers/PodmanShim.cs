@@ -6,7 +6,7 @@ using Coreutil.Core.Files;
 namespace Coreutil.Fleet.Containers;
 
 /// <summary>Recognises a <c>docker</c> that is Podman: a link to it, or a script that calls it, as in podman-docker.</summary>
-internal static partial class PodmanShim
+public static partial class PodmanShim
 {
     private const int LongestScript = 4096;
 

@@ -27,9 +27,9 @@ public sealed partial record UnitPort(int? Outer, int? Inner = null)
     }
 
     /// <summary>Replaces <c>$PORT</c>.</summary>
-    internal static string Fill(string text, int port) => PortVariable().Replace(text, $"{port}");
+    public static string Fill(string text, int port) => PortVariable().Replace(text, $"{port}");
 
-    internal static UnitPort[] Of(string name, string unitText, ApplicationSettings application, int? endpointPort)
+    public static UnitPort[] Of(string name, string unitText, ApplicationSettings application, int? endpointPort)
     {
         if (endpointPort is not { } port)
         {

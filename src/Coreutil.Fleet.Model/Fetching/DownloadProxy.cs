@@ -4,7 +4,7 @@ namespace Coreutil.Fleet.Fetching;
 
 /// <summary>Adds curl's reading of <c>no_proxy</c> to the runtime's proxy, which knows only whole names and ".domain".</summary>
 /// <param name="environment">Returns the value of a variable, or null.</param>
-internal sealed class DownloadProxy(IWebProxy proxy, Func<string, string?> environment) : IWebProxy
+public sealed class DownloadProxy(IWebProxy proxy, Func<string, string?> environment) : IWebProxy
 {
     private readonly string _noProxy = environment("no_proxy") is { Length: > 0 } list ? list : environment("NO_PROXY") ?? "";
 

@@ -54,7 +54,7 @@ public sealed class RosterWatch
     public KeyFilter Members { get; }
 
     /// <exception cref="MachineRemovedException">The roster or a member says so.</exception>
-    internal async Task RunAsync(IKeysApi keys, EtcdHttpClient http, RegistryKeys paths, TimeProvider time, CancellationToken cancel)
+    public async Task RunAsync(IKeysApi keys, EtcdHttpClient http, RegistryKeys paths, TimeProvider time, CancellationToken cancel)
     {
         var files = new Dictionary<string, string>(StringComparer.Ordinal);
         await foreach (var change in new KeyWatcher(keys, time).WatchAsync(paths.Roster, cancel))

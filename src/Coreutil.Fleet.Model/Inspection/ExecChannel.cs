@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using Coreutil.Core.Tasks;
 
-namespace Coreutil.Fleet.Agent.Inspection;
+namespace Coreutil.Fleet.Inspection;
 
 /// <summary>The kinds of messages. docs/reference/fleet-api.md defines their content.</summary>
 public enum ExecMessage

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Core.Terminals;
 
-namespace Coreutil.Fleet.Agent.Inspection;
+namespace Coreutil.Fleet.Inspection;
 
 /// <summary>A command to run in a unit.</summary>
 /// <param name="Command">The program and its arguments. No shell reads them.</param>

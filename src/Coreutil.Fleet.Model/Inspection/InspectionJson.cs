@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Coreutil.Fleet.Agent.Inspection;
+namespace Coreutil.Fleet.Inspection;
 
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,

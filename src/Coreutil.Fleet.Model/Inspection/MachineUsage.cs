@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Registry.Records;
 
-namespace Coreutil.Fleet.Agent.Inspection;
+namespace Coreutil.Fleet.Inspection;
 
 /// <summary>The present use of a machine. It has either figures or an error.</summary>
 /// <param name="Units">The units that run there.</param>

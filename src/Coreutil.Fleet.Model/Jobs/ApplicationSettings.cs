@@ -32,12 +32,12 @@ public sealed record ApplicationSettings
     /// <summary>Whole files come first, so a single variable overrides them.</summary>
     public ImmutableArray<SecretVariable> Variables { get; private init; } = [];
 
-    public ImmutableArray<FetchItem> Fetches { get; internal init; } = [];
+    public ImmutableArray<FetchItem> Fetches { get; init; } = [];
 
     /// <summary>Null unless the unit comes from a <c>.container</c> file.</summary>
     public ContainerSection? Container { get; private init; }
 
-    public PinnedImage? Image { get; internal init; }
+    public PinnedImage? Image { get; init; }
 
     /// <summary>Null unless the unit comes from a <c>.container</c> file.</summary>
     public ImageVolumes? ImageVolumes { get; private init; }

@@ -4,7 +4,7 @@ using Coreutil.Units.Files;
 namespace Coreutil.Fleet.Jobs;
 
 /// <summary>Finds the units that the unit manager starts or stops together with another one (systemd.unit(5)).</summary>
-internal static class Dependents
+public static class Dependents
 {
     /// <summary>Returns the units whose stop also stops this unit.</summary>
     public static ImmutableArray<string> ReadNeeds(string name, UnitFile file) =>

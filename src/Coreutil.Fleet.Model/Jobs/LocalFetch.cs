@@ -31,7 +31,7 @@ public sealed partial record LocalFetch(string Path, string Options)
         : null;
 
     /// <summary>Replaces a local path by its <see cref="Sample"/>.</summary>
-    internal static UnitOption AsUploaded(UnitOption option) => Of(option) is { } local ? option with { Value = local.Sample } : option;
+    public static UnitOption AsUploaded(UnitOption option) => Of(option) is { } local ? option with { Value = local.Sample } : option;
 
     [GeneratedRegex("""\A("(?<path>\.\.?(/[^"\0]*)?)"|(?<path>\.\.?(/[^\s\0]*)?))(\s+(?<options>.*))?\z""")]
     private static partial Regex Form();

@@ -7,7 +7,7 @@ namespace Coreutil.Fleet.Jobs;
 /// The section that marks the file of an extra instance of <c>deploy --surge</c>. The mark is in the file, so one write creates the job and
 /// says who owns it. It names the unit, so a copy of the file under another name is an ordinary unit.
 /// </summary>
-internal static class SurgeMark
+public static class SurgeMark
 {
     private const string Section = "X-Surge";
 

@@ -4,7 +4,7 @@ using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Jobs;
 
-internal enum Stickiness
+public enum Stickiness
 {
     None,
     Sticky,
@@ -28,7 +28,7 @@ public sealed record XFleetRequirements
     internal const int RevisionOfMembersOnly = 5;
 
     /// <summary>The first revision that knows <c>Surge=</c> and <c>DeployTimeoutSec=</c>.</summary>
-    internal const int RevisionOfSurge = 6;
+    public const int RevisionOfSurge = 6;
 
     // This field must come first, because the following initialisers use it and run in textual order.
     private static readonly ImmutableSortedSet<string> _noWords = ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
@@ -214,7 +214,7 @@ public sealed record XFleetRequirements
             .GroupBy(halves => halves[0], halves => halves[1], StringComparer.Ordinal)
             .ToImmutableSortedDictionary(group => group.Key, Words, StringComparer.Ordinal);
 
-    internal static bool IsTruthy(string? value) => value?.ToUpperInvariant() is "TRUE" or "YES" or "1" or "ON" or "T";
+    public static bool IsTruthy(string? value) => value?.ToUpperInvariant() is "TRUE" or "YES" or "1" or "ON" or "T";
 
     internal static bool IsFalsy(string value) => value.ToUpperInvariant() is "FALSE" or "NO" or "0" or "OFF" or "F";
 

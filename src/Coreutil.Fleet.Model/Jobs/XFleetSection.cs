@@ -6,7 +6,7 @@ namespace Coreutil.Fleet.Jobs;
 
 /// <summary>Reads the [X-Fleet] of one unit by the rows of <see cref="XFleetTable"/>. It leaves out invalid values.</summary>
 /// <param name="unit">The unit's full name, for the specifiers in the values.</param>
-internal sealed class XFleetSection(string unit, UnitFile file)
+public sealed class XFleetSection(string unit, UnitFile file)
 {
     private const int LongestList = 100;
 

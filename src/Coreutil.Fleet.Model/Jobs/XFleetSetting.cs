@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace Coreutil.Fleet.Jobs;
 
 /// <summary>Which values of a setting count.</summary>
-internal enum XFleetCount
+public enum XFleetCount
 {
     Last,
     First,
@@ -11,7 +11,7 @@ internal enum XFleetCount
 }
 
 /// <summary>A row of <see cref="XFleetTable"/>.</summary>
-internal abstract class XFleetSetting(string name)
+public abstract class XFleetSetting(string name)
 {
     /// <summary>The revision of a setting that needs no particular fleetd.</summary>
     public const int AnyRevision = 1;
@@ -67,7 +67,7 @@ internal abstract class XFleetSetting(string name)
 }
 
 /// <param name="parse">Returns null for an invalid value, so a value type needs its nullable form.</param>
-internal sealed class XFleetSetting<T>(string name, Func<string, T?> parse) : XFleetSetting(name)
+public sealed class XFleetSetting<T>(string name, Func<string, T?> parse) : XFleetSetting(name)
 {
     public T? Parse(string value) => parse(value);
 

@@ -3,7 +3,7 @@ using Coreutil.Units.Files;
 namespace Coreutil.Fleet.Jobs;
 
 /// <summary>Expands the four specifiers of [X-Fleet] values as plain text, one after the other. systemd's other specifiers are not supported here.</summary>
-internal static class XFleetSpecifiers
+public static class XFleetSpecifiers
 {
     public static string Expand(string value, string unitName) => value
         .Replace("%n", unitName, StringComparison.Ordinal)

@@ -10,7 +10,7 @@ namespace Coreutil.Fleet.Jobs;
 /// The settings of [X-Fleet]. A row gives a setting its syntax, its errors, its warnings, and its protection from older machines.
 /// A released row must keep its syntax, because stored units would otherwise change their machines.
 /// </summary>
-internal static class XFleetTable
+public static class XFleetTable
 {
     // This field must come first, because the rows add themselves in textual order.
     private static readonly List<XFleetSetting> _rows = [];

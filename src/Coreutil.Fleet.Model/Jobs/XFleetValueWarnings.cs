@@ -10,7 +10,7 @@ namespace Coreutil.Fleet.Jobs;
 /// <summary>Finds a value in [X-Fleet] that <see cref="XFleetRequirements"/> reads in another way than it seems to say.</summary>
 /// <param name="unit">The unit's name. The instance of a template is <c>%i</c>, so that this specifier survives the expansion.</param>
 /// <param name="rule">The line.</param>
-internal sealed partial class XFleetValueWarnings(string unit, UnitOption rule, XFleetSetting setting)
+public sealed partial class XFleetValueWarnings(string unit, UnitOption rule, XFleetSetting setting)
 {
     private const string AnyInstance = "%i";
     private const int Mebibyte = 1 << 20;

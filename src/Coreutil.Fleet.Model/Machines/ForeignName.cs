@@ -1,7 +1,7 @@
 namespace Coreutil.Fleet.Machines;
 
 /// <summary>A name that another machine or a client has chosen, such as a host name or the subject of a certificate.</summary>
-internal static class ForeignName
+public static class ForeignName
 {
     /// <summary>The longest name of the DNS.</summary>
     private const int Longest = 253;

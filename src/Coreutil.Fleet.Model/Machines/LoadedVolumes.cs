@@ -7,7 +7,7 @@ namespace Coreutil.Fleet.Machines;
 /// The units and named volumes of the sticky containers that this machine has loaded, with the time. The machine publishes them for an
 /// engine of 0.4.0, which keeps no record of data, and still leads while only workers are upgraded. A later engine imports them.
 /// </summary>
-internal sealed class LoadedVolumes(string path, TimeProvider time)
+public sealed class LoadedVolumes(string path, TimeProvider time)
 {
     /// <summary>Each heartbeat carries the names.</summary>
     public const int MostNames = 100;

@@ -3,7 +3,7 @@ using Coreutil.Core.Files;
 namespace Coreutil.Fleet.Machines;
 
 /// <summary>Keeps <see cref="MachineState.Disk"/> in a file that no backup of the cluster contains.</summary>
-internal static class LocalDisk
+public static class LocalDisk
 {
     private const string FileName = "disk-id";
 

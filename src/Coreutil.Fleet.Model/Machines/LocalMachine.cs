@@ -31,7 +31,7 @@ public static class LocalMachine
         CoreutilVersion = ProgramVersion.Current,
     };
 
-    internal static string ReadHostName() => ForeignName.Clean(Dns.GetHostName());
+    public static string ReadHostName() => ForeignName.Clean(Dns.GetHostName());
 
     // The runtime's own figure would be the limit of fleetd's control group.
     private static ulong ReadMemory() =>

@@ -8,7 +8,7 @@ namespace Coreutil.Fleet.Machines;
 /// unit where they keep their files.
 /// </summary>
 /// <param name="directories">Their file systems count whatever their types are.</param>
-internal sealed class MountedDisks(params string[] directories)
+public sealed class MountedDisks(params string[] directories)
 {
     private const int MostDisks = 16;
     private static readonly string[] _localTypes = ["bcachefs", "btrfs", "ext2", "ext3", "ext4", "f2fs", "xfs", "zfs"];

@@ -27,7 +27,8 @@ public sealed record Deployment(int Number, DeployPlan Plan, DeployProgress Prog
     public string[]? Remarks { get; init; }
 
     /// <summary>The stored <see cref="RunRecord"/> of each job and timer that the deployment has removed.</summary>
-    internal ImmutableDictionary<string, string> PrunedRuns { get; init; } = ImmutableDictionary<string, string>.Empty;
+    [JsonIgnore]
+    public ImmutableDictionary<string, string> PrunedRuns { get; init; } = ImmutableDictionary<string, string>.Empty;
 
     /// <summary>The steps that are being carried out, or undone.</summary>
     [JsonIgnore]

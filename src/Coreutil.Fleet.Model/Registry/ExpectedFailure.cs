@@ -7,7 +7,7 @@ namespace Coreutil.Fleet.Registry;
 /// Failures of the store, the disk, the unit manager and other machines. A loop logs them and tries again. Every other exception is a bug and ends fleetd. Its
 /// units continue, and the service manager starts it again.
 /// </summary>
-internal static class ExpectedFailure
+public static class ExpectedFailure
 {
     public static bool Is(Exception failure) => failure is EtcdException or EtcdUnavailableException or EtcdProtocolException or EtcdApiException
         or UnitManagerException or HttpRequestException or IOException or UnauthorizedAccessException or InvalidDataException or TimeoutException;

@@ -30,7 +30,7 @@ namespace Coreutil.Fleet.Registry;
 [JsonSerializable(typeof(MachineVitals))]
 [JsonSerializable(typeof(AlertLedger))]
 [JsonSerializable(typeof(Withdrawal))]
-internal sealed partial class OperationJson : JsonSerializerContext
+public sealed partial class OperationJson : JsonSerializerContext
 {
     /// <summary>A damaged deployment counts as halted, so that it neither changes a unit nor blocks the next deployment.</summary>
     public static Deployment ReadDeployment(int number, string? planText, string? progressText) =>

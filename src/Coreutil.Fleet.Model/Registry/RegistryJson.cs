@@ -14,7 +14,7 @@ using Coreutil.Units.Files;
 namespace Coreutil.Fleet.Registry;
 
 /// <summary>The values of the registry's keys, byte for byte as fleet 1.0 writes them. Readers return null for invalid text.</summary>
-internal static class RegistryJson
+public static class RegistryJson
 {
     /// <summary>Additional members of coreutil. Upstream fleet ignores unknown members.</summary>
     private const string InstanceMember = "x-instance";

@@ -142,7 +142,7 @@ public sealed record RegistrySnapshot
         return job.LaunchedOn == machine ? TargetState.Launched : TargetState.Loaded;
     }
 
-    internal static ImmutableSortedDictionary<string, T> Sorted<T>() => ImmutableSortedDictionary.Create<string, T>(StringComparer.Ordinal);
+    public static ImmutableSortedDictionary<string, T> Sorted<T>() => ImmutableSortedDictionary.Create<string, T>(StringComparer.Ordinal);
 
     /// <summary>False for a unit that only <c>start</c> and its like have handled, as far as the history shows.</summary>
     public bool WasDeployed(Job job) => job.App is not null || Deployments.Values.Any(deployment =>

@@ -4,7 +4,7 @@ using Coreutil.Etcd.Client;
 namespace Coreutil.Fleet.Registry;
 
 /// <summary>Converts a listing of the store to keys relative to the registry's root.</summary>
-internal static class RegistryTree
+public static class RegistryTree
 {
     /// <summary>Reads the newest state of the whole registry with one request.</summary>
     public static async Task<RegistrySnapshot> ReadAsync(

@@ -6,7 +6,7 @@ namespace Coreutil.Fleet.Registry;
 /// The number of automatic restarts of a unit, in the registry and in the API. It is an additional member in upstream fleet's object, and upstream readers
 /// ignore it. A unit without restarts has no such member, so its state is identical to upstream's.
 /// </summary>
-internal static class RestartsJson
+public static class RestartsJson
 {
     private const string Member = "x-restarts";
 

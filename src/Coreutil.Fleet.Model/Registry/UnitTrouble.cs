@@ -23,7 +23,7 @@ public enum TroubleCode
 public sealed record UnitTrouble(TroubleCode Code, string Text);
 
 /// <summary>The members for a <see cref="UnitTrouble"/>, in the registry and in the API. A state without one lacks them.</summary>
-internal static class TroubleJson
+public static class TroubleJson
 {
     private const string Member = "x-trouble";
     private const string CodeMember = "x-trouble-code";

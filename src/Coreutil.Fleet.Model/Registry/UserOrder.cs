@@ -7,7 +7,7 @@ namespace Coreutil.Fleet.Registry;
 /// <summary>A desired state that a user has asked for. Unlike the engine's own changes, it begins or ends a stop.</summary>
 /// <param name="Unit">The new file, or null to keep the present one.</param>
 /// <param name="IsStop">Also stops a unit that is only loaded.</param>
-internal sealed record UserOrder(StoredUnit? Unit, TargetState Target, bool IsStop = false)
+public sealed record UserOrder(StoredUnit? Unit, TargetState Target, bool IsStop = false)
 {
     /// <summary>Writes the change. A user's start also ends the stops of the units that it starts, as in upstream fleet.</summary>
     public async Task WriteAsync(string name, IRegistry registry, RegistrySnapshot before, CancellationToken cancel)

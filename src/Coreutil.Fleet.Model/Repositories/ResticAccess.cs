@@ -1,9 +1,9 @@
 using System.Text.RegularExpressions;
 using Coreutil.Core.Terminals;
-using Coreutil.Fleet.Supplies;
+using Coreutil.Fleet.Secrets;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Fleet.Backups.Work;
+namespace Coreutil.Fleet.Repositories;
 
 /// <summary>The variables for one repository below that of a secret. Each unit has its own, so no prune waits for another's lock.</summary>
 public sealed partial class ResticAccess

@@ -1,9 +1,9 @@
 using Coreutil.Fleet.Jobs;
 
-namespace Coreutil.Fleet.Backups.Work;
+namespace Coreutil.Fleet.Repositories;
 
 /// <summary>Keeps a reserve free on each disk, because the units and etcd may share it.</summary>
-internal static class Room
+public static class Room
 {
     private const long LargestReserve = 2L << 30;
     private const int ReservedPart = 20;

@@ -19,7 +19,7 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
     /// <param name="after">The cluster after the decisions.</param>
     /// <param name="board">The board of that cluster.</param>
     /// <param name="machineIds">The machines whose assignment may be wrong.</param>
-    internal static AssignmentPlan Of(RegistryIndex registry, ClusterState after, Board board, IEnumerable<string> machineIds)
+    public static AssignmentPlan Of(RegistryIndex registry, ClusterState after, Board board, IEnumerable<string> machineIds)
     {
         var snapshot = registry.Snapshot;
         if (!snapshot.Layout.HasAssignments())
@@ -43,7 +43,7 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
         };
     }
 
-    internal static IEnumerable<string> StandbysOf(RegistrySnapshot snapshot) =>
+    public static IEnumerable<string> StandbysOf(RegistrySnapshot snapshot) =>
         snapshot.Machines.Values.Where(machine => !machine.IsEngineDisabled).Take(Standbys).Select(machine => machine.Id);
 
     /// <summary>

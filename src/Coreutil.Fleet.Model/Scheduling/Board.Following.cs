@@ -3,7 +3,7 @@ using Coreutil.Fleet.Jobs;
 namespace Coreutil.Fleet.Scheduling;
 
 // How the planner keeps one board between its passes.
-internal sealed partial class Board
+public sealed partial class Board
 {
     /// <summary>
     /// Makes this board equal to a new one of the state, and so takes back all moves. The work depends only on the units of the machines

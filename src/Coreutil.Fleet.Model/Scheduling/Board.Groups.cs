@@ -5,7 +5,7 @@ using Coreutil.Fleet.Registry.Data;
 namespace Coreutil.Fleet.Scheduling;
 
 // The units that share a machine, move together or stop together.
-internal sealed partial class Board
+public sealed partial class Board
 {
     /// <summary>Returns the timers, sockets and paths that name this unit, whether they are tied to it or not.</summary>
     public IEnumerable<Job> TriggersOf(string name) => _triggers.Of(name).Select(trigger => _jobs[trigger]);

@@ -5,7 +5,7 @@ using Coreutil.Fleet.Machines;
 namespace Coreutil.Fleet.Scheduling;
 
 /// <summary>A working copy of the cluster during scheduling: the units and the load of each machine.</summary>
-internal sealed partial class Board
+public sealed partial class Board
 {
     private readonly UnitIndex _noJobs = new();
     private readonly List<Job> _globals = [];

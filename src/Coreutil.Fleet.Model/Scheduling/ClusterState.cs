@@ -173,10 +173,10 @@ public sealed record ClusterState(
         return this with { Jobs = jobs.ToImmutable() };
     }
 
-    internal static ImmutableArray<DataRun> RunsOf(RegistrySnapshot snapshot) =>
+    public static ImmutableArray<DataRun> RunsOf(RegistrySnapshot snapshot) =>
         [.. snapshot.Backups.Values.Select(record => record.Run).OfType<DataRun>()];
 
-    internal static ImmutableDictionary<string, string> HandoversOf(IEnumerable<DeployStep> steps)
+    public static ImmutableDictionary<string, string> HandoversOf(IEnumerable<DeployStep> steps)
     {
         var homes = ImmutableDictionary<string, string>.Empty;
         foreach (var step in steps)

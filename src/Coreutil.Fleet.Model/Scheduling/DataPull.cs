@@ -8,7 +8,7 @@ namespace Coreutil.Fleet.Scheduling;
 /// What data says about the machine of a job. The data of the units that will follow the job counts too, because they could not reach it
 /// from another machine.
 /// </summary>
-internal sealed class DataPull
+public sealed class DataPull
 {
     private readonly Job _job;
     private readonly ClusterState _state;

@@ -5,7 +5,7 @@ using Coreutil.Fleet.Registry.Data;
 namespace Coreutil.Fleet.Scheduling;
 
 /// <summary>Brings a copy of the records of data up to the placements. A unit that stays where it is changes nothing.</summary>
-internal sealed class DataRecording(ClusterState first, DateTimeOffset now)
+public sealed class DataRecording(ClusterState first, DateTimeOffset now)
 {
     private readonly DataCatalog _before = first.Data;
     private readonly HashSet<DataPlace> _touched = [];

@@ -4,7 +4,7 @@ using Coreutil.Fleet.Registry.Data;
 namespace Coreutil.Fleet.Scheduling;
 
 /// <summary>What commands, <c>why</c> and <c>status</c> say about data. A warning or a wait continues the name of its unit.</summary>
-internal static class DataTexts
+public static class DataTexts
 {
     private const int ShortIdLength = 8;
 

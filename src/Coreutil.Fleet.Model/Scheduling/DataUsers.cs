@@ -3,10 +3,10 @@ using Coreutil.Fleet.Registry.Data;
 
 namespace Coreutil.Fleet.Scheduling;
 
-internal sealed record PlacedJob(Job Job, string MachineId);
+public sealed record PlacedJob(Job Job, string MachineId);
 
 /// <summary>The placed jobs of a board by the data that they name. Unlike the record, it has the placements of the present pass.</summary>
-internal sealed class DataUsers
+public sealed class DataUsers
 {
     // Sticky jobs have their own entries, so that thousands of other instances with one directory never read each other.
     private readonly Dictionary<(DataPlace Place, bool IsInside, bool IsSticky), Dictionary<(string, string Machine), Job>> _jobs = [];

@@ -7,7 +7,7 @@ namespace Coreutil.Fleet.Scheduling;
 /// The copies of one volume or directory that concern one unit. Units that are kept apart, such as the members of a replicated database,
 /// have different data under the same name, so each of them sees only its own copies.
 /// </summary>
-internal sealed class DataView
+public sealed class DataView
 {
     private readonly DataUse[] _allUses;
 

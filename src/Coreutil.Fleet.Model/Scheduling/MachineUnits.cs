@@ -8,7 +8,7 @@ namespace Coreutil.Fleet.Scheduling;
 /// The units of a registered machine, as <see cref="Placement.UnitsOn"/> defines them. It shows <see cref="Placement"/> only the units
 /// that concern a job, which gives the same answer as all of them. Each change of the scheduled jobs needs a new object.
 /// </summary>
-internal sealed class MachineUnits
+public sealed class MachineUnits
 {
     private readonly UnitIndex _placed;
     private readonly IReadOnlyList<Job> _allGlobals;

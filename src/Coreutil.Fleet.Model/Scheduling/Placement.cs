@@ -109,7 +109,7 @@ public static class Placement
     // Two units that replace each other stay where they are. As in upstream fleet, only a one-sided Replaces moves a unit.
     public static bool IsReplacedBy(Job job, Job other) => Matches(other.Requirements.Replaces, job) && !Matches(job.Requirements.Replaces, other);
 
-    internal static string? FindLackOfEngine(ContainerSection? container, MachineState machine)
+    public static string? FindLackOfEngine(ContainerSection? container, MachineState machine)
     {
         if (container is null || machine.ContainerEngine == ContainerEngine.Podman)
         {

@@ -8,7 +8,7 @@ namespace Coreutil.Fleet.Scheduling;
 /// the machine: the first one gets a machine where both fit, and the other one follows. A tie never moves a unit whose partner has a
 /// machine, so units that an earlier release has placed apart stay until one of them is placed again.
 /// </summary>
-internal static class Ties
+public static class Ties
 {
     public const string WhyNoTriggerStartsAJob =
         "with Once=true it runs once in all, and no timer, socket or path can start it: write Once=true into the timer";

@@ -6,7 +6,7 @@ namespace Coreutil.Fleet.Scheduling;
 /// Jobs of one machine in the order of their arrival. It finds the few jobs that concern another one without a look at all others, so a
 /// pass over a machine with thousands of units stays linear. The rules themselves are in <see cref="Placement"/>.
 /// </summary>
-internal sealed class UnitIndex
+public sealed class UnitIndex
 {
     private readonly LinkedList<Job> _jobs = [];
     private readonly Dictionary<string, (long Arrival, LinkedListNode<Job> Node)> _byName = new(StringComparer.Ordinal);

@@ -1,6 +1,6 @@
 using Coreutil.Fleet.Jobs;
 
-namespace Coreutil.Fleet.Supplies;
+namespace Coreutil.Fleet.Secrets;
 
 /// <summary>Gives a machine the plain values of secrets.</summary>
 public interface ISecretSource

@@ -4,7 +4,7 @@ using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 
-namespace Coreutil.Fleet.Supplies;
+namespace Coreutil.Fleet.Secrets;
 
 /// <summary>Deals with the secrets after a machine was removed. An interruption does no harm, because the earlier keys stay.</summary>
 public sealed class KeyReplacement(IKeysApi keys, RegistryKeys paths, SecretKey first, SharedKeys shared)

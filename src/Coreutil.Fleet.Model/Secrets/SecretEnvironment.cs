@@ -4,10 +4,10 @@ using Coreutil.Core.Files;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Fleet.Supplies;
+namespace Coreutil.Fleet.Secrets;
 
 /// <summary>Writes secrets in the syntax of <c>EnvironmentFile=</c>. No error repeats a value.</summary>
-internal static class SecretEnvironment
+public static class SecretEnvironment
 {
     /// <summary>Linux starts no program with a longer <c>NAME=value</c> (MAX_ARG_STRLEN in execve(2)).</summary>
     private const int MaxAssignmentBytes = (128 << 10) - 1;

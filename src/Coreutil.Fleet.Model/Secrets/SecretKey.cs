@@ -4,7 +4,7 @@ using System.Text;
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Jobs;
 
-namespace Coreutil.Fleet.Supplies;
+namespace Coreutil.Fleet.Secrets;
 
 /// <summary>
 /// Seals secrets with AES-256-GCM. The name and the version are authenticated too, so a writer of the store cannot give a unit the value

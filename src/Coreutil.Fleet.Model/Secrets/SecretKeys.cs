@@ -1,6 +1,6 @@
 using Coreutil.Fleet.Jobs;
 
-namespace Coreutil.Fleet.Supplies;
+namespace Coreutil.Fleet.Secrets;
 
 /// <summary>
 /// All keys for secrets that a machine has. Versions keep the ID of the first key for good, because units name them in their files. A later

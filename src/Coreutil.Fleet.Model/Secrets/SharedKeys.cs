@@ -8,7 +8,7 @@ using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 
-namespace Coreutil.Fleet.Supplies;
+namespace Coreutil.Fleet.Secrets;
 
 /// <summary>
 /// The keys for secrets that have replaced the first one. The store has each key in one envelope for each member, so a member that is

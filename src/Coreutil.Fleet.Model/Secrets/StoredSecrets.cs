@@ -1,7 +1,7 @@
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 
-namespace Coreutil.Fleet.Supplies;
+namespace Coreutil.Fleet.Secrets;
 
 /// <summary>Reads secrets from the registry, and opens them with this machine's keys.</summary>
 /// <param name="keys">Null if the machine has none.</param>

@@ -7,7 +7,7 @@ namespace Coreutil.Fleet.Settings;
 /// <param name="Group">The group of a unix socket.</param>
 /// <param name="IsReadOnly">The listener refuses requests that change anything.</param>
 /// <param name="IsInsecure">Confirms that everyone who reaches the address may run commands as root.</param>
-internal sealed record ListenOptionsText(UnixFileMode? Mode, string? Group, bool IsReadOnly, bool IsInsecure)
+public sealed record ListenOptionsText(UnixFileMode? Mode, string? Group, bool IsReadOnly, bool IsInsecure)
 {
     public static bool TryRead(Uri address, out ListenOptionsText options)
     {

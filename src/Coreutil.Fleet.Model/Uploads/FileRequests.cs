@@ -1,10 +1,10 @@
 using System.Net;
 using System.Text.Json;
 
-namespace Coreutil.Fleet.Fetching.Uploads;
+namespace Coreutil.Fleet.Uploads;
 
 /// <summary>The client's side of <c>/x-files</c>, for fleetctl and for other machines.</summary>
-internal static class FileRequests
+public static class FileRequests
 {
     /// <summary>How long an upload waits for the server's consent, so that a refusal costs no transfer.</summary>
     public static readonly TimeSpan ConsentPatience = TimeSpan.FromSeconds(30);

@@ -5,7 +5,7 @@ using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Fleet.Fetching.Uploads;
+namespace Coreutil.Fleet.Uploads;
 
 /// <summary>The checksums of the uploads that the unit files of a registry name.</summary>
 /// <param name="Current">Those of stored units, and of operations that are under way.</param>
@@ -45,7 +45,7 @@ public sealed record FileUses(ImmutableArray<string> Current, ImmutableArray<str
     internal static IEnumerable<FetchItem> ItemsOf(string text) => MayNameUpload(text) ? ItemsOf(new UnitFile(UnitText.Read(text))) : [];
 
     /// <param name="stored">A unit file as the registry has it.</param>
-    internal static IEnumerable<string> SumsIn(string? stored) => stored is not null && MayNameUpload(stored)
+    public static IEnumerable<string> SumsIn(string? stored) => stored is not null && MayNameUpload(stored)
         ? ItemsOf(RegistryJson.ReadUnit(stored) ?? "").Select(item => item.Sha256)
         : [];
 

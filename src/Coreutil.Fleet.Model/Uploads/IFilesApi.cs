@@ -1,4 +1,4 @@
-namespace Coreutil.Fleet.Fetching.Uploads;
+namespace Coreutil.Fleet.Uploads;
 
 /// <summary>The files that the members of a cluster keep, by their SHA-256. A refusal is an <see cref="UploadException"/>.</summary>
 public interface IFilesApi

@@ -1,4 +1,4 @@
-namespace Coreutil.Fleet.Fetching.Uploads;
+namespace Coreutil.Fleet.Uploads;
 
 /// <summary>The most that one path of <c>Fetch=</c> may have. A machine with the default settings can unpack that.</summary>
 public static class UploadLimits

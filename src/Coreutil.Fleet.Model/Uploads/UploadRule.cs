@@ -1,7 +1,7 @@
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 
-namespace Coreutil.Fleet.Fetching.Uploads;
+namespace Coreutil.Fleet.Uploads;
 
 /// <summary>A unit file enters the registry only when a majority of the members has its uploads.</summary>
 public static class UploadRule
@@ -13,7 +13,7 @@ public static class UploadRule
 
     /// <summary>Lets the members copy the uploads that no stored unit has yet. Returns why that has failed, or null.</summary>
     /// <param name="files">Null without a fleetd.</param>
-    internal static async Task<string?> EnforceAsync(
+    public static async Task<string?> EnforceAsync(
         IFilesApi? files, IEnumerable<StoredUnit> units, Func<CancellationToken, Task<RegistrySnapshot>> read, CancellationToken cancel)
     {
         FetchItem[] items = [.. units.Distinct().SelectMany(unit => FileUses.ItemsOf(unit.Text))];

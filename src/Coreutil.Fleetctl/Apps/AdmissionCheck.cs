@@ -2,10 +2,10 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Api;
 
-namespace Coreutil.Applets.Fleetctl.Apps;
+namespace Coreutil.Fleetctl.Apps;
 
 /// <summary>Asks the cluster about a whole command, before that uploads or changes anything.</summary>
-internal static class AdmissionCheck
+public static class AdmissionCheck
 {
     /// <summary>Prints the warnings.</summary>
     /// <exception cref="FleetApiException">The command is refused.</exception>

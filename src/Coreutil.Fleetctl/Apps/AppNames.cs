@@ -1,15 +1,16 @@
-using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Jobs.Routes;
+using Coreutil.Fleetctl.Loading;
+using Coreutil.Fleetctl.Selection;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Apps;
+namespace Coreutil.Fleetctl.Apps;
 
 /// <summary>Gives the files of an application their names in the cluster, and lets the references among them follow.</summary>
-internal sealed class AppNames
+public sealed class AppNames
 {
     private readonly string _prefix;
 

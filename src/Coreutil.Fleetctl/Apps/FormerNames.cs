@@ -2,7 +2,7 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Apps;
+namespace Coreutil.Fleetctl.Apps;
 
 /// <summary>
 /// Finds in the records of data which names an application's destroyed units had. An adopted unit and its volumes have no prefix, so

@@ -1,16 +1,16 @@
-using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleetctl.Loading;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Apps;
+namespace Coreutil.Fleetctl.Apps;
 
 /// <summary>
 /// A volume or a network that the files call by several names, because <see cref="AppNames"/> adds no prefix to a name that has it. Only
 /// fleetctl sees the names in the files. It must not keep them apart, because present units would get new, empty volumes.
 /// </summary>
-internal sealed class MergedName
+public sealed class MergedName
 {
     private readonly Use _use;
 

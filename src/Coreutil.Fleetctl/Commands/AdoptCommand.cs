@@ -1,8 +1,9 @@
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl.Sessions;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>
 /// Confirms that the present registry is the right one, although it differs from the earlier one. Machines with running units then follow its orders. This

@@ -1,14 +1,15 @@
 using System.CommandLine;
 using System.Text.Json;
-using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleetctl.Lists;
+using Coreutil.Fleetctl.Sessions;
 
-namespace Coreutil.Applets.Fleetctl.Alerts;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>Lists the alerts, and chooses their receiver. This command is an addition of coreutil.</summary>
 internal static class AlertsCommand

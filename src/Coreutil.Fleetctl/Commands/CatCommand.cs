@@ -1,10 +1,11 @@
 using System.CommandLine;
-using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 internal static class CatCommand
 {

@@ -1,15 +1,17 @@
 using System.CommandLine;
-using Coreutil.Applets.Fleetctl.Apps;
-using Coreutil.Applets.Fleetctl.Data;
-using Coreutil.Applets.Fleetctl.Loading;
-using Coreutil.Applets.Fleetctl.Shipping;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleetctl.Apps;
+using Coreutil.Fleetctl.Data;
+using Coreutil.Fleetctl.Loading;
+using Coreutil.Fleetctl.Operations;
+using Coreutil.Fleetctl.Sessions;
+using Coreutil.Fleetctl.Shipping;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>Gives running units new files, one instance after the other. This command is an addition of coreutil.</summary>
 internal static class DeployCommand

@@ -1,11 +1,14 @@
 using System.CommandLine;
-using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl.Apps;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 internal static class DestroyCommand
 {

@@ -1,8 +1,9 @@
 using System.CommandLine;
 using System.Net.Sockets;
 using Coreutil.Core.CommandLine;
+using Coreutil.Fleetctl.Sessions;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>Connects stdin and stdout to a unix socket. It is the remote end of a tunnel. Unlike upstream's command, it needs no API.</summary>
 internal static class FdForwardCommand

@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using System.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl.Selection;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>
 /// Guards the patterns of commands that change units. A shell passes <c>*.service</c> on if no file matches. Without the guard, an old script in the wrong

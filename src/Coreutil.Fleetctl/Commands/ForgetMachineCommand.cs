@@ -1,8 +1,9 @@
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl.Sessions;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>
 /// Declares that a lost machine will not come back. Its units may then move, even if the engine waits because many machines vanished. This command is an

@@ -1,15 +1,18 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleetctl.Lists;
+using Coreutil.Fleetctl.Operations;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>
 /// Lists the latest deployments with a row for each changed service, or who has changed what. This command is an addition of coreutil.

@@ -1,12 +1,15 @@
 using System.Collections.Immutable;
 using System.CommandLine;
 using System.Globalization;
-using Coreutil.Applets.Fleetctl.Apps;
-using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
+using Coreutil.Fleetctl.Shells;
+using Coreutil.Fleetctl.Ssh;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>
 /// Prints the last lines of a unit's journal. They come from the fleetd of the unit's machine. If it does not support this, the command uses ssh like upstream

@@ -4,8 +4,11 @@ using System.Text.Json.Nodes;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Overview;
+using Coreutil.Fleetctl.Lists;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 internal static class ListMachinesCommand
 {

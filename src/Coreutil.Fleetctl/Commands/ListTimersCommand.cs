@@ -4,8 +4,11 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleetctl.Lists;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>Lists the timers with their last result and their next run. This command is an addition of coreutil.</summary>
 internal static class ListTimersCommand

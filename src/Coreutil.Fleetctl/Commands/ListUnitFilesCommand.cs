@@ -1,8 +1,12 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Lists;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 internal static class ListUnitFilesCommand
 {

@@ -4,9 +4,12 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl.Lists;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>
 /// Lists the states of units on their machines. Units on a lost machine have the state <c>lost</c>, because their real state is unknown. Units without a

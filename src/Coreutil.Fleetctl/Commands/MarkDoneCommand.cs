@@ -2,9 +2,11 @@ using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Apps;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>Records that a job has done its work, so that deployments go on without another run. It is an addition of coreutil.</summary>
 internal static class MarkDoneCommand

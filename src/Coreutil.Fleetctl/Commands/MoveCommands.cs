@@ -1,11 +1,15 @@
 using System.Collections.Immutable;
 using System.CommandLine;
-using Coreutil.Applets.Fleetctl.Data;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleetctl.Data;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Operations;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>The commands drain, undrain and rebalance. They are additions of coreutil.</summary>
 internal sealed class MoveCommands(IFleetApi api, AppletContext context, ImmutableArray<MachineEntry> machines, CancellationToken cancel)

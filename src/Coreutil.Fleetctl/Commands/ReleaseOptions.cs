@@ -1,7 +1,8 @@
 using System.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl.Selection;
 
-namespace Coreutil.Applets.Fleetctl.Apps;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>The options that deploy and rollback have, and that a new secret does not.</summary>
 internal sealed class ReleaseOptions

@@ -1,15 +1,19 @@
 using System.CommandLine;
-using Coreutil.Applets.Fleetctl.Apps;
-using Coreutil.Applets.Fleetctl.Loading;
-using Coreutil.Applets.Fleetctl.Older;
-using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Loading;
+using Coreutil.Fleetctl.Older;
+using Coreutil.Fleetctl.Operations;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
+using Coreutil.Fleetctl.Shells;
+using Coreutil.Fleetctl.Ssh;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>
 /// Asks the engine to restart units one after the other. In a cluster with an upstream or an older fleetd, and for a global unit that fleet

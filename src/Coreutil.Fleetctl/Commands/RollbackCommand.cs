@@ -1,13 +1,16 @@
 using System.CommandLine;
-using Coreutil.Applets.Fleetctl.Apps;
-using Coreutil.Applets.Fleetctl.Older;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Older;
+using Coreutil.Fleetctl.Operations;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>Aborts the running deployment, or undoes an earlier one with a new deployment. This command is an addition of coreutil.</summary>
 internal static class RollbackCommand

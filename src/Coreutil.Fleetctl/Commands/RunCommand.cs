@@ -1,16 +1,19 @@
 using System.CommandLine;
 using System.Security.Cryptography;
-using Coreutil.Applets.Fleetctl.Apps;
-using Coreutil.Applets.Fleetctl.Containers;
-using Coreutil.Applets.Fleetctl.Loading;
-using Coreutil.Applets.Fleetctl.Shipping;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleetctl.Apps;
+using Coreutil.Fleetctl.Journals;
+using Coreutil.Fleetctl.Loading;
+using Coreutil.Fleetctl.Operations;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
+using Coreutil.Fleetctl.Shipping;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>Runs a service once in the cluster, like a local command. This command is an addition of coreutil.</summary>
 internal static class RunCommand

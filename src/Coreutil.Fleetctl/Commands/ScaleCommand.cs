@@ -1,15 +1,18 @@
 using System.CommandLine;
 using System.Globalization;
-using Coreutil.Applets.Fleetctl.Apps;
-using Coreutil.Applets.Fleetctl.Containers;
-using Coreutil.Applets.Fleetctl.Loading;
-using Coreutil.Applets.Fleetctl.Older;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleetctl.Apps;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Loading;
+using Coreutil.Fleetctl.Older;
+using Coreutil.Fleetctl.Operations;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>Starts and destroys numbered instances of a template. This command is an addition of coreutil.</summary>
 internal static class ScaleCommand

@@ -2,14 +2,18 @@ using System.Buffers;
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using System.Text.Unicode;
-using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Supplies;
+using Coreutil.Fleet.Secrets;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Lists;
+using Coreutil.Fleetctl.Loading;
+using Coreutil.Fleetctl.Operations;
+using Coreutil.Fleetctl.Sessions;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>Sets, lists and removes the secrets that units name in <c>Credential=</c>. This command is an addition of coreutil.</summary>
 internal static class SecretCommand

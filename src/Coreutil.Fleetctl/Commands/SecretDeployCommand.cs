@@ -3,8 +3,10 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleetctl.Operations;
+using Coreutil.Fleetctl.Sessions;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>Implements <c>secret deploy</c>. It needs no value, because no command prints one, and the user may not have it.</summary>
 internal static class SecretDeployCommand

@@ -1,10 +1,12 @@
 using System.CommandLine;
-using Coreutil.Applets.Fleetctl.Apps;
-using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
+using Coreutil.Fleetctl.Ssh;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>Opens a shell or runs a command on a machine. The machine is given directly, or by a unit that runs on it.</summary>
 internal static class SshCommand

@@ -1,13 +1,15 @@
 using System.Collections.Immutable;
 using System.CommandLine;
-using Coreutil.Applets.Fleetctl.Apps;
-using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
-using Coreutil.Output;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
+using Coreutil.Fleetctl.Shells;
+using Coreutil.Fleetctl.Ssh;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>
 /// Prints the output of systemctl status for each unit. It comes from the fleetd of the unit's machine. If it does not support this, the command uses ssh like

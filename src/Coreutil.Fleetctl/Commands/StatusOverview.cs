@@ -1,15 +1,16 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Coreutil.Applets.Fleetctl.Alerts;
-using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Overview;
-using Coreutil.Output;
+using Coreutil.Fleetctl.Lists;
+using Coreutil.Fleetctl.Operations;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>Implements <c>status</c> without a unit. It is an addition of coreutil. The text has a limited length in any cluster, and JSON is complete.</summary>
 internal sealed partial class StatusOverview(AppOption app)

@@ -2,7 +2,7 @@ using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Registry.Records;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>The limits of drain, rebalance and restart.</summary>
 internal sealed class StopOptions

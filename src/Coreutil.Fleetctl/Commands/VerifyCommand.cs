@@ -1,7 +1,8 @@
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
+using Coreutil.Fleetctl.Sessions;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>Explains that signed units were removed in fleet 0.12. Like upstream fleetctl, it exits with 2.</summary>
 internal static class VerifyCommand

@@ -2,7 +2,7 @@ using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Go;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>The option --wait: how long a started unit is observed. It is an addition of coreutil.</summary>
 internal sealed class WatchOption(AppletContext context)

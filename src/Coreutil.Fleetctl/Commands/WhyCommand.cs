@@ -1,16 +1,16 @@
 using System.CommandLine;
-using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
-using Coreutil.Output;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>Explains the placement of a unit with the engine's own reasons. This command is an addition of coreutil.</summary>
 internal static class WhyCommand

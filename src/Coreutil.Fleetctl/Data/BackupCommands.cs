@@ -1,11 +1,12 @@
 using System.CommandLine;
-using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Registry.Data;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Data;
+namespace Coreutil.Fleetctl.Data;
 
 /// <summary>The commands <c>data backup</c>, <c>verify</c>, <c>restore</c>, <c>move</c> and <c>abort</c>.</summary>
 internal static class BackupCommands

@@ -1,10 +1,11 @@
 using System.CommandLine;
-using Coreutil.Applets.Fleetctl.Apps;
-using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
 
-namespace Coreutil.Applets.Fleetctl.Data;
+namespace Coreutil.Fleetctl.Data;
 
 /// <summary>Lists, chooses and forgets the copies of volumes and state directories. This command is an addition of coreutil.</summary>
 internal static class DataCommand

@@ -3,10 +3,10 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry.Data;
 
-namespace Coreutil.Applets.Fleetctl.Data;
+namespace Coreutil.Fleetctl.Data;
 
 /// <summary>Moves the sticky units of some machines with their data, for <c>--with-data</c>.</summary>
-internal static class DataEvacuation
+public static class DataEvacuation
 {
     /// <summary>Returns the units that have moved, or would. If one of them cannot, the refusal comes before the first move.</summary>
     /// <exception cref="FleetApiException">A move is refused, or has failed.</exception>

@@ -1,8 +1,10 @@
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Data;
+namespace Coreutil.Fleetctl.Data;
 
 /// <summary>Finds what a user has named. The record of data also has units, applications and machines that are gone.</summary>
 internal sealed class DataNames(IFleetApi api, string? app, DataCopy[] copies, MachineDirectory machines)

@@ -4,9 +4,10 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Registry.Data;
+using Coreutil.Fleetctl.Following;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Data;
+namespace Coreutil.Fleetctl.Data;
 
 /// <summary>Begins a backup, a verification, a restore or a move, and prints its steps. The run continues without fleetctl.</summary>
 internal sealed class DataRuns(IFleetApi api, AppletContext context, DataNames names, CancellationToken cancel)

@@ -1,8 +1,9 @@
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleetctl.Following;
 
-namespace Coreutil.Applets.Fleetctl.Data;
+namespace Coreutil.Fleetctl.Data;
 
 /// <summary>Tells after a deployment how the backups of its units stand. The engine begins the first one at once.</summary>
 internal static class FirstBackups

@@ -1,12 +1,12 @@
 using System.Text.Json.Nodes;
-using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
+using Coreutil.Fleetctl.Lists;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Data;
+namespace Coreutil.Fleetctl.Data;
 
 /// <summary>The snapshots in <c>data list</c>.</summary>
 internal static class SnapshotTable

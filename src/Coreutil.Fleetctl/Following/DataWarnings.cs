@@ -2,7 +2,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Following;
 
 /// <summary>Tells the user of one command which of its units lack their data. It says nothing twice.</summary>
 internal sealed class DataWarnings(IFleetApi api, AppletContext context)

@@ -2,7 +2,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Following;
 
 /// <summary>Waits for the run of a unit with <c>Once=true</c>, and says what keeps it from beginning.</summary>
 internal sealed class JobWatch(IFleetApi api, AppletContext context, WaitPolicy policy)

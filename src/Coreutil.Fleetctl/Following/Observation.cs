@@ -1,6 +1,6 @@
 using Coreutil.Fleet.Api;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Following;
 
 /// <summary>The times and failures of commands that observe the cluster. A silent fleetd must not look like a cluster without changes.</summary>
 internal static class Observation

@@ -3,7 +3,7 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry.Records;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Following;
 
 internal delegate Task<OperationStatus> StatusReader(CancellationToken cancel);
 

@@ -3,7 +3,7 @@ using Coreutil.Core.Go;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Following;
 
 /// <summary>Follows an operation of the engine, and shows what it waits for. The operation continues without fleetctl.</summary>
 /// <param name="advice">Tells the user how the operation goes on if fleetctl ends early.</param>

@@ -1,4 +1,4 @@
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Following;
 
 /// <summary>
 /// The pauses between checks while fleetctl waits. A pause is an eighth of the time so far, so that a command ends soon after its result. The longest

@@ -2,7 +2,7 @@ using System.Globalization;
 using Coreutil.Fleet.Api;
 using Coreutil.Units;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Following;
 
 /// <summary>The result of a start so far.</summary>
 internal abstract record StartAnswer

@@ -1,4 +1,4 @@
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Following;
 
 /// <summary>
 /// Runs a limited number of requests at the same time, in the order of their arrival. A wait needs no cancellation of its own, because

@@ -4,7 +4,7 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Units;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Following;
 
 /// <summary>Sets the desired state of units.</summary>
 internal static class UnitTargets

@@ -3,10 +3,11 @@ using System.Text;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleetctl.Selection;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Following;
 
 /// <summary>How long a command waits: forever (0 attempts), for a number of attempts of two seconds each, or not at all.</summary>
 internal sealed record WaitPolicy(int Attempts, bool IsNotWaiting)

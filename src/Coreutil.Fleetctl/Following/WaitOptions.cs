@@ -1,6 +1,6 @@
 using System.CommandLine;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Following;
 
 /// <summary>The options --block-attempts and --no-block of several commands.</summary>
 internal sealed class WaitOptions(string verb)

@@ -1,7 +1,7 @@
 using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Jobs;
 
-namespace Coreutil.Applets.Fleetctl.Import;
+namespace Coreutil.Fleetctl.Import;
 
 /// <summary>Translates the output of <c>docker compose config</c>. A key that no part of the translation has read is refused.</summary>
 internal static class ComposeProject

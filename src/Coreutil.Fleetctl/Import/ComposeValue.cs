@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Coreutil.Applets.Fleetctl.Import;
+namespace Coreutil.Fleetctl.Import;
 
 /// <summary>A value in the output of <c>docker compose config</c>. It knows which of its keys were read, so none is lost unseen.</summary>
 internal sealed class ComposeValue

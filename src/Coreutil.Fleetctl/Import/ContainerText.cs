@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Coreutil.Fleet.Jobs.Quadlets;
 
-namespace Coreutil.Applets.Fleetctl.Import;
+namespace Coreutil.Fleetctl.Import;
 
 /// <summary>Writes a <c>.container</c> file, in which the user's values stay text (systemd.syntax(7)).</summary>
 internal sealed partial class ContainerText(ImportPlan plan)

@@ -1,6 +1,6 @@
 using Coreutil.Core.Go;
 
-namespace Coreutil.Applets.Fleetctl.Import;
+namespace Coreutil.Fleetctl.Import;
 
 /// <summary>Translates the limits, rights and other keys of a service that each become one option of the engine.</summary>
 internal sealed class EngineSettings(ComposeValue service, ContainerText unit, ImportPlan plan)

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Coreutil.Applets.Fleetctl.Import;
+namespace Coreutil.Fleetctl.Import;
 
 /// <summary>Names the images of a project so that Docker and Podman find the same ones.</summary>
 internal static partial class Images

@@ -3,8 +3,9 @@ using System.Text.Json;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Portable;
+using Coreutil.Fleetctl.Sessions;
 
-namespace Coreutil.Applets.Fleetctl.Import;
+namespace Coreutil.Fleetctl.Import;
 
 /// <summary>Writes <c>.container</c> files for a project of Compose. This addition of coreutil needs no cluster.</summary>
 internal static class ImportCommand

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Coreutil.Applets.Fleetctl.Import;
+namespace Coreutil.Fleetctl.Import;
 
 /// <summary>Writes all files of an import, or none.</summary>
 internal static class ImportFiles

@@ -1,6 +1,6 @@
 using Coreutil.Fleet.Jobs;
 
-namespace Coreutil.Applets.Fleetctl.Import;
+namespace Coreutil.Fleetctl.Import;
 
 /// <summary>What an import would write and say.</summary>
 /// <param name="app">The name of the application in the next commands.</param>

@@ -1,6 +1,6 @@
 using Coreutil.Core.CommandLine;
 
-namespace Coreutil.Applets.Fleetctl.Import;
+namespace Coreutil.Fleetctl.Import;
 
 /// <summary>The lines that an import prints. They name keys and paths, but no value.</summary>
 internal static class ImportReport

@@ -1,4 +1,4 @@
-namespace Coreutil.Applets.Fleetctl.Import;
+namespace Coreutil.Fleetctl.Import;
 
 /// <summary>Translates the networks of a project, and the names and ports of its services.</summary>
 internal sealed class Networks(ComposeValue project, ImportPlan plan)

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Coreutil.Applets.Fleetctl.Import;
+namespace Coreutil.Fleetctl.Import;
 
 /// <summary>Decides which texts of a project may stand in a unit file.</summary>
 internal sealed partial class Passwords

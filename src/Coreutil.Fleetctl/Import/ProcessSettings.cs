@@ -5,7 +5,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Go;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Import;
+namespace Coreutil.Fleetctl.Import;
 
 /// <summary>Translates the keys of a service that hold free text, and so may hold a password.</summary>
 internal sealed class ProcessSettings(ComposeValue service, ContainerText unit, Passwords passwords, ImportPlan plan)

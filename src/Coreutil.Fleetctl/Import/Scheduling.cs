@@ -1,4 +1,4 @@
-namespace Coreutil.Applets.Fleetctl.Import;
+namespace Coreutil.Fleetctl.Import;
 
 /// <summary>Decides where, when and how often the services run. They stay on one machine, because networks and volumes are local.</summary>
 internal sealed class Scheduling

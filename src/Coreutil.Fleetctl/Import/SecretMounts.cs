@@ -1,4 +1,4 @@
-namespace Coreutil.Applets.Fleetctl.Import;
+namespace Coreutil.Fleetctl.Import;
 
 /// <summary>Turns the secrets and configs of a project into secrets of fleet.</summary>
 internal static class SecretMounts

@@ -1,6 +1,6 @@
 using Coreutil.Fleet.Jobs;
 
-namespace Coreutil.Applets.Fleetctl.Import;
+namespace Coreutil.Fleetctl.Import;
 
 /// <summary>Translates the mounts of a project's services.</summary>
 /// <param name="home">The project's directory. Compose makes all paths absolute, so those below it count as relative.</param>
@@ -47,7 +47,8 @@ internal sealed class Volumes(ComposeValue project, string home, string? checkou
         mount["tmpfs"]["mode"].Octal is { } mode ? $"mode={mode}" : null);
 
     private static bool IsPlaceForData(string source) =>
-        source.StartsWith('/') && SettingPaths.IsPlainPath(source) && !source.Contains('@') && new DataPlace(DataKind.Path, source).IsLasting;
+        source.StartsWith('/') && SettingPaths.IsPlainPath(source) && !source.Contains('@')
+        && new DataPlace(DataKind.Path, source).IsLasting;
 
     private static bool HasEntries(string path)
     {

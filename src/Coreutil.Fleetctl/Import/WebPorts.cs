@@ -1,4 +1,4 @@
-namespace Coreutil.Applets.Fleetctl.Import;
+namespace Coreutil.Fleetctl.Import;
 
 /// <summary>Proposes the ingress for a published web port. The lines are comments, because only the user knows the host name.</summary>
 internal static class WebPorts

@@ -1,12 +1,14 @@
 using System.CommandLine;
 using System.Text.Json;
-using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
-using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Inspection;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
 
-namespace Coreutil.Applets.Fleetctl.Inspection;
+namespace Coreutil.Fleetctl.Inspection;
 
 /// <summary>Runs a command in a unit. This command is an addition of coreutil.</summary>
 internal static class ExecCommand

@@ -1,14 +1,16 @@
 using System.CommandLine;
 using System.Globalization;
-using Coreutil.Applets.Fleetctl.Apps;
-using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Tasks;
-using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Inspection;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
+using Coreutil.Fleetctl.Ssh;
 
-namespace Coreutil.Applets.Fleetctl.Inspection;
+namespace Coreutil.Fleetctl.Inspection;
 
 /// <summary>Opens the <c>Port=</c> of a service on this computer's loopback. This command is an addition of coreutil.</summary>
 internal static class ForwardCommand

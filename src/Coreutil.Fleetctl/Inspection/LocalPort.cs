@@ -3,10 +3,11 @@ using System.Net.Sockets;
 using System.Text;
 using Coreutil.Core.Net;
 using Coreutil.Core.Tasks;
-using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Inspection;
+using Coreutil.Fleetctl.Following;
 
-namespace Coreutil.Applets.Fleetctl.Inspection;
+namespace Coreutil.Fleetctl.Inspection;
 
 /// <summary>The port of <c>fleetctl forward</c>. Each connection gets its own channel to the unit, and fails alone.</summary>
 internal sealed class LocalPort(TcpListener listener, TimeProvider time) : IDisposable

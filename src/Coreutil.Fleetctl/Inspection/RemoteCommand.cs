@@ -6,10 +6,11 @@ using Coreutil.Core.Linux;
 using Coreutil.Core.Portable;
 using Coreutil.Core.Tasks;
 using Coreutil.Core.Terminals;
-using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Inspection;
+using Coreutil.Fleetctl.Following;
 
-namespace Coreutil.Applets.Fleetctl.Inspection;
+namespace Coreutil.Fleetctl.Inspection;
 
 /// <summary>Connects the standard streams of this process to a command in a unit. All bytes pass unchanged.</summary>
 internal sealed class RemoteCommand(ExecChannel channel, AppletContext context)

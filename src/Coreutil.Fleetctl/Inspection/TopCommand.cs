@@ -1,15 +1,16 @@
 using System.CommandLine;
 using System.Text.Json;
-using Coreutil.Applets.Fleetctl.Apps;
-using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
-using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Api;
-using Coreutil.Output;
+using Coreutil.Fleet.Inspection;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Lists;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Inspection;
+namespace Coreutil.Fleetctl.Inspection;
 
 /// <summary>Prints the present CPU and memory of machines and units. This command is an addition of coreutil.</summary>
 internal sealed class TopCommand

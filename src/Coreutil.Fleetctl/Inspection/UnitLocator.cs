@@ -1,12 +1,13 @@
 using System.CommandLine;
-using Coreutil.Applets.Fleetctl.Alerts;
-using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleetctl.Lists;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Inspection;
+namespace Coreutil.Fleetctl.Inspection;
 
 /// <summary>Finds the one unit that the word of <c>exec</c> or <c>forward</c> means at present, and its machine.</summary>
 internal sealed class UnitLocator(IFleetApi api, string word, string? machine, AppOption app, ParseResult parsed)

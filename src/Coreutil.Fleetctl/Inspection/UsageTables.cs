@@ -1,10 +1,11 @@
 using System.Globalization;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
-using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Inspection;
+using Coreutil.Fleetctl.Selection;
 
-namespace Coreutil.Applets.Fleetctl.Inspection;
+namespace Coreutil.Fleetctl.Inspection;
 
 /// <summary>The text of <c>fleetctl top</c>. A unit's CPU is a share of one core, and a machine's is a share of all its cores.</summary>
 internal sealed class UsageTables(MachineUsage[] usages, IEnumerable<MachineEntry> machines)

@@ -1,6 +1,6 @@
 using Coreutil.Supervisor.Journal;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Journals;
 
 /// <summary>
 /// Picks the new output from repeated reads of a job's journal, and notices gaps. Its place in the journal is the time of the last line,

@@ -3,10 +3,11 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleetctl.Following;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Journals;
 
 /// <summary>
 /// Prints what a job writes, from the journal of its machine. Each line is printed once, however often the journal is read.

@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Journals;
 
 /// <summary>One entry in the journal of a job.</summary>
 /// <param name="Time">The Unix epoch for a line of text, which a fleetd of 0.3.0 sends in place of JSON.</param>

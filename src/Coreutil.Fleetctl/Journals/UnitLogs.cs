@@ -1,15 +1,16 @@
-using Coreutil.Applets.Fleetctl.Alerts;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Tasks;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Settings;
-using Coreutil.Output;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Lists;
+using Coreutil.Fleetctl.Selection;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Journals;
 
 /// <summary>Prints journals from several machines. Each line begins with its unit and its machine. A failed journal does not end the others.</summary>
 /// <param name="api">The cluster.</param>

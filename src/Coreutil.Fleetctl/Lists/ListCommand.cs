@@ -2,13 +2,13 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
-using Coreutil.Output;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Lists;
 
 /// <summary>The common parts of the list commands: --fields, --full, --no-legend, --watch, the table and JSON.</summary>
 internal static class ListCommand

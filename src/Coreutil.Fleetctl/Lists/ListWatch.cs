@@ -1,9 +1,9 @@
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
-using Coreutil.Output;
+using Coreutil.Fleetctl.Following;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Lists;
 
 /// <summary>Implements --watch. It repeats a command, and prints its output whenever that has changed.</summary>
 internal static class ListWatch

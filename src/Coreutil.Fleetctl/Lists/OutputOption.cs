@@ -3,10 +3,10 @@ using System.CommandLine;
 using System.Text;
 using System.Text.Json;
 
-namespace Coreutil.Applets.Fleetctl.Commands;
+namespace Coreutil.Fleetctl.Lists;
 
 /// <summary>The option <c>-o json</c>. It is an addition of coreutil.</summary>
-internal sealed class OutputOption
+public sealed class OutputOption
 {
     private readonly Option<string> _form = new Option<string>("--output", "-o")
     {

@@ -1,10 +1,10 @@
-using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Overview;
+using Coreutil.Fleetctl.Selection;
 
-namespace Coreutil.Applets.Fleetctl.Alerts;
+namespace Coreutil.Fleetctl.Lists;
 
 /// <summary>Lets <c>status</c>, <c>logs</c> and <c>exec</c> use what one machine knows while its fleetd cannot use etcd.</summary>
 /// <param name="refusal">fleetd's response to the usual request. Scripts know its text, so each failure here keeps it.</param>

@@ -1,12 +1,12 @@
 using System.Text.RegularExpressions;
-using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleetctl.Selection;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Containers;
+namespace Coreutil.Fleetctl.Loading;
 
 /// <summary>Makes a service of a <c>.container</c> file. It settles all that depends on the file's directory.</summary>
 internal sealed partial class ContainerFile(string directory)

@@ -1,12 +1,12 @@
-using Coreutil.Applets.Fleetctl.Containers;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleetctl.Selection;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Loading;
+namespace Coreutil.Fleetctl.Loading;
 
 /// <summary>Finds the files of a deployment that are valid, and would not work as their author expects.</summary>
-internal static class DeployWarnings
+public static class DeployWarnings
 {
     /// <param name="stored">The units of the cluster. They never add a warning, but an instance or a timer may remove one.</param>
     public static IEnumerable<string> Find(List<LocalUnit> units, string? app, IReadOnlyCollection<UnitEntry> stored)

@@ -3,7 +3,7 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Containers;
+namespace Coreutil.Fleetctl.Loading;
 
 /// <summary>Gives a container the command of <c>run --command</c>. It keeps its image, inputs and placement, but serves nobody.</summary>
 internal static class OtherCommand

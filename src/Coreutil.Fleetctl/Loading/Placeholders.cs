@@ -3,10 +3,10 @@ using Coreutil.Core.Files;
 using Coreutil.Fleet.Api;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Loading;
+namespace Coreutil.Fleetctl.Loading;
 
 /// <summary>Fills <c>@NAME@</c> in the values of a unit file. <c>@@NAME@@</c> stands for the text <c>@NAME@</c>.</summary>
-internal sealed partial class Placeholders
+public sealed partial class Placeholders
 {
     public const string App = "APP";
     private const int LargestFile = 1 << 20;

@@ -3,7 +3,7 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Containers;
+namespace Coreutil.Fleetctl.Loading;
 
 /// <summary>Reads the files of Quadlet. Those of volumes and networks are optional, and may give only a name.</summary>
 internal static class QuadletFiles

@@ -3,7 +3,7 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Loading;
+namespace Coreutil.Fleetctl.Loading;
 
 /// <summary>Writes a user's text into a setting so that it stays one value (systemd.syntax(7)).</summary>
 internal static partial class SettingValue

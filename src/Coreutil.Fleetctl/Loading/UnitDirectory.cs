@@ -1,9 +1,9 @@
 using System.Text.RegularExpressions;
-using Coreutil.Applets.Fleetctl.Containers;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl.Selection;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Loading;
+namespace Coreutil.Fleetctl.Loading;
 
 /// <summary>Finds the unit files of a directory, and the files that only look like units.</summary>
 /// <param name="readsContainers">False without --app, where scripts rely on it that such files are skipped.</param>

@@ -6,10 +6,10 @@ using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Supervisor.Loading;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Loading;
+namespace Coreutil.Fleetctl.Loading;
 
 /// <summary>The problems that systemd and fleet have with a unit file. fleetctl and <c>unitctl verify</c> both report them.</summary>
-internal static partial class UnitFileProblems
+public static partial class UnitFileProblems
 {
     private const int MostProblems = 100;
 

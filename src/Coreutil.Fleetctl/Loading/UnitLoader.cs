@@ -1,18 +1,18 @@
-using Coreutil.Applets.Fleetctl.Containers;
 using Coreutil.Core.Files;
 using Coreutil.Core.Portable;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl.Selection;
 using Coreutil.Supervisor.Loading;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Loading;
+namespace Coreutil.Fleetctl.Loading;
 
 /// <summary>A local unit file as the cluster will get it, except that its paths and its image have no checksums yet.</summary>
-internal sealed record LocalUnit(string Name, string Path, UnitFile File);
+public sealed record LocalUnit(string Name, string Path, UnitFile File);
 
 /// <summary>Turns local files into units for every command: it fills placeholders, converts containers, and warns of mistakes.</summary>
 /// <param name="placeholders">Null leaves each <c>@NAME@</c> as it is.</param>
-internal sealed class UnitLoader(TextWriter warnings, Placeholders? placeholders = null, string? app = null)
+public sealed class UnitLoader(TextWriter warnings, Placeholders? placeholders = null, string? app = null)
 {
     private readonly UnitVerifier _verifier = new(ReadSpecifiers()) { IsForOtherMachines = true };
     private readonly UnitDirectory _directories = new(readsContainers: app is not null);

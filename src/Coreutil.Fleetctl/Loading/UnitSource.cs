@@ -1,14 +1,14 @@
-using Coreutil.Applets.Fleetctl.Containers;
 using Coreutil.Core.Files;
+using Coreutil.Fleetctl.Selection;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Loading;
+namespace Coreutil.Fleetctl.Loading;
 
 /// <summary>A unit of the command line could not be created. The message follows after <c>Error creating units: </c>.</summary>
 internal sealed class UnitCreationException(string message, Exception? inner = null) : Exception(message, inner);
 
 /// <summary>The text of a unit and the path of its local file. The path is empty for a template in the registry.</summary>
-internal sealed record UnitSource(UnitFile File, string Path = "", TextFile? Text = null)
+public sealed record UnitSource(UnitFile File, string Path = "", TextFile? Text = null)
 {
     public bool IsContainer => ContainerPaths.IsContainer(Path);
 

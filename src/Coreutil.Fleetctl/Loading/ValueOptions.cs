@@ -3,10 +3,10 @@ using Coreutil.Core.Files;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Deployments.Planning;
 
-namespace Coreutil.Applets.Fleetctl.Loading;
+namespace Coreutil.Fleetctl.Loading;
 
 /// <summary>The options <c>--set</c> and <c>--set-file</c>, which give the placeholders of unit files their values.</summary>
-internal sealed class ValueOptions
+public sealed class ValueOptions
 {
     private readonly Option<string[]> _values = new("--set") { Description = "NAME=VALUE: replace @NAME@ in the files" };
     private readonly Option<string[]> _files = new("--set-file") { Description = "A file with lines NAME=VALUE, as for --set" };

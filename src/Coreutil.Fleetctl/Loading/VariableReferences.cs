@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 
-namespace Coreutil.Applets.Fleetctl.Loading;
+namespace Coreutil.Fleetctl.Loading;
 
 /// <summary>Finds lines such as <c>FROM="${APP_NAME}"</c> in a file of variables. Compose fills them in, and no unit does.</summary>
 internal static partial class VariableReferences

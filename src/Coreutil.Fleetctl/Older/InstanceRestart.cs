@@ -2,8 +2,9 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleetctl.Following;
 
-namespace Coreutil.Applets.Fleetctl.Older;
+namespace Coreutil.Fleetctl.Older;
 
 /// <summary>Asks the engine for the restart of one instance, and follows it until the instance has stopped.</summary>
 internal sealed class InstanceRestart(IFleetApi api, AppletContext context, StopLimits limits, WaitPolicy policy)

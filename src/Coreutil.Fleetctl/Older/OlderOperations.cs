@@ -2,8 +2,9 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleetctl.Following;
 
-namespace Coreutil.Applets.Fleetctl.Older;
+namespace Coreutil.Fleetctl.Older;
 
 /// <summary>Makes the status of a deployment or a drain from the routes of the releases before 0.4.0.</summary>
 internal static class OlderOperations

@@ -2,8 +2,9 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Engine.Moves;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleetctl.Following;
 
-namespace Coreutil.Applets.Fleetctl.Older;
+namespace Coreutil.Fleetctl.Older;
 
 /// <summary>Proposes each move of a rebalance to an engine before 0.4.0, while its status is being read.</summary>
 internal sealed class OlderRebalance(IFleetApi api, StopLimits limits, int most)

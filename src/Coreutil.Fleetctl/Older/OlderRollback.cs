@@ -2,7 +2,7 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Registry;
 
-namespace Coreutil.Applets.Fleetctl.Older;
+namespace Coreutil.Fleetctl.Older;
 
 /// <summary>Plans a rollback for a fleetd before revision 6, which takes it only as a deployment of the old files.</summary>
 internal static class OlderRollback

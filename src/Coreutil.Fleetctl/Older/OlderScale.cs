@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Engine.Runners;
+using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Older;
+namespace Coreutil.Fleetctl.Older;
 
 /// <summary>Plans the scale of a template with the requests of upstream's API.</summary>
 internal static class OlderScale

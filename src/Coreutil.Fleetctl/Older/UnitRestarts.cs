@@ -3,9 +3,12 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Shells;
 using Coreutil.Units;
 
-namespace Coreutil.Applets.Fleetctl.Older;
+namespace Coreutil.Fleetctl.Older;
 
 /// <summary>Restarts a unit on a machine like upstream fleetctl does, and returns the exit code.</summary>
 internal delegate Task<int> RestartOn(string machineId, string unit, CancellationToken cancel);

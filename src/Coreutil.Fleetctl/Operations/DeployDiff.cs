@@ -4,7 +4,7 @@ using Coreutil.Fleet.Registry;
 using DiffPlex.DiffBuilder;
 using DiffPlex.DiffBuilder.Model;
 
-namespace Coreutil.Applets.Fleetctl.Apps;
+namespace Coreutil.Fleetctl.Operations;
 
 /// <summary>What a deployment does to one unit, or to several instances alike.</summary>
 /// <param name="From">The hash of the old file. Null: the unit is created.</param>

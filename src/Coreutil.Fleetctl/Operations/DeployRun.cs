@@ -1,14 +1,16 @@
-using Coreutil.Applets.Fleetctl.Apps;
-using Coreutil.Applets.Fleetctl.Older;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
-using Coreutil.Output;
+using Coreutil.Fleetctl.Apps;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Older;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Operations;
 
 /// <summary>Prints the plan of a deployment, and follows it to its end. deploy and rollback use it.</summary>
 internal sealed class DeployRun(IFleetApi api, AppletContext context)

@@ -2,9 +2,10 @@ using System.Text.RegularExpressions;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleetctl.Journals;
 using Coreutil.Units;
 
-namespace Coreutil.Applets.Fleetctl.Apps;
+namespace Coreutil.Fleetctl.Operations;
 
 /// <summary>Tells the exit code and the last lines of the unit that has failed a deployment, or holds it up.</summary>
 internal static partial class FailureReport

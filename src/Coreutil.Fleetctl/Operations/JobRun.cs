@@ -2,9 +2,11 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Journals;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Operations;
 
 /// <summary>Creates the unit of <c>fleetctl run</c>, follows it to its end, and destroys it.</summary>
 internal sealed class JobRun(IFleetApi api, AppletContext context, string name)

@@ -1,13 +1,15 @@
 using System.Collections.Immutable;
-using Coreutil.Applets.Fleetctl.Older;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Older;
+using Coreutil.Fleetctl.Selection;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Operations;
 
 /// <summary>Begins a drain or a rebalance, and prints each of its moves.</summary>
-internal sealed class MoveRun(
+public sealed class MoveRun(
     IFleetApi api, AppletContext context, ImmutableArray<MachineEntry> machines, StopLimits limits, CancellationToken cancel)
 {
     /// <summary>The engine enforces the timeout, and fleetctl waits this much longer for its verdict.</summary>

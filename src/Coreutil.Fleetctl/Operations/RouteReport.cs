@@ -1,11 +1,12 @@
-using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Overview;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Loading;
 
-namespace Coreutil.Applets.Fleetctl.Apps;
+namespace Coreutil.Fleetctl.Operations;
 
 /// <summary>Ends a deployment with the addresses of its routes, or with what they still lack.</summary>
 internal static class RouteReport

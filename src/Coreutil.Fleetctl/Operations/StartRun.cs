@@ -2,8 +2,9 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleetctl.Following;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Operations;
 
 /// <summary>Prints the steps of a restart or a scale with the lines of <c>start</c>, <c>stop</c> and <c>destroy</c>.</summary>
 internal sealed class StartRun(IFleetApi api, AppletContext context, WaitPolicy policy, CancellationToken cancel)

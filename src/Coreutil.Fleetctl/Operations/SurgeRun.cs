@@ -4,7 +4,7 @@ using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Operations;
 
 /// <summary>Tells the user which units have an extra instance in a deployment.</summary>
 internal static class SurgeRun

@@ -1,8 +1,4 @@
 using System.Collections.Immutable;
-using Coreutil.Applets.Fleetctl.Apps;
-using Coreutil.Applets.Fleetctl.Containers;
-using Coreutil.Applets.Fleetctl.Loading;
-using Coreutil.Applets.Fleetctl.Shipping;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Admission;
@@ -10,9 +6,13 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleetctl.Apps;
+using Coreutil.Fleetctl.Loading;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Shipping;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Operations;
 
 /// <summary>
 /// Creates the units of a command line in the registry (fleet.md §7). An existing unit is kept. Otherwise the unit is created from a local file, a template in

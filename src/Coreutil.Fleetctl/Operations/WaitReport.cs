@@ -1,7 +1,7 @@
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Registry.Records;
 
-namespace Coreutil.Applets.Fleetctl.Apps;
+namespace Coreutil.Fleetctl.Operations;
 
 /// <summary>Tells why a unit of a deployment does not become healthy, and which routes are down, long before the timeout.</summary>
 /// <param name="tellLines">Prints the last lines of the reason's unit.</param>

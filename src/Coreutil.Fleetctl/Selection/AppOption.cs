@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using Coreutil.Fleet.Api;
 
-namespace Coreutil.Applets.Fleetctl.Apps;
+namespace Coreutil.Fleetctl.Selection;
 
 /// <summary>The option <c>--app</c>, which limits a command to the units of one application.</summary>
-internal sealed class AppOption(string description = "Only the units of this application, which may have their short names")
+public sealed class AppOption(string description = "Only the units of this application, which may have their short names")
 {
     private readonly Option<string?> _name = new("--app") { Description = description };
 

@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
-using Coreutil.Applets.Fleetctl.Containers;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Apps;
+namespace Coreutil.Fleetctl.Selection;
 
 /// <summary>The units that an application has in the cluster, including its templates.</summary>
-internal sealed class AppUnits(string app, ImmutableArray<string> units)
+public sealed class AppUnits(string app, ImmutableArray<string> units)
 {
     private readonly HashSet<string> _units = [.. units];
 

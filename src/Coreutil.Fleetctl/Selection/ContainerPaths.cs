@@ -2,7 +2,7 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Containers;
+namespace Coreutil.Fleetctl.Selection;
 
 /// <summary>The file <c>web.container</c> is the unit <c>web.service</c>, and a command takes either name.</summary>
 internal static class ContainerPaths

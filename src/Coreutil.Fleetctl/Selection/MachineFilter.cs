@@ -1,6 +1,6 @@
 using Coreutil.Fleet.Api;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Selection;
 
 /// <summary>
 /// The machines that <c>--machine</c> selects for a command that only reads. It may select several, because their output has headings.

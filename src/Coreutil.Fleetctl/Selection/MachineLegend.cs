@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Api;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Selection;
 
 /// <summary>Formats a machine for lists and messages: <c>164546f6.../172.18.1.1</c>.</summary>
 internal static class MachineLegend

@@ -1,10 +1,9 @@
 using System.Collections.Immutable;
-using Coreutil.Applets.Fleetctl.Containers;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Selection;
 
 /// <summary>Expands shell-style patterns to units of the cluster. A valid unit name never contains a wildcard.</summary>
 internal static class UnitPatterns

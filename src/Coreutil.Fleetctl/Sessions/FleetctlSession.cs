@@ -1,15 +1,14 @@
 using System.Collections.Immutable;
 using System.CommandLine;
 using System.Globalization;
-using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Core.CommandLine;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Settings;
-using Coreutil.Output;
+using Coreutil.Fleetctl.Ssh;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Sessions;
 
 /// <summary>The connection of a command: the API, and ssh for functions that upstream fleetd does not have.</summary>
 internal sealed record FleetctlConnection(IFleetApi Api, SshClient Ssh)

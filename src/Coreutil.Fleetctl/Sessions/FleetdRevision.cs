@@ -3,7 +3,7 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Sessions;
 
 /// <summary>
 /// Checks the revision of the fleetd that a command talks to, because a fleetd ignores the fields and settings that it does not know.

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.ComponentModel;
 using System.Diagnostics;
-using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Core.Files;
+using Coreutil.Fleetctl.Ssh;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Shells;
 
 /// <summary>Runs a program on this machine with the streams of this process.</summary>
 internal static class LocalCommand

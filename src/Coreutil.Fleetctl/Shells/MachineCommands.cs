@@ -1,12 +1,15 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Portable;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
+using Coreutil.Fleetctl.Ssh;
 
-namespace Coreutil.Applets.Fleetctl;
+namespace Coreutil.Fleetctl.Shells;
 
 /// <summary>Runs commands on a machine like upstream fleetctl does: directly if it is this machine, otherwise with ssh.</summary>
 internal sealed class MachineCommands(FleetctlConnection connection, AppletContext context, int sshPort)

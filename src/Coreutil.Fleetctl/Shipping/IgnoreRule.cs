@@ -1,7 +1,7 @@
 using Coreutil.Core.Files;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Shipping;
+namespace Coreutil.Fleetctl.Shipping;
 
 /// <summary>A line of a <c>.fleetignore</c>, with the meaning that it has in gitignore(5).</summary>
 internal sealed class IgnoreRule

@@ -6,9 +6,10 @@ using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Shipping;
+namespace Coreutil.Fleetctl.Shipping;
 
 /// <summary>Finds the <see cref="PinnedImage"/> of each unit of one command. Units with the same tag get the same image.</summary>
 /// <param name="pushesAll">The images of registries come from the local engine too.</param>

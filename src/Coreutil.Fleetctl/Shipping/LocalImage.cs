@@ -3,7 +3,7 @@ using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Jobs.Quadlets;
 
-namespace Coreutil.Applets.Fleetctl.Shipping;
+namespace Coreutil.Fleetctl.Shipping;
 
 /// <summary>An image in the engine beside fleetctl. In containerd's store it can have several platforms.</summary>
 internal sealed class LocalImage(ImageName name, EngineClient client, ImageFacts facts)

@@ -1,4 +1,4 @@
-namespace Coreutil.Applets.Fleetctl.Shipping;
+namespace Coreutil.Fleetctl.Shipping;
 
 /// <summary>Recognizes what a Mac leaves in a project.</summary>
 internal static class MacFiles

@@ -1,15 +1,15 @@
-using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleetctl.Loading;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Shipping;
+namespace Coreutil.Fleetctl.Shipping;
 
 /// <summary>Packs the local paths of unit files, each of them once. It needs no cluster.</summary>
-internal sealed class PackedPaths(AppletContext context) : IDisposable
+public sealed class PackedPaths(AppletContext context) : IDisposable
 {
     private readonly OrderedDictionary<(string Directory, string Path), Parcel> _parcels = [];
     private readonly Dictionary<(string Directory, string Path), SourceTree> _trees = [];

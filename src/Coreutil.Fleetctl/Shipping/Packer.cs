@@ -1,7 +1,7 @@
 using System.Formats.Tar;
 using System.IO.Compression;
 
-namespace Coreutil.Applets.Fleetctl.Shipping;
+namespace Coreutil.Fleetctl.Shipping;
 
 /// <summary>Writes a tree as a .tar.gz that depends only on its names, contents, links and executable bits.</summary>
 internal sealed class Packer(SourceTree tree, CancellationToken cancel)

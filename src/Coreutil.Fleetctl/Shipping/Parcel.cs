@@ -3,14 +3,14 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Core.Terminals;
-using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Uploads;
 
-namespace Coreutil.Applets.Fleetctl.Shipping;
+namespace Coreutil.Fleetctl.Shipping;
 
 /// <summary>The bytes to upload for one file, for the archive of a directory, or for one layer of an image.</summary>
 /// <param name="label">The path or the image, as the unit file has it.</param>
-internal sealed class Parcel(string label, FileStream content) : IDisposable
+public sealed class Parcel(string label, FileStream content) : IDisposable
 {
     private const int MostNamed = 5;
 

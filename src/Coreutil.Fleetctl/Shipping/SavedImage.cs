@@ -5,7 +5,7 @@ using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Jobs;
 
-namespace Coreutil.Applets.Fleetctl.Shipping;
+namespace Coreutil.Fleetctl.Shipping;
 
 /// <summary>The files in an archive of <c>docker save</c> or <c>podman save</c>. All their formats have a manifest.json.</summary>
 /// <param name="architecture">Chooses among the platforms, if the archive has several.</param>

@@ -1,12 +1,13 @@
-using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Uploads;
+using Coreutil.Fleetctl.Loading;
+using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Shipping;
+namespace Coreutil.Fleetctl.Shipping;
 
 /// <summary>The local paths and images of one command. Each is packed once, and uploaded only if the members lack it.</summary>
 /// <param name="pushesImages">The images of registries come from the local engine too.</param>

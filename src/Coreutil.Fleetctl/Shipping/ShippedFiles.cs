@@ -1,7 +1,7 @@
 using System.Formats.Tar;
 using Coreutil.Fleet.Jobs;
 
-namespace Coreutil.Applets.Fleetctl.Shipping;
+namespace Coreutil.Fleetctl.Shipping;
 
 /// <param name="Source">The path on this computer.</param>
 internal sealed record ShippedFile(string Source, SourceEntry Entry);

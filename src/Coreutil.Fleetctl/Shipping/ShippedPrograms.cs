@@ -3,7 +3,7 @@ using System.Text;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Fleetctl.Shipping;
+namespace Coreutil.Fleetctl.Shipping;
 
 /// <param name="IsRefusal">False if the unit may still start.</param>
 internal sealed record ProgramProblem(string Text, bool IsRefusal);

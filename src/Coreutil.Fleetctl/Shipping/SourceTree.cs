@@ -3,17 +3,17 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Coreutil.Core.Files;
 using Coreutil.Core.Portable;
-using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Uploads;
 
-namespace Coreutil.Applets.Fleetctl.Shipping;
+namespace Coreutil.Fleetctl.Shipping;
 
 /// <param name="Name">The path below the shipped directory.</param>
 /// <param name="Target">Only a symbolic link has one.</param>
-internal sealed record SourceEntry(string Name, TarEntryType Type, long Length = 0, bool IsExecutable = false, string? Target = null);
+public sealed record SourceEntry(string Name, TarEntryType Type, long Length = 0, bool IsExecutable = false, string? Target = null);
 
 /// <summary>What a directory ships, in a fixed order. It reads no content, so a refusal comes quickly.</summary>
-internal sealed partial class SourceTree
+public sealed partial class SourceTree
 {
     private const string LeaveOut = $"name what the unit does not need in {IgnoreRule.FileName}";
 

@@ -1,6 +1,6 @@
 using Coreutil.Fleet.Api;
 
-namespace Coreutil.Applets.Fleetctl.Ssh;
+namespace Coreutil.Fleetctl.Ssh;
 
 /// <summary>
 /// A stream that reads the output of ssh and writes to its input. Closing it ends ssh. If ssh ends before the first answer, the stream

@@ -2,13 +2,13 @@ using System.CommandLine;
 using System.Text;
 using Coreutil.Core.CommandLine;
 
-namespace Coreutil.Applets.Fleetctl.Ssh;
+namespace Coreutil.Fleetctl.Ssh;
 
 /// <summary>
 /// A hidden applet. ssh starts it to ask about a host key if fleetctl's stdin is not a terminal. It reads the answer from that stdin, but not beyond the end of
 /// the line.
 /// </summary>
-internal static class SshAskApplet
+public static class SshAskApplet
 {
     public const string Name = "fleetctl-ssh-ask";
 

@@ -9,7 +9,7 @@ using Coreutil.Core.Files;
 using Coreutil.Core.Net;
 using Coreutil.Core.Portable;
 
-namespace Coreutil.Applets.Fleetctl.Ssh;
+namespace Coreutil.Fleetctl.Ssh;
 
 /// <summary>ssh cannot be started or cannot connect. The message is one line.</summary>
 internal sealed class SshException(string message, Exception? inner = null) : Exception(message, inner)

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Coreutil.Core.CommandLine;
 
-namespace Coreutil.Applets.Fleetctl.Ssh;
+namespace Coreutil.Fleetctl.Ssh;
 
 /// <summary>Converts fleetctl's ssh options to those of OpenSSH. Upstream fleetctl has its own ssh client, while coreutil uses that of the system.</summary>
 internal sealed record SshSettings

@@ -1,7 +1,7 @@
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 
-namespace Coreutil.Applets.Fleetctl.Ssh;
+namespace Coreutil.Fleetctl.Ssh;
 
 /// <summary>Finds the first host of <c>--tunnel</c> that answers. It asks with a read, so no change goes to two hosts.</summary>
 internal sealed class TunnelChoice(SshClient ssh, AppletContext context, double requestSeconds)

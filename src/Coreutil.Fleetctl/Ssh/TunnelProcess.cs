@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Tasks;
 
-namespace Coreutil.Applets.Fleetctl.Ssh;
+namespace Coreutil.Fleetctl.Ssh;
 
 /// <summary>
 /// The ssh of a tunnel. Its stderr is passed on, and the end of it is kept, because ssh has one exit code for all its failures.

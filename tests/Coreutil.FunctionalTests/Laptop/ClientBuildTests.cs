@@ -36,7 +36,7 @@ public sealed class ClientBuildTests
 
         // NamedData compares a unit's volumes with these two paths of the servers, and opens neither.
         var uses = trimmed.SelectMany(file => FindUsesOfLinux(file).Select(use => $"{Path.GetFileName(file)} {use}"));
-        Assert.Equal(["Coreutil.Fleet.dll /proc", "Coreutil.Fleet.dll /sys"], uses);
+        Assert.Equal(["Coreutil.Fleet.Model.dll /proc", "Coreutil.Fleet.Model.dll /sys"], uses);
 
         // The search finds both kinds before the trimmer has run.
         var whole = FindUsesOfLinux($"{Published.Root}/src/Coreutil.Core/bin/Release/net10.0/Coreutil.Core.dll");

@@ -5,6 +5,7 @@ using Coreutil.Fleet.Health;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Secrets;
 using Coreutil.Fleet.Supplies;
 using Coreutil.Tests.Fleet.Registry;
 using Coreutil.Tests.Shared.Fleet;

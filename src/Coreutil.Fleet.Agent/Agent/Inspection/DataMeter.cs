@@ -6,7 +6,7 @@ namespace Coreutil.Fleet.Agent.Inspection;
 
 /// <summary>Looks at the files in a volume or directory of this machine.</summary>
 /// <param name="findEngine">Returns null if the machine has no container engine.</param>
-internal sealed class DataMeter(Func<EngineClient?> findEngine)
+public sealed class DataMeter(Func<EngineClient?> findEngine)
 {
     // The unit controls the links, so they could lead anywhere.
     private static readonly EnumerationOptions _walk = new()

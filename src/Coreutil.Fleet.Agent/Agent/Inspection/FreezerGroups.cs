@@ -6,7 +6,7 @@ namespace Coreutil.Fleet.Agent.Inspection;
 /// Finds the cgroup that a backup freezes. For a container that is its own group, and not that of its client. <c>docker pause</c> would
 /// use the same group, but its thaw needs dockerd, and it leaves a container unhealthy until its next check.
 /// </summary>
-internal sealed class FreezerGroups(Workloads workloads, string proc = "/proc")
+public sealed class FreezerGroups(Workloads workloads, string proc = "/proc")
 {
     /// <summary>Returns null if the unit does not run.</summary>
     /// <exception cref="IOException">The unit runs, and cannot be frozen.</exception>

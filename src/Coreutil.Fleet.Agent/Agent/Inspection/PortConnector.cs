@@ -4,7 +4,7 @@ using Coreutil.Fleet.Health;
 namespace Coreutil.Fleet.Agent.Inspection;
 
 /// <summary>Connects to the <c>Port=</c> of this machine's units. The address comes from the agent, never from a caller.</summary>
-internal sealed class PortConnector(Func<string, UnitEndpoint?> findEndpoint, TimeProvider time)
+public sealed class PortConnector(Func<string, UnitEndpoint?> findEndpoint, TimeProvider time)
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(10);
 

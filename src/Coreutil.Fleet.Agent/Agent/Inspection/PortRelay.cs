@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Coreutil.Core.Tasks;
+using Coreutil.Fleet.Inspection;
 
 namespace Coreutil.Fleet.Agent.Inspection;
 
@@ -7,7 +8,7 @@ namespace Coreutil.Fleet.Agent.Inspection;
 /// fleetd's end of a connection of <c>fleetctl forward</c>. The bytes travel as messages, because neither HTTP nor a tunnel passes on
 /// that only one direction has ended, or tells an end from a failure.
 /// </summary>
-internal sealed class PortRelay(Socket unit, ExecChannel channel, TimeProvider time)
+public sealed class PortRelay(Socket unit, ExecChannel channel, TimeProvider time)
 {
     private static readonly TimeSpan _beat = TimeSpan.FromSeconds(5);
 

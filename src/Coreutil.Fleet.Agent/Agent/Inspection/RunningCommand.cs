@@ -3,12 +3,13 @@ using System.Text.Json;
 using Coreutil.Core.Linux;
 using Coreutil.Core.Tasks;
 using Coreutil.Core.Terminals;
+using Coreutil.Fleet.Inspection;
 using Coreutil.Units;
 
 namespace Coreutil.Fleet.Agent.Inspection;
 
 /// <summary>Runs one command of <c>fleetctl exec</c>, and connects its streams to the client.</summary>
-internal sealed class RunningCommand(Process process, PseudoTerminal? terminal, ExecChannel channel, TimeProvider time)
+public sealed class RunningCommand(Process process, PseudoTerminal? terminal, ExecChannel channel, TimeProvider time)
 {
     private const byte EndOfFileKey = 4;
     private static readonly TimeSpan _beat = TimeSpan.FromSeconds(1);

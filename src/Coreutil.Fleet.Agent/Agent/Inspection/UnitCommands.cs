@@ -1,13 +1,14 @@
 using System.Collections.Immutable;
 using Coreutil.Core.Linux;
 using Coreutil.Fleet.Containers;
+using Coreutil.Fleet.Inspection;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Agent.Inspection;
 
 /// <summary>Decides how a command gets into a unit of this machine: beside its main process, or through its container's engine.</summary>
-internal sealed class UnitCommands(Workloads workloads, IUnitManager manager, MachineContainers containers, TimeProvider time)
+public sealed class UnitCommands(Workloads workloads, IUnitManager manager, MachineContainers containers, TimeProvider time)
 {
     private const int MostLooks = 100;
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(100);

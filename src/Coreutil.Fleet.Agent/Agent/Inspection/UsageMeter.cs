@@ -1,10 +1,11 @@
 using Coreutil.Core.Linux;
 using Coreutil.Fleet.Containers;
+using Coreutil.Fleet.Inspection;
 
 namespace Coreutil.Fleet.Agent.Inspection;
 
 /// <summary>Measures this machine and its units, only when it is asked. All who ask during a measurement share it.</summary>
-internal sealed class UsageMeter(Workloads workloads, string machineId, TimeProvider time)
+public sealed class UsageMeter(Workloads workloads, string machineId, TimeProvider time)
 {
     private static readonly TimeSpan _period = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _longestSearch = TimeSpan.FromSeconds(7);

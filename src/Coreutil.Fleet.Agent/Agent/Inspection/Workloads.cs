@@ -6,7 +6,7 @@ using Coreutil.Units;
 namespace Coreutil.Fleet.Agent.Inspection;
 
 /// <summary>What does the work of a unit at present.</summary>
-internal abstract record Workload
+public abstract record Workload
 {
     /// <summary>The unit has neither a process nor a container.</summary>
     public sealed record None : Workload;
@@ -21,7 +21,7 @@ internal abstract record Workload
 }
 
 /// <summary>Finds the workloads of this machine's units. The client of a container engine never stands in for its container.</summary>
-internal sealed class Workloads(IUnitManager manager, LocalUnits units, MachineContainers containers)
+public sealed class Workloads(IUnitManager manager, LocalUnits units, MachineContainers containers)
 {
     private static readonly string[] _clients = ["docker", "docker-compose", "podman", "podman-compose", "conmon"];
 

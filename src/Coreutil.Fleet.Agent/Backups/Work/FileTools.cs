@@ -1,6 +1,7 @@
 using System.Globalization;
 using Coreutil.Core.Linux;
 using Coreutil.Fleet.Fetching;
+using Coreutil.Fleet.Repositories;
 
 namespace Coreutil.Fleet.Backups.Work;
 

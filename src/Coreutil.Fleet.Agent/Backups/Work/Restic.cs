@@ -3,6 +3,7 @@ using System.Text.Json;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Fleet.Jobs.Backups;
+using Coreutil.Fleet.Repositories;
 
 namespace Coreutil.Fleet.Backups.Work;
 

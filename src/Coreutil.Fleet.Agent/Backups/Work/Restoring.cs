@@ -1,6 +1,7 @@
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Jobs.Backups;
+using Coreutil.Fleet.Repositories;
 
 namespace Coreutil.Fleet.Backups.Work;
 

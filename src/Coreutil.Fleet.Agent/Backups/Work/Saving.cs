@@ -2,6 +2,7 @@ using System.Text.Json;
 using Coreutil.Core.Go;
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Jobs.Backups;
+using Coreutil.Fleet.Repositories;
 
 namespace Coreutil.Fleet.Backups.Work;
 

@@ -8,7 +8,7 @@ namespace Coreutil.Fleet.Containers.Images;
 /// Removes fleet's old images and networks, and the containers that a crash has left without a unit, but never a volume. It also brings
 /// back what <c>docker system prune</c> has taken from a unit that did not run at that moment, such as the service of a timer.
 /// </summary>
-internal sealed partial class EngineCare(MachineImages images, string machineId, TimeProvider time, ILogger log)
+public sealed partial class EngineCare(MachineImages images, string machineId, TimeProvider time, ILogger log)
 {
     private static readonly TimeSpan _period = TimeSpan.FromSeconds(30);
 

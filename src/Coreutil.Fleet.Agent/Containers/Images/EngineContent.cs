@@ -3,7 +3,7 @@ using Coreutil.Fleet.Jobs;
 namespace Coreutil.Fleet.Containers.Images;
 
 /// <summary>The names of things that fleet has in an engine.</summary>
-internal sealed record EngineContent(string[] Containers, string[] Images, string[] Networks)
+public sealed record EngineContent(string[] Containers, string[] Images, string[] Networks)
 {
     public string[] All => [.. Containers, .. Images, .. Networks];
 

@@ -4,7 +4,7 @@ using Coreutil.Fleet.Jobs;
 namespace Coreutil.Fleet.Containers.Images;
 
 /// <summary>Remembers when the units of this machine last used fleet's things in the engine, and decides what may go.</summary>
-internal sealed class EngineUses(TimeProvider time)
+public sealed class EngineUses(TimeProvider time)
 {
     /// <summary>So many unused versions of each image stay, so that a rollback needs no transfer.</summary>
     private const int KeptVersions = 2;

@@ -9,7 +9,7 @@ namespace Coreutil.Fleet.Containers.Images;
 
 /// <summary>Gives an uploaded image to the engine. It fetches only the layers that fleet's other images there lack.</summary>
 /// <param name="directory">Holds one layer at a time, because the engine must get only checked content.</param>
-internal sealed class ImageLoad(string directory, IUploadSource uploads)
+public sealed class ImageLoad(string directory, IUploadSource uploads)
 {
     private const string LayersFormat = "--format={{range .RootFS.Layers}}{{.}} {{end}}";
 

@@ -9,7 +9,7 @@ namespace Coreutil.Fleet.Containers.Images;
 /// prevail, so that a unit keeps its present volume when its file gains or loses <c>ImageVolumes=keep</c>.
 /// </summary>
 /// <param name="directory">Has a file of notes for each path of a unit.</param>
-internal sealed class LastingVolumes(string directory)
+public sealed class LastingVolumes(string directory)
 {
     private const string Last = "last";
     private const string Life = "life";

@@ -10,7 +10,7 @@ namespace Coreutil.Fleet.Containers.Images;
 /// <summary>Puts the images and networks of this machine's units into its engine. <see cref="EngineCare"/> removes them.</summary>
 /// <param name="loginDirectory">A directory of this machine alone, in memory.</param>
 /// <param name="readSecret">Returns the present value of a secret, or null if it is not set.</param>
-internal sealed class MachineImages(
+public sealed class MachineImages(
     MachineEngine engine, ImageLoad load, EngineUses uses, string loginDirectory, Func<string, CancellationToken, Task<byte[]?>> readSecret)
 {
     /// <summary>Marks the networks that fleet has created.</summary>

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Coreutil.Fleet.Uploads;
 
 namespace Coreutil.Fleet.Fetching.Uploads;
 

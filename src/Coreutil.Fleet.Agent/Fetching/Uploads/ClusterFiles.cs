@@ -1,11 +1,12 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Uploads;
 
 namespace Coreutil.Fleet.Fetching.Uploads;
 
 /// <summary>The files of all members, as one machine uses them.</summary>
 /// <param name="own">Null if this machine is no member.</param>
 /// <param name="ended">Cancelled when fleetd ends. The copies beyond a majority continue until then.</param>
-internal sealed class ClusterFiles(IFileHolder? own, OtherHolders others, TimeProvider time, CancellationToken ended)
+public sealed class ClusterFiles(IFileHolder? own, OtherHolders others, TimeProvider time, CancellationToken ended)
     : IFilesApi, IUploadSource
 {
     private const string Advice = "Check the members, or ship the unit's directory again";

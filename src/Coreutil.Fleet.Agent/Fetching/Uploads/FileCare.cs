@@ -1,6 +1,7 @@
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Uploads;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Fleet.Fetching.Uploads;

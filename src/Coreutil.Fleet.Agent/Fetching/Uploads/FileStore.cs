@@ -1,5 +1,6 @@
 using Coreutil.Core.Linux;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Uploads;
 
 namespace Coreutil.Fleet.Fetching.Uploads;
 

@@ -1,3 +1,5 @@
+using Coreutil.Fleet.Uploads;
+
 namespace Coreutil.Fleet.Fetching.Uploads;
 
 /// <param name="Length">Null if the member lacks the file, or has failed.</param>

@@ -1,7 +1,9 @@
+using Coreutil.Fleet.Uploads;
+
 namespace Coreutil.Fleet.Fetching.Uploads;
 
 /// <summary>The files of one member. Each failure is an <see cref="UploadException"/>.</summary>
-internal interface IFileHolder
+public interface IFileHolder
 {
     string Address { get; }
 
@@ -17,4 +19,4 @@ internal interface IFileHolder
 }
 
 /// <summary>Returns the members of the cluster, without this machine.</summary>
-internal delegate Task<IFileHolder[]> OtherHolders(CancellationToken cancel);
+public delegate Task<IFileHolder[]> OtherHolders(CancellationToken cancel);

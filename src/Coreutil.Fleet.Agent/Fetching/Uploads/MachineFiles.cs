@@ -3,12 +3,13 @@ using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
+using Coreutil.Fleet.Uploads;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Fleet.Fetching.Uploads;
 
 /// <summary>Puts together the parts of one fleetd that work with uploads.</summary>
-internal sealed class MachineFiles : IDisposable
+public sealed class MachineFiles : IDisposable
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(5);
 

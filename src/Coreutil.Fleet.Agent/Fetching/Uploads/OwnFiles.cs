@@ -1,11 +1,12 @@
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Uploads;
 
 namespace Coreutil.Fleet.Fetching.Uploads;
 
 /// <summary>The files of this member, within its <c>upload_limit</c>.</summary>
-internal sealed class OwnFiles(
+public sealed class OwnFiles(
     string address, FileStore store, ulong limit, OtherHolders others, Func<CancellationToken, Task<FileUses>> readUses) : IFileHolder
 {
     /// <summary>For this time after its use a file gives way to no other, because its deployment may not be in the registry yet.</summary>

@@ -1,6 +1,7 @@
 using System.Net;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Uploads;
 
 namespace Coreutil.Fleet.Fetching.Uploads;
 

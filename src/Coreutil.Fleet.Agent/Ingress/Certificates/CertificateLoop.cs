@@ -12,7 +12,7 @@ namespace Coreutil.Fleet.Ingress.Certificates;
 /// Keeps the records of all certificates up to date. One ingress does that for the cluster, and not the engine's leader, because only a
 /// machine whose operator has asked for it may call a CA. The calls for each host run beside the loop, so no host delays another.
 /// </summary>
-internal sealed class CertificateLoop(
+public sealed class CertificateLoop(
     IngressConfig config, string machineId, IRegistry registry, CertificateStore store, TimeProvider time, ILogger log)
 {
     private const string IsAddress =

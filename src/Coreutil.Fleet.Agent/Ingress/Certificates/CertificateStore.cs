@@ -6,12 +6,12 @@ using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
-using Coreutil.Fleet.Supplies;
+using Coreutil.Fleet.Secrets;
 
 namespace Coreutil.Fleet.Ingress.Certificates;
 
 /// <summary>Keeps private keys as ordinary secrets, so backups and changes of the cluster's key cover them.</summary>
-internal sealed class CertificateStore(IRegistry registry, IKeysApi keys, RegistryKeys paths, SecretKeys? sealing, TimeProvider time)
+public sealed class CertificateStore(IRegistry registry, IKeysApi keys, RegistryKeys paths, SecretKeys? sealing, TimeProvider time)
 {
     private readonly Lock _gate = new();
     private Task<string>? _readingAccount;

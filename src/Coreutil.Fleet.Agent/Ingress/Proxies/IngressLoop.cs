@@ -5,8 +5,8 @@ using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Secrets;
 using Coreutil.Fleet.Settings;
-using Coreutil.Fleet.Supplies;
 using Coreutil.Proxy.Control;
 using Microsoft.Extensions.Logging;
 

@@ -1,15 +1,15 @@
 using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Secrets;
 using Coreutil.Fleet.Settings;
-using Coreutil.Fleet.Supplies;
 using Coreutil.Units;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Fleet.Ingress.Proxies;
 
 /// <summary>The two proxies of a machine. They are separate processes, so trouble from the internet cuts no database connection.</summary>
-internal sealed class MachineProxies
+public sealed class MachineProxies
 {
     private readonly IngressConfig _config;
     private readonly IngressLoop _ingress;

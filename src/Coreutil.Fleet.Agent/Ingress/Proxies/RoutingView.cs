@@ -4,7 +4,7 @@ using Coreutil.Fleet.Registry;
 namespace Coreutil.Fleet.Ingress.Proxies;
 
 /// <summary>Shows a proxy's loop the registry only while that can be trusted. At other times the proxy keeps its last table.</summary>
-internal sealed class RoutingView(RegistryMirror mirror, AssignmentWatch watch, KnownRegistry known, TimeSpan agentTtl, TimeProvider time)
+public sealed class RoutingView(RegistryMirror mirror, AssignmentWatch watch, KnownRegistry known, TimeSpan agentTtl, TimeProvider time)
 {
     private static readonly TimeSpan _patrol = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _shortestPause = TimeSpan.FromMilliseconds(50);

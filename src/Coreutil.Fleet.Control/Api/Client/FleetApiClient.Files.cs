@@ -1,5 +1,5 @@
 using Coreutil.Fleet.Containers.Images;
-using Coreutil.Fleet.Fetching.Uploads;
+using Coreutil.Fleet.Uploads;
 
 namespace Coreutil.Fleet.Api.Client;
 
@@ -30,7 +30,7 @@ public sealed partial class FleetApiClient : IFilesApi, IImagesApi
     public Task<ImageAnswer> ResolveImageAsync(ImageRequest request, CancellationToken cancel) =>
         CallAsync<ImageAnswer>(HttpMethod.Post, "x-images", request, cancel);
 
-    /// <inheritdoc cref="IFileHolder.KeepAsync"/>
+    /// <summary>Completes when this member has a checked copy on its disk.</summary>
     public async Task KeepFileAsync(string sum, CancellationToken cancel)
     {
         using var reply = await SendAsync(HttpMethod.Post, $"x-files/{sum}/keep", null, cancel, mayRepeat: true);

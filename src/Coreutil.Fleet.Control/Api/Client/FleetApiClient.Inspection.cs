@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text.Json;
-using Coreutil.Fleet.Agent.Inspection;
+using Coreutil.Fleet.Inspection;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Api.Client;

@@ -9,10 +9,10 @@ using Coreutil.Core.Net;
 using Coreutil.Core.Tls;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Containers;
-using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Uploads;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 

@@ -1,9 +1,8 @@
-using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Fleet.Engine.Runners;
+namespace Coreutil.Fleet.Deployments.Planning;
 
 /// <summary>Finds the destroyed instances of a template that have left data, so that they come back under their numbers.</summary>
 internal static class FormerInstances

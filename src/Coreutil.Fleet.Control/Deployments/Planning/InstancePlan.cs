@@ -1,4 +1,3 @@
-using Coreutil.Fleet.Engine.Runners;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;

@@ -1,12 +1,11 @@
 using System.Collections.Immutable;
-using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Fleet.Engine.Runners;
+namespace Coreutil.Fleet.Deployments.Planning;
 
 /// <summary>What a scale needs to know of an instance.</summary>
 /// <param name="IsWorking">It is healthy, or lacks only the first answer of its check.</param>

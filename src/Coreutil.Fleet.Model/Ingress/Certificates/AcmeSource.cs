@@ -1,7 +1,7 @@
 namespace Coreutil.Fleet.Ingress.Certificates;
 
 /// <summary>The CA from which this machine orders, and the contact that it gives.</summary>
-internal sealed record AcmeSource(Uri Directory, string? Email)
+public sealed record AcmeSource(Uri Directory, string? Email)
 {
     public string Url => Directory.AbsoluteUri;
 }

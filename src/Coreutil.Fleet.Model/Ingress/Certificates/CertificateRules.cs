@@ -9,7 +9,7 @@ using Coreutil.Proxy.Ingress;
 namespace Coreutil.Fleet.Ingress.Certificates;
 
 /// <summary>Decides when a certificate is ordered, and whether one is usable.</summary>
-internal static class CertificateRules
+public static class CertificateRules
 {
     private const int HourlyAttempts = 48;
 

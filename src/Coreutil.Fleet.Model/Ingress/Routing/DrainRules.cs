@@ -5,7 +5,7 @@ using Coreutil.Fleet.Registry.Records;
 namespace Coreutil.Fleet.Ingress.Routing;
 
 /// <summary>What the ingresses say about the requests of a stopping instance.</summary>
-internal enum DrainState
+public enum DrainState
 {
     /// <summary>An ingress has not answered yet, and may be dead.</summary>
     Unknown,
@@ -14,7 +14,7 @@ internal enum DrainState
 }
 
 /// <summary>Decides whether a stop waits for requests.</summary>
-internal static class DrainRules
+public static class DrainRules
 {
     /// <summary>A scale ends before its instances have stopped, so its record explains the stops that begin within this time.</summary>
     private static readonly TimeSpan _scaleReach = TimeSpan.FromMinutes(1);

@@ -3,7 +3,7 @@ using Coreutil.Fleet.Registry;
 namespace Coreutil.Fleet.Ingress.Routing;
 
 /// <summary>Says why a healthy instance may fail its visitors. Each text continues a sentence that begins with the unit's name.</summary>
-internal sealed class InstanceWarnings(RegistrySnapshot snapshot)
+public sealed class InstanceWarnings(RegistrySnapshot snapshot)
 {
     // The addresses of the ingresses, by the endpoint that they cannot reach.
     private readonly ILookup<string, string> _blocked = snapshot.Machines.Values

@@ -4,7 +4,7 @@ using Coreutil.Fleet.Jobs.Routes;
 namespace Coreutil.Fleet.Ingress.Routing;
 
 /// <summary>Finds the routes that a change would open. It compares addresses, so a renamed unit counts too.</summary>
-internal static class LostPasswords
+public static class LostPasswords
 {
     public static IEnumerable<(Job Job, Route Route)> Find(IEnumerable<Job> present, IEnumerable<Job> changed)
     {

@@ -8,7 +8,7 @@ namespace Coreutil.Fleet.Ingress.Routing;
 /// earlier one than its job names. The route has a password if any of these has one, and no instance is reached with that of another.
 /// </summary>
 /// <param name="Secret">Null if the route is open.</param>
-internal sealed record RouteAccess(string? Secret, string[] Endpoints)
+public sealed record RouteAccess(string? Secret, string[] Endpoints)
 {
     public static RouteAccess Of(RoutedService routed, RoutingTable table)
     {

@@ -1,16 +1,15 @@
 using System.Collections.Immutable;
 using Coreutil.Core.Files;
-using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Supplies;
+using Coreutil.Fleet.Secrets;
 using Coreutil.Proxy.Sites;
 
-namespace Coreutil.Fleet.Ingress.Proxies;
+namespace Coreutil.Fleet.Ingress.Routing;
 
 /// <summary>Keeps the present values of the secrets of <c>RoutePassword=</c> for one ingress.</summary>
-internal sealed class RoutePasswords(ISecretSource secrets)
+public sealed class RoutePasswords(ISecretSource secrets)
 {
     /// <summary>It stays the same object until a value changes.</summary>
     public ImmutableDictionary<SecretVersion, string> Opened { get; private set; } = [];

@@ -9,7 +9,7 @@ namespace Coreutil.Fleet.Ingress.Routing;
 public sealed record RouteHistory(string Route, long[] Requests, long[] Errors, long[] Milliseconds);
 
 /// <summary>Turns the counters of this machine's proxy into the history of an hour, and finds the routes with mostly errors.</summary>
-internal sealed class RouteTraffic
+public sealed class RouteTraffic
 {
     private const int Minutes = 60;
 

@@ -9,7 +9,7 @@ namespace Coreutil.Fleet.Ingress.Routing;
 
 /// <summary>An address with the units behind it.</summary>
 /// <param name="Route">It is secure if any unit asks for https.</param>
-internal sealed record RoutedService(Route Route, bool AllowsHttp, Job[] Units)
+public sealed record RoutedService(Route Route, bool AllowsHttp, Job[] Units)
 {
     /// <summary>The host to which <c>RouteRedirect=</c> sends this address, or null.</summary>
     public string? RedirectsTo { get; init; }
@@ -17,7 +17,7 @@ internal sealed record RoutedService(Route Route, bool AllowsHttp, Job[] Units)
 
 /// <summary>Derives from the registry where requests and connections go.</summary>
 /// <param name="isRecovering">The store has been away lately, so the absence of a machine proves nothing yet.</param>
-internal sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering = false)
+public sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering = false)
 {
     public RegistrySnapshot Snapshot => snapshot;
 

@@ -13,7 +13,7 @@ public static partial class CommandWords
         word.Replace("%", "%%", StringComparison.Ordinal).Replace("$", "$$", StringComparison.Ordinal);
 
     /// <summary>Turns all other variables into text, because the unit manager would replace them by nothing.</summary>
-    internal static string KeepVariables(string word, Func<string, bool> isKept) => Dollar().Replace(word, found =>
+    public static string KeepVariables(string word, Func<string, bool> isKept) => Dollar().Replace(word, found =>
     {
         bool isVariable = found.Groups["name"] is { Success: true, Value: var name } && isKept(name);
         return isVariable || found.Value == "$$" ? found.Value : $"${found.Value}";

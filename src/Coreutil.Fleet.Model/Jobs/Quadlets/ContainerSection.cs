@@ -66,13 +66,13 @@ public sealed partial class ContainerSection
         }
     }
 
-    internal bool HasCheck => One("HealthCmd") is not (null or "none");
+    public bool HasCheck => One("HealthCmd") is not (null or "none");
 
     /// <inheritdoc cref="DockerArguments.WordsOf"/>
-    internal string[]? CheckAsList => One("HealthCmd") is { } check ? DockerArguments.WordsOf(check) : null;
+    public string[]? CheckAsList => One("HealthCmd") is { } check ? DockerArguments.WordsOf(check) : null;
 
     /// <summary>Names the copy of the image that has <see cref="CheckAsList"/> built in, while the container runs.</summary>
-    internal string TagWithCheck =>
+    public string TagWithCheck =>
         $"{PinnedImage.OwnPrefix}with-check:{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Name)))[..24]}";
 
     /// <summary>Returns null for a unit without the section.</summary>

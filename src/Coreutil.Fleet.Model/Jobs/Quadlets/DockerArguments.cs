@@ -3,7 +3,7 @@ using System.Text.Json;
 namespace Coreutil.Fleet.Jobs.Quadlets;
 
 /// <summary>Rewrites the flags that mean something else to Docker than to Podman.</summary>
-internal static class DockerArguments
+public static class DockerArguments
 {
     /// <summary>Podman keeps these writable in a read-only container.</summary>
     public static IReadOnlyList<string> TemporaryDirectories { get; } = ["/run", "/tmp", "/var/tmp"];

@@ -56,7 +56,7 @@ public sealed record ImageVolumes(string Owner, VolumeLife Life)
         new(owner, isJob && chosen != VolumeLife.Discard ? VolumeLife.OneRun : chosen ?? VolumeLife.SameImage);
 
     /// <summary>Returns how the names of a path's volumes begin. The checksum keeps similar units and paths apart.</summary>
-    internal string StemOf(string path)
+    public string StemOf(string path)
     {
         var letters = $"{Path.GetFileNameWithoutExtension(Owner)}{path}".Select(one => char.IsAsciiLetterOrDigit(one) ? one : '-');
         string sum = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Owner + path)));

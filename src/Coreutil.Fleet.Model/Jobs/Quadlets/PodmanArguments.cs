@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 namespace Coreutil.Fleet.Jobs.Quadlets;
 
 /// <summary>Rewrites the arguments of Quadlet that Podman's client would misread.</summary>
-internal static partial class PodmanArguments
+public static partial class PodmanArguments
 {
     public static RunArguments Of(RunArguments quadlet) => quadlet with { Flags = [.. quadlet.Flags.Select(Adapt)] };
 

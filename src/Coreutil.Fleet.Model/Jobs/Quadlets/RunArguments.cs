@@ -3,13 +3,13 @@ using System.Collections.Immutable;
 namespace Coreutil.Fleet.Jobs.Quadlets;
 
 /// <param name="Value">Null for a switch.</param>
-internal sealed record RunFlag(string Name, string? Value = null)
+public sealed record RunFlag(string Name, string? Value = null)
 {
     public string[] Words => Value is null ? [Name] : [Name, Value];
 }
 
 /// <summary>The arguments of <c>podman run</c> before and after the image. The keys mean the same as in Quadlet.</summary>
-internal sealed record RunArguments(ImmutableList<RunFlag> Flags, ImmutableArray<string> Command)
+public sealed record RunArguments(ImmutableList<RunFlag> Flags, ImmutableArray<string> Command)
 {
     /// <param name="variables">Further values of <c>--env</c>. They prevail over those of the section.</param>
     public static RunArguments Of(ContainerSection section, IEnumerable<string> variables)

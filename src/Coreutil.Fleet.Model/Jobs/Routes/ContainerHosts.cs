@@ -28,7 +28,7 @@ public static partial class ContainerHosts
     /// <summary>Such a name needs no quotes in a command or a script.</summary>
     internal static bool IsName(string name) => name.Length > 0 && name.All(one => char.IsAsciiLetterOrDigit(one) || "-_.".Contains(one));
 
-    internal static UnitOption AddTo(UnitOption option, IEnumerable<Connection> connections)
+    public static UnitOption AddTo(UnitOption option, IEnumerable<Connection> connections)
     {
         if (!option.Name.StartsWith("Exec", StringComparison.Ordinal) || !MakesNetwork(option.Value))
         {
@@ -40,7 +40,7 @@ public static partial class ContainerHosts
     }
 
     /// <summary>Returns the values of <c>--add-host</c>.</summary>
-    internal static IEnumerable<string> EntriesOf(IEnumerable<Connection> connections) => (
+    public static IEnumerable<string> EntriesOf(IEnumerable<Connection> connections) => (
         from connection in connections
         let host = connection.Alias ?? connection.Service
         where connection.Address is not null && IsName(host)

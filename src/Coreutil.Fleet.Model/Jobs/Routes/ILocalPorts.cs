@@ -1,7 +1,7 @@
 namespace Coreutil.Fleet.Jobs.Routes;
 
 /// <summary>The ports of <c>Connect=</c> on this machine, as the agent sees them.</summary>
-internal interface ILocalPorts
+public interface ILocalPorts
 {
     /// <summary>Returns when the port leads to the service.</summary>
     /// <exception cref="IOException">The port is in use, or the proxy does not run.</exception>

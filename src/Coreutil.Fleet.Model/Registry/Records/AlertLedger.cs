@@ -36,5 +36,6 @@ public sealed record AlertLedger(FiredAlert[] Fired, Alert[] Pending)
 
     public string? HeartbeatError { get; init; }
 
-    internal IEnumerable<Alert> Firing => Fired.Where(fired => !fired.HasEnded).Select(fired => fired.Alert);
+    [JsonIgnore]
+    public IEnumerable<Alert> Firing => Fired.Where(fired => !fired.HasEnded).Select(fired => fired.Alert);
 }

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Coreutil.Fleet.Registry.Records;
 
 /// <summary>Asks for a restart, a scale, a rebalance or a drain.</summary>
@@ -32,7 +34,8 @@ public sealed record OperationRequest(OperationKind Kind)
     public bool IsDryRun { get; init; }
 
     /// <summary>The JSON reader lets null into lists.</summary>
-    internal bool HasNull => Units.Contains(null) || Machines.Contains(null) || Files.Contains(null);
+    [JsonIgnore]
+    public bool HasNull => Units.Contains(null) || Machines.Contains(null) || Files.Contains(null);
 }
 
 /// <summary>A unit file by its text, or by its hash if the registry has it.</summary>

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Agent.Inspection;
+using Coreutil.Fleet.Inspection;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units;

@@ -2,6 +2,7 @@ using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Uploads;
 using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Fleet.Api.Server;

@@ -1,12 +1,12 @@
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Alerts;
 using Coreutil.Fleet.Engine;
-using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Metrics;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Secrets;
 using Coreutil.Fleet.Settings;
-using Coreutil.Fleet.Supplies;
+using Coreutil.Fleet.Uploads;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 

@@ -2,6 +2,7 @@ using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Secrets;
 using Coreutil.Fleet.Supplies;
 using Microsoft.AspNetCore.Http;
 

@@ -1,9 +1,10 @@
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Agent;
+using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units;
 
-namespace Coreutil.Fleet.Overview;
+namespace Coreutil.Fleet.Api.Server;
 
 /// <summary>Asks the unit manager and the members of etcd, with requests that need no quorum.</summary>
 internal sealed class LocalSurvey(

@@ -1,7 +1,7 @@
 using System.Net.Http.Headers;
-using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Uploads;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 using Microsoft.AspNetCore.Http;

@@ -2,6 +2,7 @@ using System.Text.Json;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Ingress.Routing;
+using Coreutil.Fleet.Inspection;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Microsoft.AspNetCore.Http;

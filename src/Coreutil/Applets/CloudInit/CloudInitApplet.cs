@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Coreutil.CloudInit;
 using Coreutil.Core.CommandLine;
-using Coreutil.Output;
 
 namespace Coreutil.Applets.CloudInit;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
-using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Cluster.Checks;
 using Coreutil.Core.CommandLine;
+using Coreutil.Fleetctl.Lists;
 
 namespace Coreutil.Applets.Membership;
 

@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Cluster.Join;
+using Coreutil.Fleetctl.Lists;
 
 namespace Coreutil.Applets.Membership;
 

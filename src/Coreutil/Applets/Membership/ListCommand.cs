@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Removal;
 using Coreutil.Core.CommandLine;
@@ -7,6 +6,7 @@ using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleetctl.Lists;
 
 namespace Coreutil.Applets.Membership;
 

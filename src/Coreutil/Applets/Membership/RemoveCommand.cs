@@ -1,14 +1,14 @@
 using System.CommandLine;
-using Coreutil.Applets.Fleetctl;
-using Coreutil.Applets.Fleetctl.Data;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Removal;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
-using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Uploads;
+using Coreutil.Fleetctl.Data;
+using Coreutil.Fleetctl.Operations;
 
 namespace Coreutil.Applets.Membership;
 

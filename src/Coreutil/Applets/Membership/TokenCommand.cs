@@ -1,11 +1,11 @@
 using System.CommandLine;
-using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Tokens;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Go;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Hosts;
+using Coreutil.Fleetctl.Lists;
 
 namespace Coreutil.Applets.Membership;
 

@@ -40,7 +40,7 @@ internal static class NodeApplet
         var leaves = new Option<bool>("--leave-running") { Description = "at the end leave units and their supervisor running" };
         var worker = MemberOptions.CreateWorker();
         var invite = new Command("invite", "print the command that adds another machine to this node's cluster") { worker };
-        var output = new Fleetctl.Commands.OutputOption();
+        var output = new Fleetctl.Lists.OutputOption();
         output.AddTo(invite);
         invite.SetAction((parsed, cancel) =>
             InviteCommand.RunAsync(context, DirectoryOf(parsed), parsed.GetValue(worker), cancel, output.IsJson(parsed)));

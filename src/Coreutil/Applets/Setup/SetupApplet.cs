@@ -79,7 +79,7 @@ internal static class SetupApplet
         var invite =
             new Command("invite", "print the command that adds another machine, and wait until it has joined") { machines, worker };
         Array.ForEach(etcd.Credentials, invite.Add);
-        var output = new Fleetctl.Commands.OutputOption();
+        var output = new Fleetctl.Lists.OutputOption();
         output.AddTo(invite);
         invite.SetAction(async (parsed, cancel) =>
         {

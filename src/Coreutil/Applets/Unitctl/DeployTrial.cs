@@ -1,10 +1,10 @@
-using Coreutil.Applets.Fleetctl.Apps;
-using Coreutil.Applets.Fleetctl.Loading;
-using Coreutil.Applets.Fleetctl.Shipping;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleetctl.Apps;
+using Coreutil.Fleetctl.Loading;
+using Coreutil.Fleetctl.Shipping;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Applets.Unitctl;

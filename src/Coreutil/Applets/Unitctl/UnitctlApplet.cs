@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Coreutil.Applets.Unitctl.Commands;
 using Coreutil.Core.CommandLine;
-using Coreutil.Output;
 using Coreutil.Supervisor.Requests;
 using Coreutil.Units;
 

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
-using Coreutil.Output;
 using Coreutil.Supervisor;
 using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Processes;

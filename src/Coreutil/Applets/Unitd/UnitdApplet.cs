@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Net;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Net;
-using Coreutil.Output;
 using Coreutil.Supervisor;
 using Coreutil.Supervisor.Exec;
 using Coreutil.Supervisor.Guard;

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Admission;
-using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Fetching.Uploads;
+using Coreutil.Fleet.Inspection;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Uploads;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 

@@ -1,5 +1,5 @@
-using Coreutil.Applets.Fleetctl;
 using Coreutil.Core.CommandLine;
+using Coreutil.Fleetctl;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 

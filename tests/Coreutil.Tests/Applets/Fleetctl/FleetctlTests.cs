@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
-using Coreutil.Applets.Fleetctl;
-using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl.Commands;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Lists;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 

@@ -1,7 +1,8 @@
 using System.CommandLine.Invocation;
 using System.Text.Json;
-using Coreutil.Applets.Fleetctl;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl;
+using Coreutil.Fleetctl.Sessions;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 

@@ -1,9 +1,9 @@
 using System.Text.RegularExpressions;
-using Coreutil.Applets.Fleetctl;
-using Coreutil.Applets.Fleetctl.Inspection;
-using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Inspection;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleetctl.Inspection;
+using Coreutil.Fleetctl.Selection;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 

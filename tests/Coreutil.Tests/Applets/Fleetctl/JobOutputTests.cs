@@ -1,5 +1,6 @@
-using Coreutil.Applets.Fleetctl;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleetctl.Journals;
+using Coreutil.Fleetctl.Operations;
 using Coreutil.Supervisor.Journal;
 using Coreutil.Tests.Fleet;
 

@@ -1,6 +1,7 @@
-using Coreutil.Applets.Fleetctl;
-using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl.Commands;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Lists;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 

@@ -1,5 +1,5 @@
-using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Core.CommandLine;
+using Coreutil.Fleetctl.Commands;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 

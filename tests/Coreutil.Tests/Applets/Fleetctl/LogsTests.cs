@@ -1,10 +1,11 @@
 using System.Collections.Concurrent;
 using System.Threading.Channels;
-using Coreutil.Applets.Fleetctl;
-using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleetctl.Commands;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Journals;
 using Coreutil.Units;
 
 namespace Coreutil.Tests.Applets.Fleetctl;

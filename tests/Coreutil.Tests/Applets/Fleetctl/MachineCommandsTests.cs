@@ -1,4 +1,4 @@
-using Coreutil.Applets.Fleetctl;
+using Coreutil.Fleetctl.Shells;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 

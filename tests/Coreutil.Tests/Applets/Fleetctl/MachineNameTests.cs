@@ -1,9 +1,10 @@
-using Coreutil.Applets.Fleetctl;
-using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
+using Coreutil.Fleetctl.Commands;
+using Coreutil.Fleetctl.Journals;
+using Coreutil.Fleetctl.Lists;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 

@@ -1,4 +1,4 @@
-using Coreutil.Applets.Fleetctl;
+using Coreutil.Fleetctl.Following;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 

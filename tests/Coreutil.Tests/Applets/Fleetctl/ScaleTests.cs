@@ -1,5 +1,5 @@
-using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl.Commands;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Tests.Applets.Fleetctl;

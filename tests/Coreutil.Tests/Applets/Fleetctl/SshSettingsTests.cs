@@ -1,4 +1,4 @@
-using Coreutil.Applets.Fleetctl.Ssh;
+using Coreutil.Fleetctl.Ssh;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
-using Coreutil.Applets.Fleetctl;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl.Following;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 

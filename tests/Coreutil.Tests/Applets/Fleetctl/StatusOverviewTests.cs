@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using Coreutil.Applets.Fleetctl.Apps;
-using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleetctl.Commands;
+using Coreutil.Fleetctl.Selection;
 using Coreutil.Tests.Fleet;
 
 namespace Coreutil.Tests.Applets.Fleetctl;

@@ -2,11 +2,11 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Coreutil.Applets.Fleetctl;
-using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
+using Coreutil.Fleetctl;
+using Coreutil.Fleetctl.Ssh;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 

@@ -1,11 +1,13 @@
 using System.CommandLine.Invocation;
 using System.Diagnostics;
 using System.Text;
-using Coreutil.Applets.Fleetctl;
-using Coreutil.Applets.Fleetctl.Commands;
-using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
+using Coreutil.Fleetctl;
+using Coreutil.Fleetctl.Commands;
+using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Shells;
+using Coreutil.Fleetctl.Ssh;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 

@@ -1,6 +1,6 @@
-using Coreutil.Applets.Fleetctl;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 

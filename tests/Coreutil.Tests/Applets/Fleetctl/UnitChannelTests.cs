@@ -2,14 +2,14 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Coreutil.Applets.Fleetctl.Inspection;
-using Coreutil.Applets.Fleetctl.Ssh;
 using Coreutil.Core.Linux;
 using Coreutil.Core.Tasks;
-using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
+using Coreutil.Fleet.Inspection;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleetctl.Inspection;
+using Coreutil.Fleetctl.Ssh;
 using Coreutil.Tests.Fleet;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 

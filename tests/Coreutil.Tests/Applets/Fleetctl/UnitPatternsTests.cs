@@ -1,7 +1,7 @@
 using System.CommandLine;
-using Coreutil.Applets.Fleetctl;
-using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl.Commands;
+using Coreutil.Fleetctl.Selection;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
-using Coreutil.Applets.Fleetctl.Commands;
 using Coreutil.Core.CommandLine;
+using Coreutil.Fleetctl.Commands;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 

@@ -1,4 +1,4 @@
-using Coreutil.Applets.Fleetctl.Loading;
+using Coreutil.Fleetctl.Loading;
 
 namespace Coreutil.Tests.Applets.Unitctl;
 

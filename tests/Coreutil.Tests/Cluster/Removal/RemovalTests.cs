@@ -6,7 +6,7 @@ using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Supplies;
+using Coreutil.Fleet.Secrets;
 using Coreutil.Tests.Applets.Fleetd;
 using Coreutil.Units.Files;
 using static Coreutil.Tests.Cluster.TestNodes;

@@ -2,7 +2,7 @@ using System.Net;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Alerts;
 using Coreutil.Fleet.Overview;
-using Coreutil.Fleet.Supplies;
+using Coreutil.Fleet.Secrets;
 using Coreutil.Tests.Fleet.Simulation;
 
 namespace Coreutil.Tests.Fleet.Alerts;

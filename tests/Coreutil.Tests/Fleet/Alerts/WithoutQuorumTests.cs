@@ -1,7 +1,7 @@
-using Coreutil.Applets.Fleetctl.Alerts;
-using Coreutil.Applets.Fleetctl.Inspection;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Overview;
+using Coreutil.Fleetctl.Inspection;
+using Coreutil.Fleetctl.Lists;
 
 namespace Coreutil.Tests.Fleet.Alerts;
 

@@ -1,6 +1,7 @@
 using System.Text;
 using Coreutil.Fleet.Backups.Work;
 using Coreutil.Fleet.Jobs.Backups;
+using Coreutil.Fleet.Repositories;
 
 namespace Coreutil.Tests.Fleet.Backups;
 

@@ -1,6 +1,7 @@
 using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Uploads;
 
 namespace Coreutil.Tests.Fleet.Fetching;
 

@@ -1,8 +1,8 @@
 using System.Text;
-using Coreutil.Applets.Fleetctl.Shipping;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleetctl.Shipping;
 using Coreutil.Tests.Applets.Fleetctl;
 using Coreutil.Tests.Fleet.Fetching;
 using static Coreutil.Tests.Fleet.Quadlets.EngineCommands;

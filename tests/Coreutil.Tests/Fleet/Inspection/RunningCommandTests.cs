@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Agent.Inspection;
+using Coreutil.Fleet.Inspection;
 using Coreutil.Units;
 
 namespace Coreutil.Tests.Fleet.Inspection;

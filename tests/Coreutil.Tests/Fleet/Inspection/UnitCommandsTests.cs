@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Agent.Inspection;
+using Coreutil.Fleet.Inspection;
 using Coreutil.Units;
 using static Coreutil.Tests.Fleet.Inspection.WorkloadBench;
 

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Agent.Inspection;
+using Coreutil.Fleet.Inspection;
 using static Coreutil.Tests.Fleet.Inspection.WorkloadBench;
 
 namespace Coreutil.Tests.Fleet.Inspection;

@@ -1,8 +1,9 @@
-using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleet.Secrets;
 using Coreutil.Fleet.Supplies;
+using Coreutil.Fleetctl.Loading;
 using Coreutil.Units.Files;
 using static Coreutil.Tests.Fleet.Quadlets.EngineCommands;
 

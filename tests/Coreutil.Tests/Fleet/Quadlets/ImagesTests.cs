@@ -1,12 +1,12 @@
 using System.Formats.Tar;
 using System.Text;
-using Coreutil.Applets.Fleetctl.Shipping;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Containers.Images;
-using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Uploads;
+using Coreutil.Fleetctl.Shipping;
 using static Coreutil.Tests.Fleet.Quadlets.EngineCommands;
 
 namespace Coreutil.Tests.Fleet.Quadlets;

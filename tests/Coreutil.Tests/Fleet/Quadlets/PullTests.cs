@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using Coreutil.Applets.Fleetctl.Shipping;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleetctl.Shipping;
 using Coreutil.Tests.Etcd.Client;
 using Coreutil.Units.Files;
 using Microsoft.AspNetCore.Http;

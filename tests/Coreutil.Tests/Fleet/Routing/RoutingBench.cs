@@ -4,7 +4,7 @@ using Coreutil.Fleet.Ingress.Certificates;
 using Coreutil.Fleet.Ingress.Proxies;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Supplies;
+using Coreutil.Fleet.Secrets;
 using static Coreutil.Tests.Proxy.ProxyBench;
 
 namespace Coreutil.Tests.Fleet.Routing;

@@ -1,5 +1,4 @@
 using System.Text;
-using Coreutil.Fleet.Ingress.Proxies;
 using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry.Records;

@@ -1,10 +1,10 @@
 using System.CommandLine.Invocation;
-using Coreutil.Applets.Fleetctl;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleetctl;
 using Coreutil.Tests.Applets.Fleetctl;
 using Coreutil.Tests.Fleet.Registry;
 using Coreutil.Tests.Fleet.Simulation.Apps;

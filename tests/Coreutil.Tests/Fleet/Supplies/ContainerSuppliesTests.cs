@@ -3,6 +3,7 @@ using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Secrets;
 using Coreutil.Fleet.Supplies;
 using Coreutil.Tests.Fleet.Images;
 using Microsoft.Extensions.Logging.Abstractions;

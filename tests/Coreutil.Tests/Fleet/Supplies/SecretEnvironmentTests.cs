@@ -1,6 +1,6 @@
 using System.Text;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Supplies;
+using Coreutil.Fleet.Secrets;
 
 namespace Coreutil.Tests.Fleet.Supplies;
 

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Uploads;
 
 namespace Coreutil.Tests.Fleet.Uploads;
 

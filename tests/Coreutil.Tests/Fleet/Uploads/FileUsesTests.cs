@@ -1,7 +1,7 @@
-using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Uploads;
 
 namespace Coreutil.Tests.Fleet.Uploads;
 

@@ -7,6 +7,7 @@ using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Uploads;
 using Coreutil.Tests.Etcd.Client;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;

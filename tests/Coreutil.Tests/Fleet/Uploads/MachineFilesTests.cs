@@ -6,6 +6,7 @@ using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
+using Coreutil.Fleet.Uploads;
 using Coreutil.Tests.Fleet.Registry;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -7,6 +7,7 @@ using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
+using Coreutil.Fleet.Uploads;
 using Coreutil.Tests.Fleet.Registry;
 using Coreutil.Tests.Fleet.Simulation;
 using Microsoft.Extensions.Logging.Abstractions;

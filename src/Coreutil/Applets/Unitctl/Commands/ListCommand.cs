@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using System.Globalization;
 using Coreutil.Core.CommandLine;
-using Coreutil.Output;
 using Coreutil.Supervisor.Requests;
 using Coreutil.Units.Files;
 

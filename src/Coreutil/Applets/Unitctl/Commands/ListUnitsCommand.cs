@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Text;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
-using Coreutil.Output;
 using Coreutil.Supervisor.Requests;
 using Coreutil.Supervisor.Supervision;
 using Coreutil.Units;

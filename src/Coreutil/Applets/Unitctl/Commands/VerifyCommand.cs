@@ -1,10 +1,10 @@
 using System.CommandLine;
-using Coreutil.Applets.Fleetctl.Apps;
-using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleetctl.Loading;
+using Coreutil.Fleetctl.Selection;
 using Coreutil.Supervisor.Loading;
 using Coreutil.Units.Files;
 

@@ -1,5 +1,5 @@
-using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl.Apps;
 
 namespace Coreutil.Tests.Applets.Fleetctl.Apps;
 

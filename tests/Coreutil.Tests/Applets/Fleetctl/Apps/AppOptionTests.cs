@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Coreutil.Applets.Fleetctl;
+using Coreutil.Fleetctl;
 using Coreutil.Tests.Fleet.Simulation;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using Coreutil.Tests.Fleet.Simulation.Apps;

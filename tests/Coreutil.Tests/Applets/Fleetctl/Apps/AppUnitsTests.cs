@@ -1,5 +1,5 @@
-using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl.Selection;
 
 namespace Coreutil.Tests.Applets.Fleetctl.Apps;
 

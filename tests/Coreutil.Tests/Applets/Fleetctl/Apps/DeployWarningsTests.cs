@@ -1,5 +1,5 @@
-using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleetctl.Loading;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 
 namespace Coreutil.Tests.Applets.Fleetctl.Apps;

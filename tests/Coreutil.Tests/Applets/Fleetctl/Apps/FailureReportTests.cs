@@ -1,7 +1,7 @@
-using Coreutil.Applets.Fleetctl;
-using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleetctl.Journals;
+using Coreutil.Fleetctl.Operations;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using static Coreutil.Tests.Fleet.SketchedCluster;
 

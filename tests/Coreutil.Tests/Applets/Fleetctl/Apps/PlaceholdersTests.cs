@@ -1,6 +1,6 @@
-using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleetctl.Loading;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using Coreutil.Units.Files;
 

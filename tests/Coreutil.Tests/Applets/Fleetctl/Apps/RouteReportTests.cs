@@ -1,5 +1,5 @@
-using Coreutil.Applets.Fleetctl.Apps;
 using Coreutil.Fleet.Overview;
+using Coreutil.Fleetctl.Operations;
 using Coreutil.Tests.Fleet.Simulation;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using Coreutil.Units.Files;

@@ -1,6 +1,6 @@
 using System.Text;
-using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl.Loading;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 
 namespace Coreutil.Tests.Applets.Fleetctl.Apps;

@@ -1,6 +1,7 @@
-using Coreutil.Applets.Fleetctl.Containers;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleetctl.Loading;
+using Coreutil.Fleetctl.Selection;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Tests.Applets.Fleetctl.Containers;

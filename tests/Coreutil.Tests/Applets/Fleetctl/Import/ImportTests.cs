@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json;
-using Coreutil.Applets.Fleetctl.Import;
-using Coreutil.Applets.Fleetctl.Loading;
 using Coreutil.Core.CommandLine;
+using Coreutil.Fleetctl.Import;
+using Coreutil.Fleetctl.Loading;
 using Coreutil.Tests.Fleet.Quadlets;
 using Coreutil.Units.Files;
 

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Coreutil.Applets.Fleetctl.Import;
+using Coreutil.Fleetctl.Import;
 
 namespace Coreutil.Tests.Applets.Fleetctl.Import;
 

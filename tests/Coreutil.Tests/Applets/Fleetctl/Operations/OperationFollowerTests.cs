@@ -1,6 +1,6 @@
-using Coreutil.Applets.Fleetctl;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleetctl.Following;
 using Coreutil.Tests.Fleet.Simulation;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 

@@ -1,6 +1,6 @@
-using Coreutil.Applets.Fleetctl;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleetctl.Operations;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Applets.Fleetctl.Operations;

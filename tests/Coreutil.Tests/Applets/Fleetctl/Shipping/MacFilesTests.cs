@@ -1,4 +1,4 @@
-using Coreutil.Applets.Fleetctl.Shipping;
+using Coreutil.Fleetctl.Shipping;
 
 namespace Coreutil.Tests.Applets.Fleetctl.Shipping;
 

@@ -1,10 +1,10 @@
 using System.Formats.Tar;
 using System.IO.Compression;
-using Coreutil.Applets.Fleetctl.Loading;
-using Coreutil.Applets.Fleetctl.Shipping;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleetctl.Loading;
+using Coreutil.Fleetctl.Shipping;
 using Coreutil.Tests.Fleet.Quadlets;
 using Coreutil.Units.Files;
 

@@ -1,10 +1,11 @@
 using System.Net.Sockets;
-using Coreutil.Applets.Fleetctl.Shipping;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Uploads;
+using Coreutil.Fleetctl.Shipping;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Tests.Applets.Fleetctl.Shipping;

@@ -2,7 +2,7 @@ using System.Net;
 using Coreutil.Fleet.Alerts;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Ingress.Certificates;
-using Coreutil.Fleet.Supplies;
+using Coreutil.Fleet.Secrets;
 using Coreutil.Tests.Applets.Fleetctl;
 using Coreutil.Tests.Fleet.Alerts;
 using Coreutil.Tests.Fleet.Simulation;

@@ -2,12 +2,12 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
-using Coreutil.Applets.Fleetctl.Inspection;
-using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Health;
+using Coreutil.Fleet.Inspection;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleetctl.Inspection;
 
 namespace Coreutil.Tests.Fleet.Api.Server;
 

@@ -2,6 +2,7 @@ using System.Text;
 using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
+using Coreutil.Fleet.Inspection;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Tests.Etcd.Client;
 using Coreutil.Tests.Fleet.Simulation.Applications;

@@ -1,12 +1,13 @@
 using System.CommandLine.Invocation;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Coreutil.Applets.Fleetctl;
 using Coreutil.Core.Tls;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
+using Coreutil.Fleet.Api.Server;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Overview;
+using Coreutil.Fleetctl;
 using Coreutil.Tests.Applets.Fleetctl;
 using Microsoft.AspNetCore.Http;
 

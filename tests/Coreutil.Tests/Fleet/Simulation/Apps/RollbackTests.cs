@@ -1,7 +1,7 @@
-using Coreutil.Applets.Fleetctl.Older;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleetctl.Older;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 

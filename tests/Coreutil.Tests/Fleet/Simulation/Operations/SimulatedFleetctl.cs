@@ -1,9 +1,9 @@
 using System.CommandLine.Invocation;
-using Coreutil.Applets.Fleetctl;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api.Client;
-using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Uploads;
+using Coreutil.Fleetctl;
 
 namespace Coreutil.Tests.Fleet.Simulation.Operations;
 

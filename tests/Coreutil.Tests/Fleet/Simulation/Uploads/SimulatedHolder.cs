@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Fetching.Uploads;
+using Coreutil.Fleet.Uploads;
 using Coreutil.Tests.Fleet.Simulation.Operations;
 using Microsoft.Extensions.Logging.Abstractions;
 

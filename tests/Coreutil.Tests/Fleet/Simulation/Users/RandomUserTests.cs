@@ -1,6 +1,6 @@
 using System.CommandLine;
-using Coreutil.Applets.Fleetctl;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleetctl;
 using Coreutil.Tests.Applets.Fleetctl;
 using Coreutil.Tests.Shared;
 using Coreutil.Tests.Shared.Users;
