@@ -18,6 +18,7 @@ fail() { say "$*"; exit 1; }
 
 . scripts/debian.sh
 . scripts/conda.sh
+. scripts/libraries.sh
 . scripts/native.sh
 . scripts/client.sh
 . scripts/peers.sh

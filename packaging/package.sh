@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # package.sh PROGRAM DIR: writes the archive, the Debian package, the container image and the SBOM to DIR, each with a checksum.
 # The same source and tools give the same bytes. All files in the packages have the time SOURCE_DATE_EPOCH, by default that of the last commit.
-# For a program of another architecture, SYSROOT names the directory with the libraries that it was linked with.
+# The file PROGRAM.libraries names what the program was linked with. A program of another architecture needs qemu-user in PATH.
 set -euo pipefail
 program=$(realpath "$1") release=$(realpath -m "$2")
 cd "$(dirname "$0")/.."
@@ -14,7 +14,13 @@ case $(od -An -tx1 -j18 -N1 "$program") in
   *b7) processor=aarch64 architecture=arm64 runtime=linux-arm64 suffix=-arm64 ;;
   *) echo "package.sh: $1 is no program for x86-64 or arm64" >&2; exit 1 ;;
 esac
-export EMULATOR=${SYSROOT:+qemu-$processor-static}
+libraries=$(<"$program.libraries")
+if grep ' unknown$' <<<"$libraries" >&2; then
+  echo "package.sh: the SBOM cannot name these libraries: build on Debian, or add them to libraries.sh and THIRD-PARTY-NOTICES" >&2
+  exit 1
+fi
+export EMULATOR=''
+[ "$processor" = "$(uname -m)" ] || EMULATOR=qemu-$processor-static
 version=$(${EMULATOR:+"$EMULATOR"} "$program" --version | cut -d' ' -f2)
 created=$(date -u -d "@$SOURCE_DATE_EPOCH" +%FT%TZ)
 work=$(mktemp -d)
@@ -61,37 +67,9 @@ make_image() {
   pack "$image" >"$1"
 }
 
-# Prints the packages of the libraries that src/Coreutil/Coreutil.csproj links.
-linked_packages() {
-  local options option
-  options=$(env ${SYSROOT:+"PKG_CONFIG_LIBDIR=$SYSROOT/usr/lib/$processor-linux-gnu/pkgconfig"} pkg-config --static --libs-only-l libssl)
-  for option in -lc $options; do
-    case $option in
-      -lc | -ldl) echo libc6-dev ;;
-      -lssl | -lcrypto) echo libssl-dev ;;
-      -lzstd) echo libzstd-dev ;;
-      # The linker finds the zlib of the .NET runtime first.
-      -lz) ;;
-      *) echo "package.sh: OpenSSL needs $option: add its package to this script, and its license to THIRD-PARTY-NOTICES" >&2; exit 1 ;;
-    esac
-  done | sort -u
-}
-
-# source_of PACKAGE: prints the name and the version of its source.
-source_of() {
-  if [ -n "${SYSROOT:-}" ]; then
-    grep "^$1 " "$SYSROOT/versions" | cut -d' ' -f2-
-  else
-    dpkg-query -W -f '${source:Package} ${source:Version}\n' "$1:$architecture"
-  fi
-}
-
 make_sbom() {
-  local libraries distribution=debian package
-  [ -n "${SYSROOT:-}" ] || distribution=$(sed -n 's/^ID=//p' /etc/os-release)
-  libraries=$(linked_packages | while read -r package; do source_of "$package" || exit; done)
   jq --arg version "$version" --arg created "$created" --arg sum "$(sum_of "$program")" --arg libraries "$libraries" \
-    --arg distribution "$distribution" --arg runtime "$runtime" -f packaging/sbom.jq src/Coreutil/packages.lock.json >"$1"
+    --arg runtime "$runtime" -f packaging/sbom.jq src/Coreutil/packages.lock.json >"$1"
 }
 
 mkdir -p "$release"

@@ -19,6 +19,7 @@ first(.dependencies[]) as $packages
     ($packages | to_entries[] | select(.value.type != "Project" and (.key | test("ILCompiler|ILLink") | not)) | dotnet("library"; .key; .value.resolved)),
     (("NETCore", "AspNetCore")
       | dotnet("framework"; "Microsoft.\(.).App.Runtime.\($runtime)"; $packages["Microsoft.DotNet.ILCompiler"].resolved)),
-    ($libraries | split("\n")[] | split(" ") | { type: "library", name: .[0], version: .[1], purl: "pkg:deb/\($distribution)/\(.[0])@\(.[1] | @uri)" })
+    ($libraries | split("\n")[] | split(" ")
+      | { type: "library", name: .[0], version: .[1], purl: "pkg:deb/\(.[2])/\(.[0])@\(.[1] | @uri)" })
   ]
 }

@@ -37,29 +37,54 @@ cached_apt() {
 host_apt() { cached_apt "$cache/apt/host" apt-get "$@"; }
 
 # other_apt SUITE ARCHITECTURE COMMAND ARGUMENT …: runs apt-get or apt-cache on a release of Debian.
+# The suite RELEASE-security stands for that release with all its updates.
 other_apt() {
-  local state=$cache/apt/$1-$2 mirror
+  local state=$cache/apt/$1-$2 sources
   local options=(
     -o "Dir::Etc::SourceList=$state/sources.list" -o "Dir::Etc::SourceParts=$state/none" -o "Dir::State::Status=/dev/null"
     -o "APT::Architecture=$2" -o "APT::Architectures=$2"
   )
-  mirror=$(debian_mirror) || return 1
+  sources=$(list_sources "$1") || return 1
   mkdir -p "$state/none"
-  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror $1 main" >"$state/sources.list"
+  echo "$sources" >"$state/sources.list"
   cached_apt "$state" "$3" "${options[@]}" "${@:4}"
+}
+
+# list_sources SUITE
+list_sources() {
+  local release=${1%-security} entry='deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg]' mirror security
+  mirror=$(debian_mirror) || return 1
+  echo "$entry $mirror $release main"
+  if [ "$1" != "$release" ]; then
+    security=$(listed_mirror Debian-Security) || security=${mirror%/}-security
+    echo "$entry $mirror $release-updates main"
+    echo "$entry $security $1 main"
+  fi
+}
+
+# newest_versions SUITE ARCHITECTURE PACKAGE …: prints PACKAGE=VERSION for each one.
+newest_versions() {
+  local log
+  # Without the option, apt-get keeps the old lists of a mirror that does not answer, and reports success.
+  if ! log=$(other_apt "$1" "$2" apt-get update --error-on=any 2>&1); then
+    say "cannot read Debian's list of packages for $1: $(grep -m 1 '^E:' <<<"$log" || tail -n 1 <<<"$log")"
+    return 1
+  fi
+  other_apt "$1" "$2" apt-cache show --no-all-versions "${@:3}" |
+    awk '$1 == "Package:" { name = $2 } $1 == "Version:" { print name "=" $2 }'
 }
 
 # Prints the address from which this machine takes Debian's packages. apt knows the label of a source only after an update.
 debian_mirror() {
-  listed_mirror && return 0
+  listed_mirror Debian && return 0
   host_apt update >&2
-  listed_mirror && return 0
+  listed_mirror Debian && return 0
   echo "apt-get reaches no mirror of Debian" >&2
   return 1
 }
 
 # shellcheck disable=SC2016 # apt-get replaces the name.
-listed_mirror() { host_apt indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p | grep .; }
+listed_mirror() { host_apt indextargets --format '$(REPO_URI)' "Label: $1" | sed -n 1p | grep .; }
 
 # make_root NAME SUITE PACKAGE,…: installs a minimal Debian with these packages in $cache/NAME. This takes about two minutes.
 make_root() {

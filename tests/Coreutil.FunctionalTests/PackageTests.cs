@@ -110,7 +110,8 @@ public sealed class PackageTests : IDisposable
 
         await Published.ShellAsync($"""
             export SOURCE_DATE_EPOCH=$(date +%s -d "$(jq -r .metadata.timestamp {release}/*.cdx.json)")
-            cp -R --parents packaging man docs LICENSE THIRD-PARTY-NOTICES *.md src/Coreutil/packages.lock.json out/coreutil {_directory.Path}
+            cp -R --parents packaging man docs LICENSE THIRD-PARTY-NOTICES *.md src/Coreutil/packages.lock.json {_directory.Path}
+            cp --parents out/coreutil out/coreutil.libraries {_directory.Path}
             cd {_directory.Path}
             umask 002; TZ=Asia/Tokyo packaging/package.sh out/coreutil again
             diff -r {release} again
