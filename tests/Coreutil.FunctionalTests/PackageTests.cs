@@ -130,6 +130,19 @@ public sealed class PackageTests : IDisposable
     }
 
     [Fact]
+    public async Task The_binary_has_OpenSSL_3_5_in_the_version_that_the_SBOM_names()
+    {
+        const string Filter = ".components[] | select(.name == \"openssl\").version";
+        string version = (await Published.ShellAsync($"jq -r '{Filter}' {await Published.Release}/*.cdx.json")).Split('-')[0];
+
+        string linked = await Published.ShellAsync("grep -aoE 'OpenSSL 3[.][0-9]+[.][0-9]+' out/coreutil | sort -u");
+
+        Assert.Equal($"OpenSSL {version}\n", linked);
+        Assert.SkipUnless(Directory.Exists(CacheDirectory.Of("sysroot-trixie-amd64")), "the libraries of Debian 13 are missing");
+        Assert.StartsWith("3.5.", version, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task An_upgrade_on_a_full_disk_leaves_the_old_program()
     {
         Assert.SkipUnless(Environment.UserName == "root", "mount needs root");

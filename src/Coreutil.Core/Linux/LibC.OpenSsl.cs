@@ -21,6 +21,9 @@ public static unsafe partial class LibC
     [LibraryImport(OpenSsl, EntryPoint = "SSL_CTX_set_ciphersuites", StringMarshalling = StringMarshalling.Utf8)]
     internal static partial int SetTls13Ciphers(nint context, string names);
 
+    [LibraryImport(OpenSsl, EntryPoint = "SSL_CTX_set_client_hello_cb")]
+    internal static partial void SetClientHelloCallback(nint context, delegate* unmanaged<nint, nint, nint, int> onHello, nint argument);
+
     [LibraryImport(OpenSsl, EntryPoint = "SSL_set_num_tickets")]
     internal static partial int SetTicketCount(nint connection, nuint count);
 

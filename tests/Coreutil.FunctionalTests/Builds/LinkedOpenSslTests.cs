@@ -21,6 +21,17 @@ public sealed class LinkedOpenSslTests : IDisposable
         default_properties = fips=yes
         """;
 
+    /// <summary>Lets curl show and accept weak certificates, so that each refusal is the program's.</summary>
+    private const string AnyStrength = """
+        openssl_conf = start
+        [start]
+        ssl_conf = tls
+        [tls]
+        system_default = defaults
+        [defaults]
+        CipherString = DEFAULT@SECLEVEL=0
+        """;
+
     private readonly TemporaryDirectory _directory = new();
     private readonly string _url = $"https://127.0.0.1:{FreePorts.Next()}";
 
@@ -30,6 +41,8 @@ public sealed class LinkedOpenSslTests : IDisposable
 
     private string[] EtcdctlOptions =>
         ["--endpoints", _url, "--ca-file", Certificate, "--cert-file", Certificate, "--key-file", Key, .. Patience.Split(' ')];
+
+    public LinkedOpenSslTests() => File.WriteAllText(_directory["curl.cnf"], AnyStrength);
 
     public void Dispose() => _directory.Dispose();
 
@@ -45,6 +58,52 @@ public sealed class LinkedOpenSslTests : IDisposable
 
         Assert.Equal("v\n", written.Of("etcdctl set"));
         Assert.Contains("\"value\":\"v\"", await Published.ShellAsync(Curl($"{protocol} {_url}/v2/keys/k")), StringComparison.Ordinal);
+    }
+
+    // Release 0.5.0 accepts each of these with OpenSSL 3.0, from a server and from a client (docs/reference/compatibility.md).
+    [Theory]
+    [InlineData("genrsa -traditional 1024", "-sha1")]
+    [InlineData("genrsa -3 2048", "-sha224 -set_serial -5")]
+    [InlineData("genrsa 2047", "-sha512 -set_serial 0")]
+    [InlineData("genrsa 2048", "-sigopt rsa_padding_mode:pss")]
+    [InlineData("ecparam -genkey -name prime256v1", "-sha1")]
+    [InlineData("ecparam -genkey -name secp384r1", "-sha384")]
+    [InlineData("ecparam -genkey -name secp521r1", "-sha512")]
+    public async Task An_old_or_unusual_certificate_still_works(string makeKey, string signature)
+    {
+        Assert.SkipUnless(File.Exists("/usr/bin/openssl"), "openssl is not installed");
+        await Published.ShellAsync($"""
+            cd {_directory.Path}
+            openssl {makeKey} >ca.key; openssl {makeKey} >{Key}
+            openssl req -x509 -key ca.key -subj /CN=ca -out ca.crt
+            openssl req -new -key {Key} -subj /CN=m -addext subjectAltName=IP:127.0.0.1 |
+              openssl x509 -req -CA ca.crt -CAkey ca.key -copy_extensions copy {signature} -out {Certificate}
+            cat ca.crt >>{Certificate}
+            """);
+        await using var etcd = await StartEtcdAsync([]);
+
+        var written = await Published.RunAsync(Published.Link("etcdctl"), [.. EtcdctlOptions, "set", "/k", "v"]);
+
+        Assert.Equal("v\n", written.Of("etcdctl set"));
+        Assert.Contains("\"value\":\"v\"", await Published.ShellAsync(Curl($"--tls-max 1.2 {_url}/v2/keys/k")), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_ingress_prefers_AES_128_and_sends_one_ticket_that_resumes_the_session()
+    {
+        await MakeCertificateAsync("rsa:2048");
+        var proxy = new ProxyCommands(_directory.Path, FreePorts.Next(), ["localhost"]);
+        await Published.ShellAsync($"cat {Certificate} {Key} >{proxy.Pem}");
+        string[] command = proxy.Ingress(Published.Binary);
+        await using var ingress = await Daemon.StartAsync(command[0], command[1..], () => Task.FromResult(proxy.TrySendTable()));
+        string visit = $@"printf 'GET / HTTP/1.0\r\n\r\n' | openssl s_client -connect 127.0.0.1:{proxy.Port} -servername localhost "
+            + "-ign_eof -ignore_unexpected_eof";
+
+        string first = await Published.ShellAsync($"{visit} -sess_out {_directory["session"]}");
+        string second = await Published.ShellAsync($"{visit} -sess_in {_directory["session"]}");
+
+        Assert.Single(first.Split('\n'), "Post-Handshake New Session Ticket arrived:");
+        Assert.Contains("Reused, TLSv1.3, Cipher is TLS_AES_128_GCM_SHA256", second, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -92,7 +151,8 @@ public sealed class LinkedOpenSslTests : IDisposable
             $"openssl req -x509 -newkey {keyKind} -nodes -subj /CN=m -addext subjectAltName=IP:127.0.0.1 -keyout {Key} -out {Certificate}");
     }
 
-    private string Curl(string arguments) => $"curl -fsS --cacert {Certificate} --cert {Certificate} --key {Key} {arguments}";
+    private string Curl(string arguments) =>
+        $"OPENSSL_CONF={_directory["curl.cnf"]} curl -fsS --cacert {Certificate} --cert {Certificate} --key {Key} {arguments}";
 
     private Task<Daemon> StartEtcdAsync(Dictionary<string, string> environment)
     {
