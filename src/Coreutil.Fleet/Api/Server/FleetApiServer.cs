@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Coreutil.Core.Files;
 using Coreutil.Core.Net;
+using Coreutil.Core.Tasks;
 using Coreutil.Core.Tls;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Settings;
@@ -23,6 +24,7 @@ internal sealed class FleetApiServer : IAsyncDisposable
     private const string OfListener = "this listener is read-only";
     private const string OfWorker = "a worker may not change the cluster: run the command on a member";
 
+    private static readonly TimeSpan _rosterTimeout = TimeSpan.FromSeconds(5);
     private static readonly object _readOnly = new();
     private static readonly object _watch = new();
     private readonly HttpServer _server;
@@ -199,8 +201,11 @@ internal sealed class FleetApiServer : IAsyncDisposable
         {
             listen.UseHttps(new TlsHandshakeCallbackOptions
             {
-                OnConnection = client => ValueTask.FromResult(
-                    tls.ForServer(reason => refused.Add(client.Connection.RemoteEndPoint, reason), client.Connection.Features.Set)),
+                OnConnection = async client =>
+                {
+                    await WaitForRosterAsync(roster, client.CancellationToken);
+                    return tls.ForServer(reason => refused.Add(client.Connection.RemoteEndPoint, reason), client.Connection.Features.Set);
+                },
             });
         }
 
@@ -215,6 +220,15 @@ internal sealed class FleetApiServer : IAsyncDisposable
             connection.Transport = new HttpTransport(connection.Transport);
             return next(connection);
         });
+    }
+
+    /// <summary>Holds a handshake back while a fleetd that has just started reads the roster, because it admits nobody before.</summary>
+    private static async Task WaitForRosterAsync(RosterWatch? roster, CancellationToken cancel)
+    {
+        if (roster is { FirstReading.IsCompleted: false })
+        {
+            await Waiting.AnyAsync(TimeProvider.System, _rosterTimeout, cancel, roster.FirstReading);
+        }
     }
 
     /// <summary>A worker may only read. The connection ends when its machine is removed.</summary>

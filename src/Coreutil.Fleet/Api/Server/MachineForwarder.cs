@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json;
+using Coreutil.Core.Net;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Machines;
@@ -17,6 +18,10 @@ internal sealed class MachineForwarder : IDisposable
 
     private const int LargestBody = 4 << 20;
 
+    // A dead machine must be noticed soon. One that accepts the connection gets longer, because its fleetd may be busy or just starting.
+    private static readonly TimeSpan _connectTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan _handshakeTimeout = TimeSpan.FromSeconds(10);
+
     private readonly HttpClient _http;
     private readonly ChangeSender _changes;
 
@@ -24,9 +29,9 @@ internal sealed class MachineForwarder : IDisposable
     public MachineForwarder(EtcdClientOptions tls)
     {
         // The other machine may be a worker. It must not redirect a request that has this machine's rights.
-        var handler = EtcdTls.CreateHandler(tls);
+        var handler = EtcdTls.CreateHandler(tls, ConnectAsync);
         handler.AllowAutoRedirect = false;
-        handler.ConnectTimeout = TimeSpan.FromSeconds(3);
+        handler.ConnectTimeout = _handshakeTimeout;
         _changes = new(handler);
         _http = new(handler) { Timeout = Timeout.InfiniteTimeSpan };
     }
@@ -152,9 +157,17 @@ internal sealed class MachineForwarder : IDisposable
         catch (Exception unreachable) when (unreachable is HttpRequestException or OperationCanceledException
             && !cancel.IsCancellationRequested)
         {
-            string cause = unreachable is HttpRequestException ? unreachable.Message : "no connection in time";
+            bool isTimeout = unreachable is OperationCanceledException or { InnerException: OperationCanceledException };
+            string cause = isTimeout ? "no connection in time" : unreachable.Message;
             throw new HttpRequestException($"does not answer on {address}: {cause}", unreachable);
         }
+    }
+
+    private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancel)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        timeout.CancelAfter(_connectTimeout);
+        return await ClientConnections.OpenAsync(context, timeout.Token);
     }
 
     /// <summary>Copies in both directions until one side ends. The other side then sees the end of its connection.</summary>

@@ -38,12 +38,10 @@ public sealed class AddressTests : IAsyncDisposable
 
             await _nodes.UntilActiveAsync(node, "a.service");
             Assert.Equal(before with { Address = "127.0.0.2" }, (await store.Roster.ReadAsync(Cancel)).Hosts[IdOf(node)]);
-            await UntilAsync(async () => await Record.ExceptionAsync(() => RestartAsync(node)) is null);
+            Assert.True(await api.RestartOnAsync("a.service", IdOf(node), Cancel));
         }
 
         Assert.Equal("127.0.0.2", (await store.Members!.ListAsync(Cancel)).Single(member => member.Name == "c").PeerHost);
-
-        async Task RestartAsync(NodeRequest node) => Assert.True(await api.RestartOnAsync("a.service", IdOf(node), Cancel));
     }
 
     [Fact]

@@ -35,9 +35,7 @@ public sealed class JoiningTests : IAsyncDisposable
         await seen.PutUnitAsync(Unit, "launched", [new("Service", "ExecStart", "/bin/false"), new("X-Fleet", "Global", "true")], Cancel);
         var units = _nodes[Request("b")].Unitd.Manager;
         await Eventually.IsTrueAsync(() => units.IsActive(Unit), "the unit does not run on the new machine");
-
-        // A fleetd runs units before it has read the roster and admits callers, and a busy one misses the timeout of a handshake.
-        await UntilAsync(() => seen.RestartOnAsync(Unit, joined, Cancel));
+        Assert.True(await seen.RestartOnAsync(Unit, joined, Cancel));
         Assert.Equal([$"Start {Unit}", $"Stop {Unit}", $"Start {Unit}"], units.Calls.Where(call => call.EndsWith($" {Unit}", StringComparison.Ordinal) && !call.StartsWith("Load", StringComparison.Ordinal)));
     }
 
