@@ -64,6 +64,9 @@ public sealed partial class RegistryOperations
         ThrowIfRefused(needsOperations && !hasOperations ? OperationRules.TooOld : null);
         var files = scope.Files;
         var overrides = FindOverrides(scope, undone, isOfFiles: secrets.Length == 0, snapshot);
+        Job[] keptRuns = undone is null ? [.. AdoptedRuns.Find(scope, snapshot)] : [];
+        overrides.Remarks.AddRange(keptRuns.Select(AdoptedRuns.Describe));
+        snapshot = snapshot with { Jobs = snapshot.Jobs.SetItems(keptRuns.ToDictionary(job => job.Name)) };
         var plan = Plan(request, [.. secrets.Select(secret => ChangeOf(secret, snapshot))], scope, overrides, snapshot) with { By = by };
         if (plan is { HasChanges: false, Secret: null, Undoes: { } number } && overrides.Kept.Count > 0)
         {
@@ -93,6 +96,7 @@ public sealed partial class RegistryOperations
             return deployment with { Operation = hasOperations ? await BeginCheckAsync(plan, snapshot, cancel) : null };
         }
 
+        await SaveAliasesAsync(keptRuns, cancel);
         await RestartKeptAsync(deployment, snapshot, cancel);
         await RegistryCall.RunAsync(() => registry.ForgetRunsAsync(PrunedRuns.FindObsolete(plan.App, snapshot), cancel));
         await RegistryCall.RunAsync(() => registry.ForgetDeploymentsAsync(AppHistory.FindExpired(deployment, snapshot), cancel));
@@ -236,6 +240,18 @@ public sealed partial class RegistryOperations
         var check = new Operation($"check-{Guid.NewGuid():N}", request, OperationPhase.Running, Finished: [], Pending: [], plan.Time);
         await RegistryCall.RunAsync(() => registry.BeginOperationAsync(check, files: [], cancel));
         return check.Id;
+    }
+
+    /// <summary>This comes before the plan, so that no machine finds the new file without its run.</summary>
+    private async Task SaveAliasesAsync(Job[] jobs, CancellationToken cancel)
+    {
+        foreach (var job in jobs)
+        {
+            await RegistryCall.RunAsync(registry.ChangeRunsAsync(job.Name, AddAlias, cancel));
+
+            RunRecord AddAlias(RunRecord found) =>
+                found.RunOf(job.Runs.Hash!) is null ? found : found with { Hash = job.Runs.Hash, Alias = job.Runs.Alias };
+        }
     }
 
     /// <summary>This comes before the plan, so that the engine never judges the failure of the earlier attempt.</summary>

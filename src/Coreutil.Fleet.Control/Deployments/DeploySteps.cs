@@ -246,7 +246,9 @@ public static class DeploySteps
             return "a deployment cannot change Global=: unload the unit first";
         }
 
-        if (old.Version == changed.Version && old is { RunsOnce: true, OnlyRun: { Result: RunResult.Failed or RunResult.Unknown } run })
+        bool getsAlias = old.Runs.Alias is { } alias && alias == changed.Application.OnceHash && alias != old.Application.OnceHash;
+        bool isSameJob = old.Version == changed.Version || getsAlias;
+        if (isSameJob && old is { RunsOnce: true, OnlyRun: { Result: RunResult.Failed or RunResult.Unknown } run })
         {
             // A restart cannot work while only the files have a unit that the job needs.
             var missing = Dependency.UnitsOf(old, DependencyKinds.All).Where(files.ContainsKey).Except(state.Jobs.Keys)

@@ -18,6 +18,9 @@ public sealed record RunRecord(
     public static RunRecord Damaged { get; } =
         new(new UnitRun("", default, RunResult.Running).Lose("its record in the registry is damaged"));
 
+    /// <summary>A second hash of the same job, whose stored file an adoption has changed.</summary>
+    public string? Alias { get; init; }
+
     /// <summary>The file of a job that no machine may claim, because its deployment has failed and takes it back.</summary>
     public string? Withdrawn { get; init; }
 
@@ -32,7 +35,7 @@ public sealed record RunRecord(
     public RunRecord Then(UnitRun next) => this with { Last = next, EarlierSuccess = LastSuccess };
 
     /// <summary>Returns the run of a job's file, or null if that file has not run.</summary>
-    public UnitRun? RunOf(string onceHash) => Hash is null || Hash == onceHash ? Last : null;
+    public UnitRun? RunOf(string onceHash) => Hash is null || Hash == onceHash || Alias == onceHash ? Last : null;
 
     /// <summary>Returns the record with the end of a run, unless a later run has taken its place.</summary>
     public RunRecord With(UnitRun ended) => Last?.IsSame(ended) == true ? this with { Last = ended } : this;

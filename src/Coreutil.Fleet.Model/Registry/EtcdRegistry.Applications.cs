@@ -68,7 +68,7 @@ public sealed partial class EtcdRegistry
                 return present;
             }
 
-            string json = JsonSerializer.Serialize(wanted, OperationJson.Default.RunRecord);
+            string json = OperationJson.WriteRuns(wanted);
             if (await keys.SwapAsync(paths.Runs(name), found, json, cancel) > 0)
             {
                 return wanted;

@@ -88,6 +88,8 @@ public sealed partial class OperationJson : JsonSerializerContext
     public static string WriteBackup(BackupRecord changed) =>
         JsonSerializer.Serialize(changed with { Revision = changed.Revision + 1 }, Default.BackupRecord);
 
+    public static string WriteRuns(RunRecord record) => JsonSerializer.Serialize(record, Default.RunRecord);
+
     public static RunRecord ReadRuns(string? text) =>
         text is null ? Jobs.RunRecord.Empty : TryRead(text, Default.RunRecord) ?? Jobs.RunRecord.Damaged;
 

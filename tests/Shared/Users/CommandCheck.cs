@@ -3,7 +3,7 @@ namespace Coreutil.Tests.Shared.Users;
 /// <summary>No job runs twice, too early or only in part, and the command of a timer runs only by order.</summary>
 internal sealed class CommandCheck
 {
-    private readonly HashSet<(string Unit, Tag Tag, bool NamesPrefix, bool NamesAdopted)> _done = [];
+    private readonly HashSet<(string Unit, Tag Tag)> _done = [];
     private readonly HashSet<string> _startedByHand = [];
 
     public IEnumerable<string> Judge(Step step)
@@ -11,11 +11,7 @@ internal sealed class CommandCheck
         NoteOrder(step);
         foreach (var start in step.Started.Where(start => !start.IsOfRun))
         {
-            // After an adoption, the same file can name another database, which makes it another job.
-            bool namesPrefix = step.After.Find(start.Unit)?.Text.Has($"={start.Tag.App}-{start.Tag.App[0]}") ?? true;
-            bool namesAdopted = step.After.Find(start.Unit) is { } job && job.Text.Has($"After={start.Tag.App[0]}")
-                && !job.Text.Has($"After={start.Tag.App}-");
-            if (start.Tag.Role == Role.Job && !_done.Add((start.Unit, start.Tag, namesPrefix, namesAdopted)))
+            if (start.Tag.Role == Role.Job && !_done.Add((start.Unit, start.Tag)))
             {
                 yield return $"twice: {start} has run before";
             }

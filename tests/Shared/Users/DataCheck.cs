@@ -5,9 +5,6 @@ internal sealed class DataCheck
 {
     private static readonly string[] _warnings = [" empty on ", " on an older copy ", " has two copies"];
 
-    // Data whose unit was on a machine without power. fleet cannot know whether it has started there.
-    private readonly HashSet<(string Data, string? Machine)> _unseen = [];
-
     // The last start on each volume or directory, on any machine.
     private readonly Dictionary<string, ProgramStart> _newest = [];
 
@@ -42,7 +39,6 @@ internal sealed class DataCheck
     {
         Read(step.Output, step.After);
         NoteOrder(step);
-        _unseen.UnionWith(step.Before.Units.Where(step.Before.IsOff).Select(unit => (unit.Tag.Data, unit.Machine)));
         _owned.UnionWith(step.After.Units.Where(unit => unit.Owner is not null).Select(unit => unit.Name));
         foreach (var start in step.Started.Where(start => start.Data.Length > 0 && !_split.Contains(start.Data)))
         {
@@ -156,8 +152,7 @@ internal sealed class DataCheck
         }
 
         bool couldReturn = hasOneCopy && step.Before.TakesUnits(newest.Machine) && step.After.TakesUnits(newest.Machine);
-        bool wasPlaced = step.Before.Units.Any(other => other.Tag.Data == start.Tag.Data && other.Machine == start.Machine)
-            || _unseen.Contains((start.Tag.Data, start.Machine));
+        bool wasPlaced = step.Before.Units.Any(other => other.Tag.Data == start.Tag.Data && other.Machine == start.Machine);
         return couldReturn && !wasPlaced ? $"away: {start} could have gone to the data of {newest}" : null;
     }
 }

@@ -113,9 +113,7 @@ internal sealed class ResultCheck
 
             // docs/reference/operations.md: an instance for which no machine fits passes if another one tests its file.
             bool isExcused = unit.Machine is null && !sight.HasAllMachines && units.Exists(sight.Runs);
-            bool hasLostPower = sight.Starts.LastOrDefault(start => start.Unit == unit.Name) is { } last
-                && (last.Tag, last.Machine) == (unit.Tag, sight.Off);
-            if ((IsMissing(unit, sight) && !isExcused && !hasLostPower) || (unit.Tag.IsFaulty && unit.Tag.IsService && sight.Runs(unit)))
+            if ((IsMissing(unit, sight) && !isExcused) || (unit.Tag.IsFaulty && unit.Tag.IsService && sight.Runs(unit)))
             {
                 yield return $"{unit.Name} is not healthy";
             }

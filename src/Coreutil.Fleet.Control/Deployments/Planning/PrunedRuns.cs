@@ -1,6 +1,7 @@
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Scheduling;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Deployments.Planning;
@@ -45,7 +46,7 @@ internal static class PrunedRuns
             {
                 if (deployment.PrunedRuns.TryGetValue(removal.Unit, out string? record))
                 {
-                    records[removal.Unit] = record;
+                    records[removal.Unit] = WithAlias(record, removal);
                 }
             }
         }
@@ -56,5 +57,16 @@ internal static class PrunedRuns
         bool ComesBack(DeployRemoval removal) => !snapshot.Jobs.ContainsKey(removal.Unit)
             && files.TryGetValue(removal.Unit, out var file)
             && (file.Hash == removal.From || UnitName.Suffix(removal.Unit) == "service");
+
+        string WithAlias(string record, DeployRemoval removal)
+        {
+            if (ClusterState.Of(snapshot).FindFile(removal.From) is not { } file)
+            {
+                return record;
+            }
+
+            var pruned = Job.Planned(removal.Unit, file, TargetState.Inactive) with { Runs = OperationJson.ReadRuns(record) };
+            return AdoptedRuns.Extend(pruned, files[removal.Unit], app) is { } runs ? OperationJson.WriteRuns(runs) : record;
+        }
     }
 }
