@@ -35,9 +35,15 @@ internal sealed class InspectionChecks(Func<string, Task<Outcome>> run)
 
         await ShellAsync($"cat /bin/bash | fleetctl exec {unit} -- cat | cmp - /bin/bash");
 
-        // podman exec itself sometimes loses the output of a command that ends with unread input.
-        string[] firstLines = isInPodman ? ["y\n", ""] : ["y\n"];
-        Assert.Contains(await ShellAsync($"yes 2>/dev/null | fleetctl exec {unit} head -n 1"), firstLines);
+        // Podman drops the output that it has not passed on when a command ends with unread input. So there the command waits until
+        // its line has arrived.
+        string firstLine = $"yes 2>/dev/null | fleetctl exec {unit} head -n 1";
+        string confirmedLine = $$"""
+            yes 2>/dev/null | fleetctl exec {{unit}} sh -c 'head -n 1; until [ -e /seen ]; do sleep 0.1; done' |
+              { read -r line; echo "$line"; fleetctl exec {{unit}} touch /seen </dev/null; cat; }
+            exit ${PIPESTATUS[1]}
+            """;
+        Assert.Equal("y\n", await ShellAsync(isInPodman ? confirmedLine : firstLine));
 
         // The command sees the size and its change, and gets Ctrl-C as a key. The local terminal is as before afterwards.
         string screen = await ShellAsync($$"""

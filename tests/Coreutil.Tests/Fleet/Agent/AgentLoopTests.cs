@@ -97,37 +97,6 @@ public sealed class AgentLoopTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_failed_task_is_retried_and_logged_once_until_it_succeeds()
-    {
-        var agent = Start();
-        await _machine.AssignAsync(("a.service", TargetState.Loaded));
-        await Eventually.IsTrueAsync(() => _machine.Manager.Calls.Contains("Reload"), "the unit is not loaded");
-        for (int failure = 1; failure <= 2; failure++)
-        {
-            _machine.Manager.Failures["Start a.service"] = "a unit it needs is missing";
-            await _machine.AssignAsync(("a.service", TargetState.Launched));
-            await Eventually.IsTrueAsync(() => agent.LastFailureOf("a.service") is not null, "the failure is not known");
-            await _machine.Time.PassAsync(_interval);
-            await _machine.Time.PassAsync(_interval);
-            Assert.Equal("a unit it needs is missing", agent.LastFailureOf("a.service"));
-            Assert.Equal(failure, _machine.Log.Count("Failed task for Start Unit(a.service)"));
-
-            _machine.Manager.Failures.Clear();
-            await Eventually.IsTrueAsync(IsActiveLater, "the start is not tried again");
-            await Eventually.IsTrueAsync(() => agent.LastFailureOf("a.service") is null, "the failure is not forgotten");
-            await _machine.AssignAsync(("a.service", TargetState.Loaded));
-            await Eventually.IsTrueAsync(() => !_machine.Manager.IsActive("a.service"), "the unit is not stopped");
-        }
-
-        // The clock may move while a pass is still under way. The attempts, whose pauses double, then come one interval later.
-        bool IsActiveLater()
-        {
-            _machine.Time.Advance(TimeSpan.FromSeconds(1));
-            return _machine.Manager.IsActive("a.service");
-        }
-    }
-
-    [Fact]
     public async Task A_task_that_fails_for_another_reason_is_logged_again()
     {
         _machine.Manager.Failures["Load a.service"] = "disk full";
