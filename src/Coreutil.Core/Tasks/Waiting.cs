@@ -10,7 +10,18 @@ public static class Waiting
     {
         // Round up to whole milliseconds. A fraction would be cut off, and the caller would loop without waiting.
         var whole = TimeSpan.FromMilliseconds(Math.Ceiling(atMost.TotalMilliseconds));
-        await Task.WhenAny(tasks).WaitAsync(whole, time, cancel).EndAsync();
+
+        // WaitAsync would capture a stack trace at each timeout, and leave its continuation on tasks that last for months.
+        var due = new TaskCompletionSource();
+        var first = Task.WhenAny([.. tasks, due.Task]);
+        if (!first.IsCompleted && whole != TimeSpan.Zero)
+        {
+            using var timer = time.CreateTimer(_ => due.TrySetResult(), state: null, whole, Timeout.InfiniteTimeSpan);
+            using var cancellation = cancel.Register(() => due.TrySetResult());
+            await first.EndAsync();
+        }
+
+        due.TrySetResult();
         cancel.ThrowIfCancellationRequested();
     }
 
