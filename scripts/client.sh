@@ -6,7 +6,7 @@ publish_client() {
   local directory=${out:?}/client/$1
   need_sdk
   rm -rf "$directory"
-  dotnet publish src/Coreutil.Client -c "${configuration:?}" -nodeReuse:false -v quiet -p:RunAnalyzers=false \
+  dotnet publish src/Coreutil.Client -c "${configuration:?}" -nodeReuse:false -v quiet \
     -p:TargetRuntime="$1" -o "$directory" "${@:2}"
   say "out/client/$1/fleetctl: $(stat -c %s "$directory/fleetctl") bytes"
 }
