@@ -122,12 +122,14 @@ install_all() {
 
   # All files are on the disk before the first one is replaced. A full disk therefore leaves the old version intact.
   while IFS= read -r file; do
-    mkdir -p "$root/${file%/*}"
+    [ -d "$root/${file%/*}" ] || mkdir -p "$root/${file%/*}"
     cp -Pf "$tree/$file" "$root/$file.coreutil-new" || fail "cannot write $root/$file: nothing was replaced"
   done <"$work/files"
   [ -n "$root" ] || "/$prefix/bin/coreutil.coreutil-new" --version >/dev/null || fail "the program does not run on this $(uname -m) machine: nothing was replaced"
   cat "$work/files" >>"$list"
-  while IFS= read -r file; do [ -L "$tree/$file" ] || sync "$root/$file.coreutil-new"; done <"$work/files"
+  set --
+  while IFS= read -r file; do [ -L "$tree/$file" ] || set -- "$@" "$root/$file.coreutil-new"; done <"$work/files"
+  sync "$@"
   while IFS= read -r file; do mv -f "$root/$file.coreutil-new" "$root/$file"; done <"$work/files"
   grep -vxF -f "$work/files" "$list" | remove_all
   cp "$work/files" "$list"
