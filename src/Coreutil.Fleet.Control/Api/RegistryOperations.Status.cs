@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Engine.Moves;
 using Coreutil.Fleet.Engine.Runners;
@@ -17,6 +18,9 @@ namespace Coreutil.Fleet.Api;
 public sealed partial class RegistryOperations
 {
     private const int LongestId = 64;
+
+    // A status costs a pass of the planner, and a client asks several times a second. It changes only with the snapshot.
+    private readonly ConditionalWeakTable<RegistrySnapshot, OperationStatus> _lastStatus = [];
 
     public async Task<OperationStatus> BeginAsync(OperationRequest request, CancellationToken cancel) =>
         (await SubmitAsync(request, cancel)).Status;
@@ -69,7 +73,12 @@ public sealed partial class RegistryOperations
     public async Task<OperationStatus> ReadAsync(string id, CancellationToken cancel)
     {
         var snapshot = await read(cancel);
-        var status = FindStatus(id, snapshot);
+        if (!_lastStatus.TryGetValue(snapshot, out var status) || status.Id != id)
+        {
+            status = FindStatus(id, snapshot);
+            _lastStatus.AddOrUpdate(snapshot, status);
+        }
+
         if (status.Waiting is null || DrainRules.FindDraining(snapshot) is not [_, ..] units)
         {
             return status;

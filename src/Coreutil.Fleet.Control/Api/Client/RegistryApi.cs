@@ -54,7 +54,7 @@ public sealed class RegistryApi : IFleetApi, IDisposable
         _etcd = new(_ => Task.FromResult(EtcdHealth.Unknown("a simulated store has no members")), time);
     }
 
-    public IOperationsApi Operations => new RegistryOperations(_registry, ReadAsync, _time) { Files = Files };
+    public IOperationsApi Operations => field ??= new RegistryOperations(_registry, ReadAsync, _time) { Files = Files };
 
     /// <summary>Only a simulation has them.</summary>
     public IFilesApi? Files { get; internal init; }

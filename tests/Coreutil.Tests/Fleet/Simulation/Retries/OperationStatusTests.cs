@@ -14,6 +14,20 @@ public sealed class OperationStatusTests : IDisposable
     public void Dispose() => _fleet.Dispose();
 
     [Fact]
+    public async Task Clients_of_one_fleetd_each_get_the_present_status_of_their_own_operation()
+    {
+        _fleet.Start(Text("v"), "a", "b");
+        string first = Begin(new(OperationKind.Restart) { Units = ["a.service"] });
+        string second = Begin(new(OperationKind.Restart) { Units = ["b.service"] });
+        var operations = _fleet.Operations;
+
+        Assert.Equal(first, (await operations.ReadAsync(first, CancellationToken.None)).Id);
+        Assert.Equal(second, (await operations.ReadAsync(second, CancellationToken.None)).Id);
+        Finish(second);
+        Assert.Equal(OperationPhase.Done, (await operations.ReadAsync(second, CancellationToken.None)).Phase);
+    }
+
+    [Fact]
     public void A_restart_goes_on_without_a_client_and_across_engines_and_is_not_repeated()
     {
         _fleet.Start(Text("v"), "a", "b", "c");
