@@ -29,6 +29,7 @@ internal sealed class LoneMember : IAsyncDisposable
         AdvertiseClientUrls = [Url],
         ListenPeerUrls = [],
         HeartbeatInterval = TimeSpan.FromMilliseconds(10),
+        PasswordCost = 4,
     };
 
     public KeysApi Keys => new(_http);

@@ -25,7 +25,7 @@ public sealed class AccountCommandTests : Etcdctl3Bench
     [Fact]
     public async Task The_password_comes_from_a_flag_a_file_or_the_prompt_and_health_needs_no_right()
     {
-        await Member.StartAsync(Config with { PasswordCost = 4 });
+        await Member.StartAsync(Config);
         await CtlAsync(Own, "user add root:secret", "user add ann --new-user-password a:b", "role add root", "auth enable");
         await File.WriteAllTextAsync(PathOf("password"), "a:b\r\n", Cancel);
         const string Line = "etcdctl3 endpoint health --user ann";

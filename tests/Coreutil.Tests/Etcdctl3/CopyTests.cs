@@ -327,7 +327,7 @@ public sealed class CopyTests : Etcdctl3Bench
     public async Task Guests_are_said_to_lose_their_access_in_upstream_etcd()
     {
         await using var target = await StartUpstreamAsync();
-        await Member.StartAsync(Config with { PasswordCost = 4 });
+        await Member.StartAsync(Config);
         await CtlAsync(Own, "user add root:pw", "role add guest", "auth enable");
 
         Assert.Matches("(?s)Clients must log in now.*Restart all clients", await CtlAsync(Own, $"--user root:pw copy {target.Url}"));
@@ -336,7 +336,7 @@ public sealed class CopyTests : Etcdctl3Bench
     [Fact]
     public async Task A_guest_neither_lists_the_expiring_keys_nor_raises_the_quota()
     {
-        await Member.StartAsync(Config with { PasswordCost = 4 });
+        await Member.StartAsync(Config);
         await CtlAsync(Own, "user add root:pw", "role add guest", "role grant-permission guest read /a", "auth enable");
 
         await RefusalOfAsync(Client.CallAsync("coreutil.Copy/Describe", new EmptyRequest()));
@@ -347,8 +347,8 @@ public sealed class CopyTests : Etcdctl3Bench
     private async Task<LoneMember> StartBothAsync()
     {
         var target = new LoneMember();
-        await Member.StartAsync(Config with { PasswordCost = 4 });
-        await target.StartAsync(target.Config with { EnablesV3 = true, PasswordCost = 4 });
+        await Member.StartAsync(Config);
+        await target.StartAsync(target.Config with { EnablesV3 = true });
         return target;
     }
 }

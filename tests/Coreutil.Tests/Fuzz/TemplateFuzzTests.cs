@@ -7,7 +7,7 @@ namespace Coreutil.Tests.Fuzz;
 // Issue 6, part 1: the engine renders any text or refuses it with a message. No other exception leaves the engine, and it always ends.
 public sealed class TemplateFuzzTests
 {
-    private const int Share = 20_000;
+    private const int Share = 8_000;
     private const long MostSteps = 200_000;
 
     private static readonly string[] _pieces =

@@ -23,6 +23,12 @@ internal sealed record Caller(string Name, Uri Url, string? Pem = null)
     public async Task<(bool IsAdmitted, string Answer)> AskAsync(RouteRow row)
     {
         using var http = Connect();
+        return await AskAsync(row, http);
+    }
+
+    /// <param name="http">The result of <see cref="Connect"/>. A caller that keeps it saves a handshake for each row.</param>
+    public async Task<(bool IsAdmitted, string Answer)> AskAsync(RouteRow row, HttpClient http)
+    {
         using var request = RequestOf(row);
         try
         {
@@ -57,12 +63,13 @@ internal sealed record Caller(string Name, Uri Url, string? Pem = null)
             || refusalsOfV3.Any(refusal => text.Contains(refusal, StringComparison.Ordinal));
     }
 
-    private HttpClient Connect()
+    public HttpClient Connect()
     {
         // It trusts any server, so that a failed handshake is always the server's decision.
         var options = new EtcdClientOptions { Endpoints = [Url], CertFile = Pem, KeyFile = Pem, Servers = new(_ => null) };
         var handler = EtcdTls.CreateHandler(options, UnixUrl.Is(Url) ? (_, stop) => UnixSocket.ConnectAsync(Url.LocalPath, stop) : null);
         handler.AllowAutoRedirect = false;
+        handler.ResponseDrainTimeout = TimeSpan.Zero;
         return new(handler) { BaseAddress = UnixUrl.Is(Url) ? new("http://localhost") : Url, Timeout = Eventually.Timeout };
     }
 

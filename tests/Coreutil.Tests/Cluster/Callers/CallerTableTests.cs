@@ -116,13 +116,14 @@ public sealed partial class CallerTableTests
     private async Task<List<string>> AskAllAsync(CallerSite site, bool hasLogins)
     {
         var faults = new List<string>();
+        var clients = site.Callers.Values.SelectMany(all => all).Distinct().ToDictionary(caller => caller, caller => caller.Connect());
         int requests = 0;
         foreach (var row in _rows)
         {
             foreach (var caller in site.Callers.GetValueOrDefault(row.Server, []))
             {
                 requests++;
-                var (isAdmitted, answer) = await caller.AskAsync(row);
+                var (isAdmitted, answer) = await caller.AskAsync(row, clients[caller]);
                 if (isAdmitted != row.Admitted.Contains(caller.Name))
                 {
                     faults.Add($"{row} {(isAdmitted ? "admits" : "refuses")} {caller.Name}: {answer.ReplaceLineEndings(" ")}");
@@ -135,6 +136,7 @@ public sealed partial class CallerTableTests
             }
         }
 
+        clients.Values.ToList().ForEach(client => client.Dispose());
         TestContext.Current.TestOutputHelper!.WriteLine($"{requests} requests for {_rows.Count} rows");
         return faults;
     }

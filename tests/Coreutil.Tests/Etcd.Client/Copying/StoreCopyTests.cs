@@ -21,8 +21,8 @@ public sealed class StoreCopyTests : Etcdctl3Bench, IAsyncLifetime
     private readonly Dictionary<string, Func<Task>> _before = [];
 
     public async ValueTask InitializeAsync() => await Task.WhenAll(
-        Member.StartAsync(Config with { PasswordCost = 4 }),
-        _target.StartAsync(_target.Config with { EnablesV3 = true, PasswordCost = 4 }));
+        Member.StartAsync(Config),
+        _target.StartAsync(_target.Config with { EnablesV3 = true }));
 
     async ValueTask IAsyncDisposable.DisposeAsync()
     {

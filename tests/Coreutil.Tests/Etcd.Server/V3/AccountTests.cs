@@ -30,7 +30,7 @@ public sealed class AccountTests : MemberWithV3
     [Fact]
     public async Task A_token_holds_for_the_gateway_until_its_lifetime_ends()
     {
-        await Member.StartAsync(Config with { PasswordCost = 4, TokenLifetime = new(TimeSpan.FromHours(1), IsRenewedByUse: true) });
+        await Member.StartAsync(Config with { TokenLifetime = new(TimeSpan.FromHours(1), IsRenewedByUse: true) });
         await Client.CallAsync($"{Auth}/UserAdd", new AuthUserAddRequest { Name = "root", Password = "secret" });
         await Client.CallAsync($"{Auth}/UserAdd", new AuthUserAddRequest { Name = "ops/ann", Password = "secret" });
         await Client.CallAsync($"{Auth}/UserGrantRole", new AuthUserGrantRoleRequest { User = "ops/ann", Role = "root" });
@@ -51,7 +51,7 @@ public sealed class AccountTests : MemberWithV3
     [Fact]
     public async Task An_open_call_renews_its_lease_after_its_token_has_ended()
     {
-        await Member.StartAsync(Config with { PasswordCost = 4, TokenLifetime = new(TimeSpan.FromSeconds(0.5), IsRenewedByUse: false) });
+        await Member.StartAsync(Config with { TokenLifetime = new(TimeSpan.FromSeconds(0.5), IsRenewedByUse: false) });
         var renewal = new LeaseKeepAliveRequest { ID = (await Client.GrantAsync(600)).ID };
         await Client.CallAsync($"{Auth}/UserAdd", new AuthUserAddRequest { Name = "root", Password = "secret" });
         await Client.CallAsync($"{Auth}/AuthEnable", new EmptyRequest());

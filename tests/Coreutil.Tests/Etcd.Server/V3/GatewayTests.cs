@@ -53,7 +53,7 @@ public sealed class GatewayTests : MemberWithV3
     [Fact]
     public async Task A_browser_gives_its_token_as_a_protocol_of_the_WebSocket()
     {
-        await Member.StartAsync(Config with { PasswordCost = 4 });
+        await Member.StartAsync(Config);
         await Client.CallAsync("etcdserverpb.Auth/UserAdd", new AuthUserAddRequest { Name = "root", Password = "pw" });
         await Client.CallAsync("etcdserverpb.Auth/UserGrantRole", new AuthUserGrantRoleRequest { User = "root", Role = "root" });
         await Client.CallAsync("etcdserverpb.Auth/AuthEnable", new EmptyRequest());

@@ -161,7 +161,9 @@ internal sealed class FakeKeys(TimeProvider? time = null) : IKeysApi
                 return Answer(new("get", WithTimeLeft(node)));
             }
 
-            ImmutableArray<KeyNode> below = [.. _nodes.Values.Where(other => other.Key.StartsWith(key + "/", StringComparison.Ordinal)).Select(WithTimeLeft)];
+            string prefix = $"{key}/";
+            ImmutableArray<KeyNode> below =
+                [.. _nodes.Values.Where(other => other.Key.StartsWith(prefix, StringComparison.Ordinal)).Select(WithTimeLeft)];
             return below.IsEmpty ? Refuse(EtcdErrorCode.KeyNotFound, key) : Answer(new("get", new() { Key = key, IsDirectory = true, Nodes = below }));
         }
     }

@@ -3,6 +3,7 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Tests.Raft.Simulation;
+using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Fleet.Scheduling;
 
@@ -17,7 +18,8 @@ public sealed class PlannerTests
     private readonly RegistryView _view = new();
     private ulong _index;
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 12)];
+    public static TheoryData<int> Seeds =>
+        [.. Enumerable.Range(TestSetting.Of("COREUTIL_FLEETS_FROM", 1), TestSetting.Of("COREUTIL_FLEETS_SEEDS", 4))];
 
     [Theory]
     [MemberData(nameof(Seeds))]

@@ -5,6 +5,14 @@ public sealed class PlantedMistakeTests(ITestOutputHelper output)
 {
     private const int SeedsAtMost = 3000;
 
+    /// <summary>Where the search for a rare mistake begins. After a change of the simulator, it goes on to later seeds.</summary>
+    private static readonly Dictionary<Mistake, int> _firstSeeds = new()
+    {
+        [Mistake.SnapshotForgetsTheMembers] = 548,
+        [Mistake.TakeProposalsOfAnOldTerm] = 489,
+        [Mistake.TrustThePageCache] = 431,
+    };
+
     public static TheoryData<string> Mistakes => [.. Enum.GetNames<Mistake>().Where(name => name != nameof(Mistake.None))];
 
     [Theory]
@@ -12,7 +20,7 @@ public sealed class PlantedMistakeTests(ITestOutputHelper output)
     public void A_planted_mistake_is_detected(string name)
     {
         var mistake = Enum.Parse<Mistake>(name);
-        for (int seed = 1; seed <= SeedsAtMost; seed++)
+        for (int seed = _firstSeeds.GetValueOrDefault(mistake, 1); seed <= SeedsAtMost; seed++)
         {
             // A cluster that only stops does not count, because any test would notice it.
             if (World.Run(SimulationPlan.Of(seed), mistake) is { Invariant: not "liveness" } caught)

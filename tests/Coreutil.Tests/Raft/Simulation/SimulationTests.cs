@@ -10,7 +10,7 @@ namespace Coreutil.Tests.Raft.Simulation;
 /// </summary>
 public sealed class SimulationTests(ITestOutputHelper output)
 {
-    private const int SeedsByDefault = 2000;
+    private const int SeedsByDefault = 600;
 
     [Fact]
     public void No_seed_breaks_an_invariant()

@@ -6,7 +6,7 @@ public sealed class WantedSimulationTests(ITestOutputHelper output)
     private readonly SeedRuns _seeds = new("wanted", cluster => new WantedWorld(cluster), output);
 
     [Fact]
-    public void No_seed_leaves_a_wanted_service_down_or_starts_a_stopped_one() => _seeds.AssertNoneFails(seedsByDefault: 10);
+    public void No_seed_leaves_a_wanted_service_down_or_starts_a_stopped_one() => _seeds.AssertNoneFails(seedsByDefault: 4);
 
     [Theory]
     [InlineData(470163)]

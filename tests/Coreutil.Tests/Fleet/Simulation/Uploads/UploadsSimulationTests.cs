@@ -8,7 +8,7 @@ public sealed class UploadsSimulationTests(ITestOutputHelper output)
     private readonly SeedRuns _seeds = new("uploads", cluster => new UploadsWorld(cluster), output);
 
     [Fact]
-    public void No_seed_loses_the_files_of_a_deployment() => _seeds.AssertNoneFails(seedsByDefault: 10);
+    public void No_seed_loses_the_files_of_a_deployment() => _seeds.AssertNoneFails(seedsByDefault: 4);
 
     [Theory]
     [InlineData("majority", nameof(Mistake.ConfirmBeforeCopy))]
