@@ -8,6 +8,8 @@ configuration=Release
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_SKIP_FIRST_TIME_EXPERIENCE=1 MSBUILDTERMINALLOGGER=off
 # The compilers and tests end too soon to gain from the profiles that the runtime would collect.
 export DOTNET_TieredPGO=0
+# The runtime would map each page of compiled code twice, which slows down the start of every compiler and test.
+export DOTNET_EnableWriteXorExecute=0
 # The C compiler compiles only the .NET runtime's TLS sources. They cause this warning.
 export CFLAGS="${CFLAGS:-} -Wno-unused-value"
 # The runtime's build script gives cmake an option that cmake does not use, and cmake would warn.
@@ -24,8 +26,10 @@ fail() { say "$*"; exit 1; }
 . scripts/peers.sh
 . scripts/other-builds.sh
 . scripts/releases.sh
+. scripts/test-long.sh
 . scripts/test-runs.sh
 . scripts/test-suites.sh
+. scripts/test-stages.sh
 . scripts/virtual-machines.sh
 
 usage() {
@@ -38,6 +42,8 @@ usage: ./build.sh VERB
   test PATTERN      run the tests of both commands whose NAMESPACE.CLASS.METHOD matches a regular expression, in any case
   test-system PATTERN
                     the same, but always with the native binary
+  stage NAME …      run these stages of CI alone: lint, build, unit and loopback of test;
+                    publish, unit-system, etcd, unitd, fleet, containers, sites, guides, releases and other of test-system
   publish           make out/coreutil (one static binary) and its links in out/bin
   publish --arch A  make out/A/coreutil for the architecture arm64 or x86-64
   install DESTDIR   install the binary, links, units, man pages and completions below DESTDIR
@@ -50,6 +56,8 @@ usage: ./build.sh VERB
   clean             remove everything that was built
 
 Long tests:
+  test-long [STAGE …]
+      run all that CI leaves out, or these stages of it, and end with one table; --list shows the verbs of each stage (needs root)
   faults [--rounds N] [--seed S]
       kill, freeze, cut off and slow down real etcd members under load, and check the clients' histories (needs root)
   simulate [--seeds N] [--from S]
@@ -67,6 +75,8 @@ Long tests:
       render random templates, and check that confd always ends
   fuzz --target unitd [--seconds N] [--seed S]
       give unitd random unit files and notifications, and check that it still answers
+  fuzz --target scenarios [--seed S]
+      run 40 random scenarios under unitd and under systemd, and compare them (needs root)
   fuzz --target ingress [--seconds N] [--seed S]
       send random requests through the ingress, nginx and Caddy, and check that each arrives once, alone and unchanged (needs micromamba)
   soak [--rounds N]
@@ -82,6 +92,8 @@ Long tests:
       restart or kill fleetd 200 times beside a busy Docker, and check that a healthy container is never withdrawn (needs root)
   soak --target alerts
       cause the alerts on three members and a worker, and compare a receiver with Prometheus (needs root, and takes 15 minutes)
+  soak --target repetitions
+      run the system tests that repeat the path of another one, such as on a second store or engine (needs root)
   kubernetes
       run kube-apiserver and kubectl on three members, and kill them in turn (needs root and micromamba)
   upgrade VERSION|COMMIT
@@ -153,9 +165,12 @@ need() { want "$@" || exit 1; }
 
 # ---- verbs ----------------------------------------------------------------------------------------------------------
 
+# with_large_heap COMMAND …: a compiler keeps most of what it allocates, so collections after each 256 MiB waste less than frequent ones.
+with_large_heap() { DOTNET_GCgen0size=10000000 DOTNET_gcConcurrent=0 DOTNET_GCDynamicAdaptationMode=0 "$@"; }
+
 build() {
   need_sdk
-  dotnet build coreutil.sln -c $configuration -nodeReuse:false -v quiet
+  with_large_heap dotnet build coreutil.sln -c $configuration -nodeReuse:false -v quiet
 }
 
 install_tree() {
@@ -240,12 +255,18 @@ fuzz() {
       export COREUTIL_FUZZ_SECONDS=$seconds COREUTIL_FUZZ_SEED=$seed
       run_tests Coreutil.Tests -class '*.UnitdFuzzTests'
       run_long '*.UnitdFuzzTests' ;;
+    scenarios)
+      [ "$(id -u)" = 0 ] || fail "fuzz --target scenarios needs root, because it boots hosts with systemd"
+      provide_system_peers
+      launcher=(with_peers)
+      say "seed $seed"
+      COREUTIL_SEED=$seed COREUTIL_SCENARIOS='random-.*' run_long '*.Units.DifferentialTests' ;;
     ingress)
       provide_example_peers || exit 1
       from_conda caddy caddy || exit 1
       say "$seconds seconds, from seed $seed"
       COREUTIL_FUZZ_SECONDS=$seconds COREUTIL_FUZZ_SEED=$seed run_long '*.IngressDifferentialTests' ;;
-    *) fail "fuzz has no target '$target'; targets: etcd template unitd ingress" ;;
+    *) fail "fuzz has no target '$target'; targets: etcd template unitd scenarios ingress" ;;
   esac
 }
 
@@ -254,6 +275,7 @@ soak() {
   options target=crashes rounds= -- "$@"
   case $target in
     crashes) COREUTIL_SOAK=1 COREUTIL_CRASH_ROUNDS=${rounds:-100} run_long '*EtcdCrashTests' '*.Etcd.WatchTests' ;;
+    repetitions) run_repetitions ;;
     growth) COREUTIL_GROWTH_ROUNDS=${rounds:-3000} run_long '*.GrowthSoakTests' ;;
     memory)
       [ "$(id -u)" = 0 ] || fail "soak --target memory needs root, because it creates cgroups"
@@ -274,7 +296,7 @@ soak() {
       provide_system_peers
       launcher=(with_peers)
       COREUTIL_SOAK=1 COREUTIL_BACKUP_ROUNDS=${rounds:-20} run_long '*.FunctionalTests.Backups.*' ;;
-    *) fail "soak has no target '$target'; targets: alerts backups crashes growth memory restarts" ;;
+    *) fail "soak has no target '$target'; targets: alerts backups crashes growth memory repetitions restarts" ;;
   esac
 }
 
@@ -336,7 +358,7 @@ simulate() {
       prefix=COREUTIL_FLEETS seeds=${seeds:-500}
       tests=(-method '*.FleetSimulationTests.No_seed_*' -method '*.OperationsSimulationTests.No_seed_*'
         -method '*.WantedSimulationTests.No_seed_*' -method '*.PruningSimulationTests.No_seed_*'
-        -method '*.UploadsSimulationTests.No_seed_*'
+        -method '*.UploadsSimulationTests.No_seed_*' -method '*.PlannerTests.After_any_changes_*'
         -method '*.ApplicationsSimulationTests.No_seed_*' -method '*.RetriesSimulationTests.No_seed_*') ;;
     user)
       prefix=COREUTIL_USERS seeds=${seeds:-1000}
@@ -376,6 +398,8 @@ case $verb in
   check) check ;;
   test) if [ $# = 0 ]; then run_quick_suite; else run_matching_tests quick "$@"; fi ;;
   test-system) if [ $# = 0 ]; then run_system_suite; else run_matching_tests system "$@"; fi ;;
+  stage) run_stages "$@" ;;
+  test-long) test_long "$@" ;;
   publish) publish "$@" ;;
   install) install_tree "$@" ;;
   package) if [ "$*" = --client ]; then package_client; else package "$@"; fi ;;

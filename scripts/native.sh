@@ -33,7 +33,7 @@ need_toolchain() { need clang=clang lld=ld.lld cmake=cmake make=make pkgconf=pkg
 # Puts qemu-user into PATH. It is only unpacked, because its installation would register it in this machine's kernel (binfmt_misc).
 need_emulator() {
   unpack_packages qemu-user bookworm "$host_architecture" qemu-user-static || exit 1
-  PATH=$cache/qemu-user/usr/bin:$PATH
+  PATH=${cache:?}/qemu-user/usr/bin:$PATH
 }
 
 # compile_native DIRECTORY
@@ -48,8 +48,8 @@ compile_native() {
   rm -rf "$artifacts"/bin/*/*/native "$artifacts"/obj/*/*/libs
   # The generator of [LoggerMessage] writes its classes in a random order. Debug symbols would carry that order into the ID of each
   # assembly, and so into the binary. The analyzers belong to the verb build.
-  with_libraries dotnet publish src/Coreutil/Coreutil.csproj -c "${configuration:?}" -nodeReuse:false -v quiet -p:DebugType=none \
-    -p:RunAnalyzers=false -p:TargetRuntime="$runtime" -p:SysRoot="${sysroot?}" --artifacts-path "$artifacts" -o "$1"
+  with_libraries with_large_heap dotnet publish src/Coreutil/Coreutil.csproj -c "${configuration:?}" -nodeReuse:false -v quiet \
+    -p:DebugType=none -p:RunAnalyzers=false -p:TargetRuntime="$runtime" -p:SysRoot="${sysroot?}" --artifacts-path "$artifacts" -o "$1"
 }
 
 # publish [--arch NAME]

@@ -26,11 +26,13 @@ upgrade() {
   long_summary
 }
 
+list_releases() { basename -a tests/releases/*/ | sort -V; }
+
 # commit_of_release latest|VERSION|COMMIT: prints the full hash. It names the reason and returns 1 if this clone lacks the commit.
 commit_of_release() {
   local name=$1
   if [ "$name" = latest ]; then
-    name=$(basename -a tests/releases/*/ | sort -V | tail -n 1)
+    name=$(list_releases | tail -n 1)
   fi
   if [ -f "tests/releases/$name/commit" ]; then
     name=$(<"tests/releases/$name/commit")

@@ -93,10 +93,10 @@ run_tests() {
   all_results+=$last_results$'\n'
 }
 
-# Runs all functional tests. A failed one runs a second time only if the list of repeatable tests allows it.
+# run_functional_tests [XUNIT_OPTION …]: a failed test runs a second time only if the list of repeatable tests allows it.
 run_functional_tests() {
   local name=Coreutil.FunctionalTests test failures passes
-  run_tests "$name"
+  run_tests "$name" "$@"
   while read -r -u 3 test _; do
     failures=$(count_results Fail "$name.$test")
     [ "$failures" -gt 0 ] || continue

@@ -12,31 +12,47 @@ only_loopback=(-trait Suite=Loopback)
 
 check() {
   begin_phases
-  check_and_run_unit_tests
+  lint_and_build
+  run_unit_tests
   summary
 }
 
 run_quick_suite() {
   begin_phases
-  check_and_run_unit_tests
-  phase "end-to-end tests" on_managed_build run_tests "$functional_tests" "${only_loopback[@]}"
+  lint_and_build
+  run_unit_tests
+  run_loopback_tests
   print_durations test-times.txt
   summary
 }
 
 run_system_suite() {
-  [ "$(id -u)" = 0 ] || fail "test-system needs root, because it boots hosts with systemd; './build.sh test' does not"
   begin_phases
-  phase build build
-  # The client is compiled while the peers are downloaded.
-  phase "client (background)" publish_client "${host_runtime:?}" &
-  local client=$!
-  prepare_system_tests latest
-  wait "$client"
-  phase "unit tests" run_tests "$unit_tests" "${only_system[@]}"
+  prepare_system_suite
+  run_system_unit_tests
   phase "functional tests" run_functional_tests
   print_durations test-system-times.txt
   summary
+}
+
+# The runtime optimizes hot methods only after a pause in which no new method is called, and a run of all tests has few such pauses.
+run_unit_tests() {
+  DOTNET_TC_CallCountingDelayMs=0 DOTNET_TC_CallCountThreshold=400 phase "unit tests" run_tests "$unit_tests" "${without_system[@]}"
+}
+
+run_loopback_tests() { phase "end-to-end tests" on_managed_build run_tests "$functional_tests" "${only_loopback[@]}"; }
+
+run_system_unit_tests() { phase "unit tests with peers" run_tests "$unit_tests" "${only_system[@]}"; }
+
+# Runs the tests that repeat a path of another test, such as on a second store. SiteTests also meets the last release whose ingress
+# knows no passwords.
+run_repetitions() {
+  [ "$(id -u)" = 0 ] || fail "soak --target repetitions needs root, because it boots hosts with systemd"
+  begin_phases
+  build
+  prepare_system_tests 0.4.0
+  COREUTIL_REPETITIONS=1 run_tests "$functional_tests" -trait Suite=Repetitions
+  long_summary
 }
 
 # run_matching_tests quick|system PATTERN: "quick" leaves out the preparation of the system tests if no match needs it.
@@ -56,7 +72,7 @@ run_matching_tests() {
     on_managed_build run_named_tests "$functional_tests" "$functional"
   else
     [[ $functional != *.Upgrades.* ]] || release=latest
-    [[ $functional != *.Laptop.* ]] || publish_client "$host_runtime"
+    [[ $functional != *.Laptop.* ]] || publish_client "${host_runtime:?}"
     prepare_system_tests "$release"
     run_named_tests "$unit_tests" "$unit"
     run_named_tests "$functional_tests" "$functional"
@@ -64,15 +80,38 @@ run_matching_tests() {
   summary
 }
 
-check_and_run_unit_tests() {
+# The check of the format uses one core, and so does the beginning of the build.
+lint_and_build() {
+  need_sdk
+  phase "format (background)" check_format &
+  local format=$!
+  prepare_quick_suite
+  wait "$format"
+  phase lint lint
+}
+
+lint_sources() {
   need_sdk
   phase format check_format
+  provide_shellcheck
+  phase lint lint
+}
+
+prepare_quick_suite() {
   # The downloads need the network, and the compiler needs the processor.
   phase "peers (background)" provide_quick_peers &
   phase build build
   wait $!
-  phase lint lint
-  phase "unit tests" run_tests "$unit_tests" "${without_system[@]}"
+}
+
+prepare_system_suite() {
+  [ "$(id -u)" = 0 ] || fail "test-system needs root, because it boots hosts with systemd; './build.sh test' does not"
+  phase build build
+  # The client is compiled while the peers are downloaded.
+  phase "client (background)" publish_client "${host_runtime:?}" &
+  local client=$!
+  prepare_system_tests latest
+  wait "$client"
 }
 
 check_format() {

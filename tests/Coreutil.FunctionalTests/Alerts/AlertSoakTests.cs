@@ -68,7 +68,7 @@ public sealed class AlertSoakTests
     [Fact]
     public async Task The_receiver_and_Prometheus_name_the_same_alerts_although_the_leader_dies()
     {
-        Assert.SkipUnless(TestSetting.Of("COREUTIL_SOAK", 0) == 1, "./build.sh soak runs this test");
+        Assert.SkipUnless(TestSetting.Of("COREUTIL_SOAK", 0) == 1, "./build.sh soak --target alerts runs this test");
         await using var site = _site = new(await HostNetwork.StartAsync());
         await site.StartAsync();
         await site.RunAsync(2, $"{MissingCertificate}\ndate -d '3 days ago' +%s >/var/lib/fleet/last-backup");
@@ -93,7 +93,7 @@ public sealed class AlertSoakTests
     [Fact]
     public async Task A_full_store_is_reported_and_the_heartbeat_stops_without_a_receiver_or_a_quorum()
     {
-        Assert.SkipUnless(TestSetting.Of("COREUTIL_SOAK", 0) == 1, "./build.sh soak runs this test");
+        Assert.SkipUnless(TestSetting.Of("COREUTIL_SOAK", 0) == 1, "./build.sh soak --target alerts runs this test");
         await using var site = _site = new(await HostNetwork.StartAsync());
         await site.StartAsync(SmallStore);
         await site.RunAsync(2, "coreutil setup backup");

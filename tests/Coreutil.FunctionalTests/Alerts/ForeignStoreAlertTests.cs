@@ -9,7 +9,7 @@ public sealed class ForeignStoreAlertTests
     [Fact]
     public async Task Members_that_cannot_be_listed_are_reported_although_fleetd_is_killed_meanwhile()
     {
-        Assert.SkipUnless(TestSetting.Of("COREUTIL_SOAK", 0) == 1, "./build.sh soak runs this test");
+        Assert.SkipUnless(TestSetting.Of("COREUTIL_SOAK", 0) == 1, "./build.sh soak --target alerts runs this test");
         using var directory = new TemporaryDirectory();
         var (proxyAddress, metrics, port) = ($"127.0.0.1:{FreePorts.Next()}", $"127.0.0.1:{FreePorts.Next()}", FreePorts.Next());
         await using var store = await FleetCluster.StartAsync(directory, StoreKind.Etcd35, machines: 0);

@@ -75,7 +75,7 @@ public sealed class Arm64Tests : IDisposable
         string output = await Published.ShellAsync($"""
             ./build.sh package >&2; ./build.sh package --arch arm64 >&2
             cd out/release
-            sha256sum --check *.sha256 | wc -l
+            sha256sum --check coreutil*.sha256 | wc -l
             dpkg-deb --field *_arm64.deb Architecture
             tar -xOf *-image-arm64.tar config.json | jq -r .architecture
             jq -r '.components[].name' *-arm64.cdx.json | grep -E 'NETCore|glibc|openssl'

@@ -6,15 +6,20 @@ internal sealed class FakeRepository : IDisposable
     public const string Unit = "Coreutil.Tests";
     public const string Functional = "Coreutil.FunctionalTests";
 
-    // Every download fails, and nothing touches this machine or its cache.
+    // Every download fails, and nothing touches this machine or its cache. A test can replace more functions in the file "fakes".
     private const string FakeFunctions = """
         cache=$PWD/cache
         want() { printf 'install %s\n' "${@%%=*}" >>calls; }
         unpack() { echo "unpack $1" >>calls; return 1; }
+        cached_apt() { return 1; }
         from_conda() { return 1; }
         make_root() { return 1; }
+        [ ! -f fakes ] || . ./fakes
 
         """;
+
+    private static readonly string[] _scripts =
+        ["build.sh", .. Directory.GetFiles($"{Published.Root}/scripts", "*.sh").Select(file => Path.GetRelativePath(Published.Root, file))];
 
     private readonly TemporaryDirectory _directory = new();
 
@@ -22,9 +27,7 @@ internal sealed class FakeRepository : IDisposable
     {
         string eslint = Path.Combine(Published.Root, "scripts", "eslint");
         var eslintFiles = Directory.GetFiles(eslint).Select(file => Path.GetRelativePath(Published.Root, file));
-        var scripts = Directory.GetFiles(Path.Combine(Published.Root, "scripts"), "*.sh")
-            .Select(file => Path.GetRelativePath(Published.Root, file));
-        foreach (string file in (string[])["build.sh", ".ci/run", .. scripts, .. eslintFiles])
+        foreach (string file in (string[])[".ci/run", .. _scripts, .. eslintFiles])
         {
             Write(file, File.ReadAllText(Path.Combine(Published.Root, file)));
         }
@@ -45,9 +48,10 @@ internal sealed class FakeRepository : IDisposable
         Write("tests/repeatable-tests.txt", "");
         Write("tests/allowed-skips.txt", "");
         Write("VERSION", "1.2.3\n");
-        Write("scripts/unlinted.txt", "build.sh\n");
+        LeaveUnlinted();
         Write("out/publish/coreutil", "#!/bin/sh\n");
         Write("bin/dotnet", "#!/bin/sh\necho \"dotnet $1\" >>calls\n");
+        Write("bin/pkg-config", "#!/bin/sh\n[ $1 = --static ] && echo -lssl -lcrypto || echo 3.x\n");
         Write("bin/id", "#!/bin/sh\necho 0\n");
         Plan(Unit, "Any.Works Pass", "System.Works Pass");
         Plan(Functional, "Loopback.Works Pass Pass");
@@ -61,6 +65,9 @@ internal sealed class FakeRepository : IDisposable
     /// <summary>Sets the tests of a program. Each one is "CLASS.METHOD RESULT …", with one result for each run.</summary>
     public void Plan(string assembly, params string[] tests) =>
         Write($"{assembly}.plan", string.Concat(tests.Select(test => $"{assembly}.{test}\n")));
+
+    /// <summary>The real scripts are always in the list, because their lint takes seconds.</summary>
+    public void LeaveUnlinted(params string[] files) => Write("scripts/unlinted.txt", string.Join('\n', [.. _scripts, .. files, ""]));
 
     public void Write(string file, string text)
     {
@@ -79,7 +86,7 @@ internal sealed class FakeRepository : IDisposable
 
     public Task<Outcome> BuildAsync(params string[] arguments) => RunAsync(["tree/build.sh", .. arguments]);
 
-    public Task<Outcome> RunCiAsync() => RunAsync(["tree/.ci/run"]);
+    public Task<Outcome> RunCiAsync(params string[] stages) => RunAsync(["tree/.ci/run", .. stages]);
 
     private Task<Outcome> RunAsync(string[] command)
     {

@@ -29,7 +29,7 @@ public sealed class LintTests : IDisposable
     [Fact]
     public async Task An_old_script_gets_no_lint_pass_even_after_a_move()
     {
-        _repository.Write("scripts/unlinted.txt", "build.sh\nold.sh\nApi/page.js\n");
+        _repository.LeaveUnlinted("old.sh", "Api/page.js");
         _repository.Write("old.sh", FaultyShell);
         _repository.Write("Server/page.js", FaultyJavaScript);
 
@@ -50,7 +50,7 @@ public sealed class LintTests : IDisposable
     [Fact]
     public async Task The_exemption_of_a_deleted_script_must_be_removed()
     {
-        _repository.Write("scripts/unlinted.txt", "build.sh\ngone.sh\n");
+        _repository.LeaveUnlinted("gone.sh");
 
         var outcome = await _repository.BuildAsync("check");
 

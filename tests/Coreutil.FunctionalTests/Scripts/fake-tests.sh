@@ -1,14 +1,17 @@
 #!/usr/bin/env bash
 # Plays a test program of xunit. Each line of ASSEMBLY.plan has the name of a test, and its result for each run: Pass, Fail, Skip or Crash.
-# Only -method with a full name and the traits select tests. A test has the trait Suite=WORD if its name contains the word.
+# Only -method with a full name, -class with a folder, and the traits select tests.
+# A test has the trait Suite=WORD if its name contains the word.
 set -euo pipefail
 assembly=${0##*/}
-selected=' ' trait='' excluded='^$' is_listing=false
+selected=' ' trait='' excluded='^$' folders='' excluded_folders='^$' is_listing=false
 while [ $# -gt 0 ]; do
   case $1 in
     -list) is_listing=true ;;
     -trait) trait=${2#Suite=} ;;
     -trait-) excluded=${2#Suite=} ;;
+    -class) [[ $2 = \** ]] || folders+="${folders:+|}^${2%.\*}[.]" ;;
+    -class-) excluded_folders+="|^${2%.\*}[.]" ;;
     -result-xml) report=$2 ;;
     -method) [[ $2 = \** ]] || selected+="$2 " ;;
   esac
@@ -20,6 +23,7 @@ while read -r -a plan; do
   test=${plan[0]}
   [[ $selected = ' ' || $selected = *" $test "* ]] || continue
   [[ $test =~ $trait && ! $test =~ $excluded ]] || continue
+  [[ $test =~ $folders && ! $test =~ $excluded_folders ]] || continue
   if $is_listing; then
     echo "$test"
     continue

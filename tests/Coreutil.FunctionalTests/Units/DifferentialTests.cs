@@ -26,7 +26,7 @@ public sealed class DifferentialTests(DifferentialRun run) : IClassFixture<Diffe
     public void A_seed_adds_random_scenarios()
     {
         NspawnHost.SkipUnlessPossible();
-        Assert.SkipWhen(RandomScenarios.Create().IsEmpty, "no random scenarios without a seed: COREUTIL_SEED=7 adds forty of them");
+        Assert.SkipWhen(RandomScenarios.Create().IsEmpty, "./build.sh fuzz --target scenarios runs this test");
 
         Assert.Contains(Names, name => name.Data.StartsWith("random-", StringComparison.Ordinal));
     }

@@ -14,7 +14,7 @@ public sealed class DataUpgradeTests
         await using var network = await EarlierRelease.StartNetworkAsync();
         var member = await EarlierRelease.BootAsync(network, 1, "/bin/busybox:/image/busybox");
         bool isAffected = (await member.ShellAsync("coreutil --version")).StartsWith("coreutil 0.4.0\n", StringComparison.Ordinal);
-        Assert.SkipUnless(isAffected, "the earlier release is not 0.4.0");
+        Assert.SkipUnless(isAffected, "./build.sh upgrade 0.4.0 runs this test");
         var worker = await EarlierRelease.BootAsync(network, 2);
         await Task.WhenAll(member.ShellAsync("systemctl start docker"), worker.ShellAsync("systemctl start docker"));
         await member.ShellAsync($"{DataTests.Files}\ncoreutil --install /usr/bin; coreutil setup");

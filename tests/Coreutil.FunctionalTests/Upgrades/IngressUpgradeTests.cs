@@ -17,7 +17,7 @@ public sealed class IngressUpgradeTests
         await using var network = await EarlierRelease.StartNetworkAsync(NspawnHost.WebRoot);
         var host = await EarlierRelease.BootAsync(network, 1, WebProgram.Bind);
         bool isAffected = (await host.ShellAsync("coreutil --version")).StartsWith("coreutil 0.4.0\n", StringComparison.Ordinal);
-        Assert.SkipUnless(isAffected, "the earlier release is not 0.4.0");
+        Assert.SkipUnless(isAffected, "./build.sh upgrade 0.4.0 runs this test");
         await host.ShellAsync("coreutil setup --ingress --ingress-log");
         await using var site = await ProgramSite.OpenAsync(network);
         await site.StartAsync(WebProgram.Node, instances: 1);

@@ -1,0 +1,84 @@
+using System.Text.RegularExpressions;
+using static Coreutil.FunctionalTests.Scripts.FakeRepository;
+
+namespace Coreutil.FunctionalTests.Scripts;
+
+/// <summary>The stages of <c>.ci/run</c> and of <c>./build.sh test-long</c> (CONTRIBUTING.md).</summary>
+public sealed class StageTests : IDisposable
+{
+    private readonly FakeRepository _repository = new();
+
+    public void Dispose() => _repository.Dispose();
+
+    [Fact]
+    public async Task The_stages_of_CI_together_run_what_CI_runs()
+    {
+        string[] folders = ["Etcd", "Units", "Fleet", "Containers", "Routes", "Documents", "Releases", "FleetNews", "Loopback"];
+        _repository.Plan(Unit, "Any.Works Pass Pass", "System.Works Pass Pass");
+        _repository.Plan(Functional, [.. folders.Select(folder => $"{folder}.Any.Works Pass Pass Pass Pass")]);
+        var refused = await _repository.RunCiAsync("unit", "nonesuch");
+        Assert.Equal(1, refused.ExitCode);
+
+        (await _repository.RunCiAsync(refused.Error.Split("stages: ")[1].Trim().Split(' '))).Of("all stages");
+        string[] staged = ListTests();
+        (await _repository.RunCiAsync()).Of("CI");
+
+        Assert.Equal(ListTests()[staged.Length..], staged);
+    }
+
+    [Fact]
+    public async Task A_stage_runs_only_its_tests_and_remembers_no_result()
+    {
+        _repository.Plan(Functional, "Etcd.Any.Works Pass Fail", "Fleet.Any.Works Fail");
+
+        Assert.Equal(0, (await _repository.RunCiAsync("etcd")).ExitCode);
+        Assert.Equal(1, (await _repository.RunCiAsync("etcd")).ExitCode);
+    }
+
+    [Theory]
+    [InlineData("echo 1 passed, 2 failed, 0 skipped; exit 1", "1 +2 +0")]
+    [InlineData("echo 0 passed, 0 failed, 3 skipped; exit 1", "0 +1 +3")]
+    [InlineData("fail no emulator", "0 +1 +0")]
+    [InlineData("true", "0 +1 +0")]
+    [InlineData("passed=1; skip_check a peer is missing; summary", "1 +1 +0")]
+    public async Task The_long_run_goes_on_after_a_failure_and_ends_with_one_table(string verb, string counts)
+    {
+        _repository.Write("fakes", $"vm() {{ {verb}; }}\narm64() {{ echo 5 passed, 0 failed, 0 skipped; }}\n");
+
+        var both = await _repository.BuildAsync("test-long", "vm", "arm64");
+        var alone = await _repository.BuildAsync("test-long", "arm64");
+
+        Assert.Equal((1, 0), (both.ExitCode, alone.ExitCode));
+        string table = $@"\nSTAGE .*\nvm +FAILED +\d+:\d\d +{counts} .*\narm64 +ok +\S+ +5 +0 +0 .*\n\d passed, [12] failed.*\n\z";
+        Assert.Matches(table, both.Output);
+    }
+
+    [Fact]
+    public async Task A_group_runs_each_of_its_stages_once_and_a_typo_runs_nothing()
+    {
+        _repository.Write("tests/releases/0.9.0/commit", "");
+        _repository.Write("tests/releases/0.10.0/commit", "");
+        _repository.Write("fakes", "upgrade() { echo $1 >>calls; echo 1 passed, 0 failed, 0 skipped; }\n");
+
+        var refused = await _repository.BuildAsync("test-long", "upgrade", "upgrad");
+        (await _repository.BuildAsync("test-long", "upgrade", "upgrade-0.9.0")).Of("test-long");
+
+        Assert.Equal(1, refused.ExitCode);
+        Assert.Contains("no stage 'upgrad'", refused.Error, StringComparison.Ordinal);
+        Assert.Equal(["0.9.0", "0.10.0"], _repository.Calls);
+    }
+
+    [Fact]
+    public async Task The_long_run_has_each_verb_for_which_CI_skips_a_test()
+    {
+        string stages = await Published.ShellAsync("./build.sh test-long --list");
+        string named = await Published.ShellAsync("""
+            sed -n 's|^./build.sh ||p' tests/allowed-skips.txt
+            grep -rhoP --include '*.cs' '"\./build\.sh \K[-. a-z0-9]+(?= runs this test")' tests
+            """);
+
+        Assert.All(named.TrimEnd().Split('\n'), verb => Assert.Matches($@" {Regex.Escape(verb)}[;\n]", stages));
+    }
+
+    private string[] ListTests() => Array.FindAll(_repository.Calls, call => call.StartsWith("Coreutil.", StringComparison.Ordinal));
+}
