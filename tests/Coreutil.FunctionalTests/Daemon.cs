@@ -94,7 +94,7 @@ internal sealed class Daemon : IAsyncDisposable
         {
             Assert.False(_process.HasExited, $"{failure}: the process ended with {(_process.HasExited ? _process.ExitCode : 0)}\n{Log}");
             Assert.True(waited.Elapsed < limit, $"{failure} (waited {limit})\n{Log}");
-            await Task.Delay(100);
+            await Polling.PauseAsync(waited.Elapsed);
         }
     }
 

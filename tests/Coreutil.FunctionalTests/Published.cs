@@ -16,6 +16,11 @@ internal static class Published
         printf %s "$PWD/out/tested-release"
         """, TimeSpan.FromMinutes(20)));
 
+    private static readonly Lazy<Task<string>> _installation = new(async () => await ShellAsync($"""
+        rm -rf out/tested-installation; packaging/install.sh {await Release} --root "$PWD/out/tested-installation" >&2
+        printf %s "$PWD/out/tested-installation"
+        """, TimeSpan.FromMinutes(5)));
+
     public static string Root { get; } = FindRoot();
 
     public static string Binary => Path.Combine(Programs, "coreutil");
@@ -27,6 +32,9 @@ internal static class Published
 
     /// <summary>The directory with the packages. The first test that needs them makes them.</summary>
     public static Task<string> Release => _release.Value;
+
+    /// <summary>A root directory with only the files that install.sh has written.</summary>
+    public static Task<string> Installation => _installation.Value;
 
     public static string Link(string applet) => Path.Combine(Links, applet);
 

@@ -10,9 +10,7 @@ public sealed class SetupTests
     /// <summary>Boots three hosts, installs the package on them, and makes them a cluster.</summary>
     internal static async Task<NspawnHost[]> StartClusterAsync(HostNetwork network, params string[] binds)
     {
-        binds = [.. binds, $"{await Published.Release}:/root/release"];
-        var hosts = await Task.WhenAll(Enumerable.Range(1, 3).Select(number => network.BootAsync(number, binds: binds)));
-        await Task.WhenAll(hosts.Select(host => host.ShellAsync("/root/release/install.sh /root/release")));
+        var hosts = await Task.WhenAll(Enumerable.Range(1, 3).Select(number => network.BootInstalledAsync(number, binds)));
         await hosts[0].ShellAsync("coreutil setup");
         await JoinAsync(hosts[0], hosts[1..]);
         return hosts;

@@ -83,8 +83,10 @@ public sealed class ContainerUnitTests
     [InlineData("Docker")]
     [InlineData("Docker with containerd")]
     [InlineData("Podman")]
+    [Repetitions]
     public async Task An_application_runs_on_each_engine(string engine)
     {
+        Repetition.LeaveToLongRun(when: engine == "Docker with containerd");
         await using var network = await HostNetwork.StartAsync();
         var hosts = await Task.WhenAll(network.BootAsync(1, binds: FindBinds()), network.BootAsync(2, binds: FindBinds()));
         (_member, _worker) = (hosts[0], hosts[1]);

@@ -25,7 +25,9 @@ public sealed class SurgeTests
 
     private const string StartVisitor = $"""
         cat >/root/visit <<'END'
-        until [ -e /root/enough ]; do {Visit} >>/root/answers 2>&1 || echo lost >>/root/answers; sleep 0.05; done
+        until [ -e /root/enough ]; do
+          {Visit}'?[1-20]' --rate 20/s -H 'Connection: close' >>/root/answers 2>&1 || echo lost >>/root/answers
+        done
         END
         systemd-run --unit visitor /bin/sh /root/visit
         """;

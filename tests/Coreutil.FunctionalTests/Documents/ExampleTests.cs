@@ -84,9 +84,12 @@ public sealed class ExampleTests
         await reader.FollowAsync("tests/Coreutil.FunctionalTests/Documents/Forms/commands.md");
     }
 
+    // ServiceTests takes the same templates through the same operations.
     [Fact]
+    [Repetitions]
     public async Task Announced_containers_lose_no_request_during_deployments_and_a_drain()
     {
+        Repetition.LeaveToLongRun();
         const string Example = "examples/announce/README.md";
         await using var network = await HostNetwork.StartAsync();
         string image = await PackImageAsync(network, "nginx");

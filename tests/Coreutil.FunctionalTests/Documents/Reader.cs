@@ -75,7 +75,7 @@ internal sealed class Reader(HostNetwork network) : IDisposable
             await shell.ReadAsync(_longestCommand);
             while (step.IsQuestion && waited.Elapsed < Patience && (shell.ExitCode != step.ExitCode || step.TryMatch(shell.Output) is null))
             {
-                await Task.Delay(500);
+                await Polling.PauseAsync(waited.Elapsed);
                 await shell.TypeAsync(command);
                 await shell.ReadAsync(_longestCommand);
             }

@@ -39,7 +39,8 @@ internal sealed class RawWatch : IDisposable
     /// <summary>Reads to the end. Returns true if the server ended the response correctly, and not only the connection.</summary>
     public async Task<bool> EndsCleanlyAsync()
     {
-        while (!Text.ToString().EndsWith("\r\n0\r\n\r\n", StringComparison.Ordinal))
+        const string End = "\r\n0\r\n\r\n";
+        while (Text.ToString(Text.Length - End.Length, End.Length) != End)
         {
             if (!await ReadAsync())
             {

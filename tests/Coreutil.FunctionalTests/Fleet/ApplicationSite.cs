@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Coreutil.FunctionalTests.Units;
 
 namespace Coreutil.FunctionalTests.Fleet;
@@ -58,11 +59,11 @@ internal sealed class ApplicationSite : IAsyncDisposable
     /// <summary>Repeats a script until it succeeds, and returns its output.</summary>
     public async Task<string> UntilAsync(string script)
     {
-        const int MostTries = 240;
+        var waited = Stopwatch.StartNew();
         var outcome = await TryAsync(script);
-        for (int tries = 1; outcome.ExitCode != 0 && tries < MostTries; tries++)
+        while (outcome.ExitCode != 0 && waited.Elapsed < TimeSpan.FromSeconds(90))
         {
-            await Task.Delay(250);
+            await Polling.PauseAsync(waited.Elapsed);
             outcome = await TryAsync(script);
         }
 

@@ -8,8 +8,10 @@ public abstract class ApplicationTests(StoreKind? store)
 {
     /// <summary>The parts share one fleet, because its start takes longer than most of them.</summary>
     [Fact]
+    [Repetitions]
     public async Task An_application_runs_without_handwork()
     {
+        Repetition.LeaveToLongRun(when: store == StoreKind.Etcd35);
         await using var site = await ApplicationSite.StartAsync(store);
 
         await RunReturnsTheOutputAndTheExitCodeAsync(site);

@@ -9,8 +9,8 @@ public sealed class ComebackTests
     public async Task What_is_wanted_runs_and_what_is_stopped_stays_stopped()
     {
         await using var network = await HostNetwork.StartAsync();
-        var host = await network.BootAsync(1, binds: $"{await Published.Release}:/root/release");
-        await host.ShellAsync("/root/release/install.sh /root/release && coreutil setup");
+        var host = await network.BootInstalledAsync(1);
+        await host.ShellAsync("coreutil setup");
         await host.ShellAsync("""
             mkdir -p /units /run/systemd/system/limited.service.d && cd /units
             printf '[Service]\nExecStartPre=/bin/test -e /run/go\nExecStart=/bin/sleep 1d\n' >/run/systemd/system/dep.service

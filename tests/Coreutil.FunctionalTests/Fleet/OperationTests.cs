@@ -38,9 +38,9 @@ public sealed class OperationTests
     public async Task Operations_spare_sockets_running_commands_slow_services_and_sticky_instances()
     {
         await using var network = await HostNetwork.StartAsync();
-        var host = await network.BootAsync(1, binds: $"{await Published.Release}:/root/release");
+        var host = await network.BootInstalledAsync(1);
         await host.ShellAsync("""
-            /root/release/install.sh /root/release && coreutil setup && mkdir /units && cd /units
+            coreutil setup && mkdir /units && cd /units
             printf '[Service]\nExecStart=/bin/sh -c "sleep 6; exec coreutil paas-monitor --port %%i"\n[X-Fleet]\nCheck=http://:%%i/status\nSticky=true\n' >web@81.service
             printf '[Service]\nExecStart=/lib/systemd/systemd-socket-proxyd 127.0.0.1:81\n' >proxy.service
             printf '[Socket]\nListenStream=82\n[X-Fleet]\nMachineOf=proxy.service\n' >proxy.socket

@@ -24,8 +24,10 @@ public sealed class ServiceTests
     [Theory]
     [InlineData("built-in")]
     [InlineData("etcd 3")]
+    [Repetitions]
     public async Task No_operation_loses_a_request_or_stops_the_last_healthy_instance(string store)
     {
+        Repetition.LeaveToLongRun(when: store == "etcd 3");
         await using var network = await HostNetwork.StartAsync();
         var hosts = await StartAsync(network, store == "etcd 3" ? DebianEtcd.Find() : Published.Binary);
         var first = hosts[0];

@@ -13,8 +13,10 @@ public abstract class StaticStabilityTests(StoreKind store) : IDisposable
     }
 
     [Fact]
+    [Repetitions]
     public async Task No_outage_restarts_or_stops_a_unit()
     {
+        Repetition.LeaveToLongRun(when: store == StoreKind.Etcd3);
         // A killed fleetd keeps its units only if it is back within the TTL, also on a busy machine.
         await using var cluster = await FleetCluster.StartAsync(_directory, store, machines: 3, "--agent-ttl=8s");
         await StartUnitsAsync(cluster);

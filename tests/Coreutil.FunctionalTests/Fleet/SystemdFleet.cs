@@ -79,7 +79,7 @@ internal sealed class SystemdFleet : IAsyncDisposable
                 Assert.Fail($"{failure}\n{await DescribeAsync()}");
             }
 
-            await Task.Delay(250);
+            await Polling.PauseAsync(waited.Elapsed);
         }
     }
 

@@ -11,8 +11,10 @@ public sealed class SystemdFleetTests
     [Theory]
     [InlineData("systemd")]
     [InlineData("embedded")]
+    [Repetitions]
     public async Task No_outage_disturbs_a_unit(string manager)
     {
+        Repetition.LeaveToLongRun(when: manager == "embedded");
         NspawnHost.SkipUnlessPossible();
         await using var fleet = await SystemdFleet.StartAsync(
             Directory.CreateTempSubdirectory("coreutil-fleet-").FullName, $"unit_manager={manager}", "leave_running=true", "agent_ttl=\"12s\"");

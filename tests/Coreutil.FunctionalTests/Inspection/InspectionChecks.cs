@@ -22,7 +22,7 @@ internal sealed class InspectionChecks(Func<string, Task<Outcome>> run)
     public async Task<string> ShellAsync(string script) => (await run(script)).Of(script);
 
     public Task<string> UntilAsync(string script) =>
-        ShellAsync($"until ({script}) >/dev/null 2>&1 || [ $SECONDS -ge 50 ]; do sleep 0.2; done; {script}");
+        ShellAsync($"until ({script}) >/dev/null 2>&1 || [ $SECONDS -ge 50 ]; do {Polling.ShellPause}; done; {script}");
 
     public async Task CheckStreamsAsync(string unit, bool isInPodman = false)
     {

@@ -82,8 +82,10 @@ public sealed class InspectionOnLoopbackTests : IDisposable
     [Theory]
     [InlineData(StoreKind.BuiltIn)]
     [InlineData(StoreKind.Etcd3)]
+    [Repetitions]
     public async Task Logs_since_a_time_has_the_lines_from_before_a_crash_and_a_move(StoreKind store)
     {
+        Repetition.LeaveToLongRun(when: store == StoreKind.Etcd3);
         await using var cluster = await FleetCluster.StartAsync(_directory, store, 3, "--agent-ttl=8s");
         await cluster.WriteUnitAsync("web.service", "[Service]\nExecStart=/bin/sh -c 'echo hello; exec sleep 1000'\n");
         const string Machines = "fleetctl logs --since 1h web | grep ': hello' | cut -c13 | uniq | tr -d '\\n'";

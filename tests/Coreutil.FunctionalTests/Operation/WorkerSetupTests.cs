@@ -19,9 +19,7 @@ public sealed class WorkerSetupTests(ITestOutputHelper output)
     public async Task Two_workers_join_three_members_and_machines_are_removed_dead_or_alive()
     {
         await using var network = await HostNetwork.StartAsync();
-        string release = $"{await Published.Release}:/root/release";
-        var hosts = await Task.WhenAll(Enumerable.Range(1, 5).Select(number => network.BootAsync(number, binds: release)));
-        await Task.WhenAll(hosts.Select(host => host.ShellAsync("/root/release/install.sh /root/release")));
+        var hosts = await Task.WhenAll(Enumerable.Range(1, 5).Select(number => network.BootInstalledAsync(number)));
         var (first, dying, worker, leaving) = (hosts[0], hosts[2], hosts[3], hosts[4]);
         await first.ShellAsync("groupadd ops && useradd -G ops ann && useradd bob");
         await TimeAsync("first member", () => first.ShellAsync("coreutil setup --group ops --metrics 10.0.0.1:9101"));

@@ -219,7 +219,7 @@ internal sealed class PatroniCluster : IAsyncDisposable
         while (!await condition())
         {
             Assert.True(waited.Elapsed < _patience, $"{failure} (waited {_patience})\n{Logs}");
-            await Task.Delay(200);
+            await Polling.PauseAsync(waited.Elapsed);
         }
     }
 }

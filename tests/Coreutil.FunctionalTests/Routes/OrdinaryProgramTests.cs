@@ -16,8 +16,10 @@ public sealed class OrdinaryProgramTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [Repetitions]
     public async Task A_deployment_loses_no_request_of_ten_seconds_beside_an_event_stream(int instances)
     {
+        Repetition.LeaveToLongRun(when: instances == 2);
         WebProgram[] programs = [WebProgram.Node, WebProgram.Gunicorn, WebProgram.Uvicorn, WebProgram.Php];
 
         await Task.WhenAll(programs.Select(program => DeployUnderRequestsAsync(program, instances)));

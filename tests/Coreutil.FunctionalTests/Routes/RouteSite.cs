@@ -58,7 +58,7 @@ internal sealed class RouteSite : IAsyncDisposable
     }
 
     public Task<string> UntilAsync(string command) =>
-        RunAsync($"until ({command}) 2>errors; do [ $SECONDS -lt 180 ] || {{ cat errors >&2; exit 1; }}; sleep 0.5; done");
+        RunAsync($"until ({command}) 2>errors; do [ $SECONDS -lt 180 ] || {{ cat errors >&2; exit 1; }}; {Polling.ShellPause}; done");
 
     public async ValueTask DisposeAsync()
     {

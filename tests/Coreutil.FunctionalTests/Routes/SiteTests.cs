@@ -16,6 +16,7 @@ public sealed class SiteTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _site.DisposeAsync();
 
     [Fact]
+    [Repetitions]
     public async Task Real_clients_get_each_setting_and_an_earlier_release_opens_no_route()
     {
         string earlier = EarlierRelease.FindBinary();

@@ -46,6 +46,7 @@ public sealed class QueuedTestFramework : XunitTestFramework
     private sealed class QueuedScheduler(TestQueue queue) : ExecutionScheduler
     {
         private readonly ExecutionScheduler _unlimited = CreateUnlimited();
+        private readonly IdleWatch _idle = new(queue.OnIdle);
 
         public override async ValueTask<T> RunParallelTask<T>(Func<ValueTask<T>> taskFactory, CancellationToken cancellationToken)
         {
@@ -67,6 +68,7 @@ public sealed class QueuedTestFramework : XunitTestFramework
 
         public override async ValueTask DisposeAsync()
         {
+            _idle.Dispose();
             await _unlimited.DisposeAsync();
             await base.DisposeAsync();
         }

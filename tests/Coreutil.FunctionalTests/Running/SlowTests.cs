@@ -3,6 +3,7 @@ using Coreutil.FunctionalTests.Backups;
 using Coreutil.FunctionalTests.Cluster;
 using Coreutil.FunctionalTests.Containers;
 using Coreutil.FunctionalTests.Documents;
+using Coreutil.FunctionalTests.Etcd;
 using Coreutil.FunctionalTests.Firewall;
 using Coreutil.FunctionalTests.Fleet;
 using Coreutil.FunctionalTests.Operation;
@@ -25,14 +26,16 @@ internal static class SlowTests
     // Each pace has its longest tests first. A line without a method stands for the whole class.
     private static readonly Line[] _lines =
     [
+        new(Pace.Long, typeof(GuideTests)),
         new(Pace.Long, typeof(ShopTests)),
         new(Pace.Long, typeof(ExampleTests)),
         new(Pace.Long, typeof(FeedsTests)),
         new(Pace.Long, typeof(ContainerUnitTests)),
-        new(Pace.Long, typeof(GuideTests)),
         new(Pace.Long, typeof(PrivatePortsTests)),
         new(Pace.Long, typeof(UnattendedWorkerTests)),
         new(Pace.Long, typeof(WorkerSetupTests)),
+        new(Pace.Long, typeof(ImportedProjectTests)),
+        new(Pace.Long, typeof(ExternalEtcdTests)),
         new(Pace.Long, typeof(ServiceTests)),
         new(Pace.Long, typeof(OverviewTests), Turn: nameof(OverviewTests)),
         new(Pace.Long, typeof(StoryTests), Turn: nameof(NodePorts)),
@@ -50,7 +53,15 @@ internal static class SlowTests
         new(Pace.Usual, typeof(ReleasedStateTests), nameof(ReleasedStateTests.A_node_keeps_its_keys_its_units_and_its_authority),
             Turn: nameof(NodePorts)),
         new(Pace.Sleeping, typeof(SystemdFleetTests), nameof(SystemdFleetTests.No_outage_disturbs_a_unit)),
+        new(Pace.Sleeping, typeof(OperationTests)),
         new(Pace.Sleeping, typeof(AlertTests)),
+        new(Pace.Sleeping, typeof(SurgeTests)),
+        new(Pace.Sleeping, typeof(InstanceTroubleTests)),
+        new(Pace.Sleeping, typeof(CertificateTests)),
+        new(Pace.Sleeping, typeof(FaultTests)),
+        new(Pace.Sleeping, typeof(ApplicationOnSystemdTests)),
+        new(Pace.Sleeping, typeof(ApplicationOnUnitdTests)),
+        new(Pace.Sleeping, typeof(WatchTests), nameof(WatchTests.A_slow_reader_is_disconnected_and_counted)),
         new(Pace.Sleeping, typeof(RouteTests)),
         new(Pace.Long, typeof(SiteTests)),
         new(Pace.Sleeping, typeof(Etcd3ClusterTests)),

@@ -17,13 +17,16 @@ internal sealed record TestNeeds(Pace Pace, int Rank = 0, string? Turn = null);
 
 /// <summary>
 /// Decides when each test starts. Only a few may run at once, because programs miss their time limits on a crowded machine. One sleeping
-/// test runs beside them, and a test that waits for its turn takes no place.
+/// test runs beside them, and a test that waits for its turn takes no place. While the processor is idle, more tests start.
 /// </summary>
 internal sealed class TestQueue(int places)
 {
     private readonly Lock _lock = new();
     private readonly List<Ticket> _waiting = [];
     private readonly List<TestNeeds> _running = [];
+
+    // The running tests that take no place, because the processor was idle at their start.
+    private readonly List<TestNeeds> _extra = [];
 
     /// <summary>Completes when the test may start. The caller then owes a <see cref="Leave"/>.</summary>
     public Task EnterAsync(TestNeeds test)
@@ -42,8 +45,25 @@ internal sealed class TestQueue(int places)
     {
         lock (_lock)
         {
-            _running.Remove(test);
+            if (!_extra.Remove(test))
+            {
+                _running.Remove(test);
+            }
+
             StartPossible();
+        }
+    }
+
+    /// <summary>Starts one more test, the longest first. Their number is limited, because waiting tests may all wake up together.</summary>
+    public void OnIdle()
+    {
+        Pace[] order = [Pace.Sleeping, Pace.Long, Pace.Usual];
+        lock (_lock)
+        {
+            if (_extra.Count < 2 * places && ChooseFirst(order, HasTurn) is { } next)
+            {
+                Start(next, _extra);
+            }
         }
     }
 
@@ -51,10 +71,15 @@ internal sealed class TestQueue(int places)
     {
         while (ChooseNext() is { } next)
         {
-            _waiting.Remove(next);
-            _running.Add(next.Test);
-            next.Start.SetResult();
+            Start(next, _running);
         }
+    }
+
+    private void Start(Ticket ticket, List<TestNeeds> group)
+    {
+        _waiting.Remove(ticket);
+        group.Add(ticket.Test);
+        ticket.Start.SetResult();
     }
 
     /// <summary>Long tests boot several hosts each, so they get only half of the places while usual tests wait.</summary>
@@ -62,12 +87,17 @@ internal sealed class TestQueue(int places)
     {
         bool hasRoomForLong = 2 * _running.Count(test => test.Pace == Pace.Long) < places;
         Pace[] order = hasRoomForLong ? [Pace.Long, Pace.Usual, Pace.Sleeping] : [Pace.Usual, Pace.Long, Pace.Sleeping];
-        return _waiting.Where(ticket => Fits(ticket.Test)).MinBy(ticket => (Array.IndexOf(order, ticket.Test.Pace), ticket.Test.Rank));
+        return ChooseFirst(order, Fits);
     }
+
+    private Ticket? ChooseFirst(Pace[] order, Func<TestNeeds, bool> mayStart) =>
+        _waiting.Where(ticket => mayStart(ticket.Test)).MinBy(ticket => (Array.IndexOf(order, ticket.Test.Pace), ticket.Test.Rank));
+
+    private bool HasTurn(TestNeeds test) => test.Turn is null || !_running.Concat(_extra).Any(other => other.Turn == test.Turn);
 
     private bool Fits(TestNeeds test)
     {
-        if (test.Turn is not null && _running.Exists(other => other.Turn == test.Turn))
+        if (!HasTurn(test))
         {
             return false;
         }

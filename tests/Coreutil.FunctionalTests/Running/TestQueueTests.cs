@@ -49,6 +49,21 @@ public sealed class TestQueueTests
         Assert.Equal("+++++", Show(starts));
     }
 
+    [Fact]
+    public void An_idle_processor_starts_a_limited_number_of_further_tests_that_leave_no_place_behind()
+    {
+        var browser = _long with { Turn = "browser" };
+        var starts = Enter(_usual, _usual, _usual, browser, browser, _long, _long, _long);
+
+        _queue.OnIdle();
+        _queue.OnIdle();
+        Assert.Equal("++-+-+--", Show(starts));
+
+        Array.ForEach(starts, _ => _queue.OnIdle());
+        _queue.Leave(browser);
+        Assert.Equal("++-+-+++", Show(starts));
+    }
+
     private static string Show(Task[] starts) => string.Concat(starts.Select(start => start.IsCompleted ? '+' : '-'));
 
     private Task[] Enter(params TestNeeds[] tests) => [.. tests.Select(_queue.EnterAsync)];

@@ -23,9 +23,7 @@ public sealed class HostShippingTests(ITestOutputHelper output)
     public async Task After_the_loss_of_the_receiving_member_a_new_worker_runs_the_program_and_its_rollback()
     {
         await using var network = await HostNetwork.StartAsync();
-        string release = $"{await Published.Release}:/root/release";
-        var hosts = await Task.WhenAll(Enumerable.Range(1, 4).Select(number => network.BootAsync(number, binds: release)));
-        await Task.WhenAll(hosts.Select(host => host.ShellAsync("/root/release/install.sh /root/release")));
+        var hosts = await Task.WhenAll(Enumerable.Range(1, 4).Select(number => network.BootInstalledAsync(number)));
         var (receiver, member, worker) = (hosts[0], hosts[1], hosts[3]);
         await receiver.ShellAsync("coreutil setup --metadata role=web");
 

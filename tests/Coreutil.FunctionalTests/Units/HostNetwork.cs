@@ -55,7 +55,16 @@ internal sealed class HostNetwork : IAsyncDisposable
     /// <param name="number">The last digit is the first digit of the machine ID.</param>
     /// <param name="name">The name of the host. Null: n1, n2 and so on.</param>
     /// <param name="binds">Files and directories of this machine that the host can read, as <c>from:to</c>.</param>
-    public async Task<NspawnHost> BootAsync(int number, string? name = null, params string[] binds)
+    public Task<NspawnHost> BootAsync(int number, string? name = null, params string[] binds) => BootFromAsync(_root, number, name, binds);
+
+    /// <summary>Boots a host as install.sh leaves it, with the packages in /root/release. All such hosts share one installation.</summary>
+    public async Task<NspawnHost> BootInstalledAsync(int number, params string[] binds)
+    {
+        string root = $"{await Published.Installation}:{_root ?? NspawnHost.Root}";
+        return await BootFromAsync(root, number, name: null, [.. binds, $"{await Published.Release}:/root/release"]);
+    }
+
+    private async Task<NspawnHost> BootFromAsync(string? root, int number, string? name, string[] binds)
     {
         name ??= string.Create(CultureInfo.InvariantCulture, $"n{number}");
         var host = await NspawnHost.StartAsync(
@@ -80,7 +89,7 @@ internal sealed class HostNetwork : IAsyncDisposable
                 """),
             (Name, Bridge),
             runsDocker: true,
-            _root,
+            root,
             binds);
         return _hosts[name] = host;
     }

@@ -78,6 +78,7 @@ internal sealed class NspawnHost : IAsyncDisposable
         }
 
         MaskGenerators(root ?? Root, Path.Combine(directory, "upper"));
+        MaskIdleUnits(Path.Combine(directory, "upper"));
         await prepare(Path.Combine(directory, "upper"));
 
         // The script uses nsenter, because "ip netns exec" would mount /sys again.
@@ -113,7 +114,8 @@ internal sealed class NspawnHost : IAsyncDisposable
     public Process Start(IEnumerable<string> commandLine) => Published.Start("nsenter", [.. Entrance, .. commandLine]);
 
     /// <summary>Repeats a command until it succeeds, and returns its standard output. The test fails after a minute.</summary>
-    public Task<string> UntilAsync(string command) => ShellAsync($"until ({command}) >/dev/null 2>&1 || [ $SECONDS -ge 60 ]; do sleep 0.3; done; {command}");
+    public Task<string> UntilAsync(string command) =>
+        ShellAsync($"until ({command}) >/dev/null 2>&1 || [ $SECONDS -ge 60 ]; do {Polling.ShellPause}; done; {command}");
 
     /// <summary>Runs a command in the host, as root, and returns its standard output. The test fails if the command fails.</summary>
     public async Task<string> ShellAsync(string command) => (await RunAsync(command, TimeSpan.FromMinutes(2))).Of(command);
@@ -183,10 +185,27 @@ internal sealed class NspawnHost : IAsyncDisposable
     /// <summary>Each reload would run systemd's dozen generators for disks and consoles, which these hosts do not have.</summary>
     private static void MaskGenerators(string root, string upper)
     {
-        string masks = Directory.CreateDirectory($"{upper}/etc/systemd/system-generators").FullName;
-        foreach (string generator in Directory.GetFiles($"{root.Split(':')[^1]}/lib/systemd/system-generators", "systemd-*"))
+        var generators = new DirectoryInfo($"{root.Split(':')[^1]}/lib/systemd/system-generators").GetFiles("systemd-*");
+        Mask($"{upper}/etc/systemd/system-generators", generators.Select(generator => generator.Name));
+    }
+
+    /// <summary>No test needs these, but each boot and reload would read them, and logind would follow each change of each unit.</summary>
+    private static void MaskIdleUnits(string upper)
+    {
+        string[] units =
+        [
+            "apt-daily.timer", "apt-daily-upgrade.timer", "dpkg-db-backup.timer", "e2scrub_all.timer", "e2scrub_reap.service",
+            "fstrim.timer", "getty.target", "phpsessionclean.timer", "systemd-logind.service", "systemd-update-utmp.service",
+            "systemd-update-utmp-runlevel.service",
+        ];
+        Mask($"{upper}/etc/systemd/system.control", units);
+    }
+
+    private static void Mask(string directory, IEnumerable<string> names)
+    {
+        Directory.CreateDirectory(directory);
+        foreach (string mask in names.Select(name => Path.Combine(directory, name)))
         {
-            string mask = Path.Combine(masks, Path.GetFileName(generator));
             File.Delete(mask);
             File.CreateSymbolicLink(mask, "/dev/null");
         }
@@ -233,7 +252,7 @@ internal sealed class NspawnHost : IAsyncDisposable
         _leader = await LeaderOfAsync(_process);
         for (int attempt = 0; attempt < 300; attempt++)
         {
-            if ((await RunAsync("systemctl is-system-running")).Output.Trim() is "running" or "degraded")
+            if ((await RunAsync("systemctl is-system-running --wait")).Output.Trim() is "running" or "degraded")
             {
                 return;
             }
