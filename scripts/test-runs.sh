@@ -68,8 +68,9 @@ run_tests() {
   directory=$(mktemp -d)
   touch "$directory/results.xml" "$directory/fixtures"
   # Below nohup the program would ignore SIGHUP, which a test needs.
+  # xunit's last colour code would begin the line of the summary, which other scripts read.
   "${launcher[@]}" env --default-signal=HUP COREUTIL_KEEP_BINARY=1 COREUTIL_FIXTURE_TIMES="$directory/fixtures" \
-    "$(test_program "$name")" "$@" -result-xml "$directory/results.xml" 2>&1 | tee "$directory/log" || code=$?
+    "$(test_program "$name")" "$@" -noColor -result-xml "$directory/results.xml" 2>&1 | tee "$directory/log" || code=$?
   skip_reasons+=$(read_skip_reasons "$directory/results.xml")$'\n'
   line=$(grep -aE 'Total: [0-9]+' "$directory/log" | tail -n 1) || true
   last_results=$(read_results "$directory/results.xml"; cat "$directory/fixtures")

@@ -97,7 +97,7 @@ public sealed class TestVerbTests : IDisposable
         string functional = (await _repository.BuildAsync("test", "Cluster.Elects")).Of("test");
 
         Assert.EndsWith("2 passed, 0 failed, 1 skipped\n", both, StringComparison.Ordinal);
-        Assert.EndsWith("1 passed, 0 failed, 0 skipped\n", functional, StringComparison.Ordinal);
+        Assert.EndsWith("\n1 passed, 0 failed, 0 skipped\n", functional, StringComparison.Ordinal);
         Assert.Single(_repository.Calls, Publish);
     }
 

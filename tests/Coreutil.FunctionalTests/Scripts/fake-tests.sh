@@ -4,10 +4,11 @@
 # A test has the trait Suite=WORD if its name contains the word.
 set -euo pipefail
 assembly=${0##*/}
-selected=' ' trait='' excluded='^$' folders='' excluded_folders='^$' is_listing=false
+selected=' ' trait='' excluded='^$' folders='' excluded_folders='^$' is_listing=false colour_reset=$'\e[0m'
 while [ $# -gt 0 ]; do
   case $1 in
     -list) is_listing=true ;;
+    -noColor) colour_reset='' ;;
     -trait) trait=${2#Suite=} ;;
     -trait-) excluded=${2#Suite=} ;;
     -class) [[ $2 = \** ]] || folders+="${folders:+|}^${2%.\*}[.]" ;;
@@ -41,5 +42,6 @@ done <"$assembly.plan"
 
 total=$((counts[Pass] + counts[Fail] + counts[Skip] + counts[Crash]))
 echo "   $assembly  Total: $total, Errors: 0, Failed: ${counts[Fail]}, Skipped: ${counts[Skip]}, Not Run: 0, Time: 1s"
+printf %s "$colour_reset"
 [ "${counts[Crash]}" = 0 ] || exit 134
 [ "${counts[Fail]}" = 0 ]
