@@ -9,7 +9,8 @@ namespace Coreutil.Fleet.Overview;
 /// Writes the events into a ring of keys while this machine leads, so that every machine shows the same list. It uses the engine's mirror, and sends no request
 /// while nothing changes.
 /// </summary>
-public sealed partial class EventRecorder(IRegistry registry, IKeysApi keys, RegistryKeys paths, Func<bool> isLeader, string machineId, TimeProvider time, ILogger log)
+public sealed partial class EventRecorder(
+    IRegistry registry, IKeysApi keys, RegistryKeys paths, Func<bool> isLeader, string machineId, TimeProvider time, ILogger log)
 {
     public const int Slots = 50;
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);

@@ -59,13 +59,17 @@ internal static class ListUnitsCommand
         var sights = absences.Machines.ToDictionary(machine => machine.Id, machine => machine.LastSeen, StringComparer.Ordinal);
         return
         [
-            .. states.Select(state => alive.Contains(state.MachineId)
-                    ? new Row(state, "")
-                    : new Row(state with { ActiveState = Lost, SubState = "" }, $"the machine does not answer, last seen {ListCommand.TimeText(sights.GetValueOrDefault(state.MachineId))}"))
+            .. states.Select(state => alive.Contains(state.MachineId) ? new Row(state, "") : LostRow(state))
                 .Concat(absences.Units.Select(unit => new Row(new(unit.Name, "", "", "", Pending, ""), unit.Reason)))
                 .OrderBy(row => row.State.Name, StringComparer.Ordinal)
                 .ThenBy(row => row.State.MachineId, StringComparer.Ordinal),
         ];
+
+        Row LostRow(UnitStateEntry state)
+        {
+            string lastSeen = ListCommand.TimeText(sights.GetValueOrDefault(state.MachineId));
+            return new(state with { ActiveState = Lost, SubState = "" }, $"the machine does not answer, last seen {lastSeen}");
+        }
     }
 
     internal static Dictionary<string, Func<Row, string>> Columns(IReadOnlyCollection<MachineEntry> machines, bool isFull) => new()
