@@ -128,8 +128,8 @@ public sealed partial class RegistryOperations(
 
         return RunReport.Of(job with { Runs = record }, state)!;
 
-        // A damaged record has no hash, and would count for every later file.
-        RunRecord Mark(RunRecord found) => found.Last == run ? found with { Last = done, Hash = hash } : found;
+        // A damaged record has no hash, and would count for every later file. An adopted job keeps both of its hashes.
+        RunRecord Mark(RunRecord found) => found.Last == run ? found with { Last = done, Hash = found.Hash ?? hash } : found;
     }
 
     private static MoveReport PlanDrain(ClusterState state, string[] machineIds, int most, StopLimits limits)
