@@ -29,6 +29,7 @@ public sealed class RegistryMirror(IKeysApi keys, RegistryKeys layout, TimeProvi
     private long _version;
     private int _listings;
     private bool _isLive;
+    private CancellationToken _storeReplaced;
     private string? _refusal;
 
     /// <summary>If set, the mirror lists the whole registry at this interval instead of watching it (disable_watches).</summary>
@@ -40,7 +41,7 @@ public sealed class RegistryMirror(IKeysApi keys, RegistryKeys layout, TimeProvi
         {
             lock (_lock)
             {
-                return _isLive;
+                return ShowsStore;
             }
         }
     }
@@ -78,6 +79,12 @@ public sealed class RegistryMirror(IKeysApi keys, RegistryKeys layout, TimeProvi
             }
         }
     }
+
+    /// <summary>
+    /// Any answer can reveal that the store was replaced, before the watch has listed the keys again. The old keys and their index would
+    /// meanwhile seem to include each new write.
+    /// </summary>
+    private bool ShowsStore => _isLive && !_storeReplaced.IsCancellationRequested;
 
     /// <inheritdoc cref="IRegistry.TakeChanges"/>
     public (RegistrySnapshot Snapshot, RegistryChanges? Changes) TakeChanges()
@@ -150,7 +157,7 @@ public sealed class RegistryMirror(IKeysApi keys, RegistryKeys layout, TimeProvi
     /// <summary>Returns true if the mirror has reached <paramref name="index"/>. A writer then reads its own write.</summary>
     public async Task<bool> WaitForIndexAsync(ulong index, TimeSpan atMost, CancellationToken cancel)
     {
-        await WaitUntilAsync(() => _index >= index || !_isLive, atMost, cancel);
+        await WaitUntilAsync(() => _index >= index || !ShowsStore, atMost, cancel);
         lock (_lock)
         {
             if (_index < index && PollInterval is null)
@@ -158,7 +165,7 @@ public sealed class RegistryMirror(IKeysApi keys, RegistryKeys layout, TimeProvi
                 NoteBehind();
             }
 
-            return _isLive && _index >= index;
+            return ShowsStore && _index >= index;
         }
     }
 
@@ -166,7 +173,7 @@ public sealed class RegistryMirror(IKeysApi keys, RegistryKeys layout, TimeProvi
     public async Task<bool> WaitUntilLiveAsync(TimeSpan atMost, CancellationToken cancel)
     {
         Want();
-        await WaitUntilAsync(() => _isLive, atMost, cancel);
+        await WaitUntilAsync(() => ShowsStore, atMost, cancel);
         return IsLive;
     }
 
@@ -342,10 +349,11 @@ public sealed class RegistryMirror(IKeysApi keys, RegistryKeys layout, TimeProvi
     {
         lock (_lock)
         {
-            bool isChanged = change(_view) | !_isLive;
-            _listings += isListing && (!_isLive || PollInterval is null) ? 1 : 0;
+            bool isChanged = change(_view) | !ShowsStore;
+            _listings += isListing && (!ShowsStore || PollInterval is null) ? 1 : 0;
             if (isListing)
             {
+                _storeReplaced = keys.Replaced;
                 _progress.OnListed();
             }
             else

@@ -597,6 +597,24 @@ public sealed class EngineLoopTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_loss_of_all_data_is_noticed_without_an_outage()
+    {
+        Start();
+        for (int time = 0; time < 100; time++)
+        {
+            await CreateAsync("b.service");
+        }
+
+        await UntilAsync(() => TargetOf("b.service") is not null && Assignment("m2") is not null);
+
+        _machine.Keys.LoseEverything();
+        await RegisterAsync("m1");
+        await CreateAsync("a.service");
+
+        await UntilAsync(() => TargetOf("a.service") == "m1" && Assignment("m1") is not null);
+    }
+
+    [Fact]
     public async Task A_unit_without_a_machine_is_logged_once_for_each_reason()
     {
         Start();

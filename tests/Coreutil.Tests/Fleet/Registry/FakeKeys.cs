@@ -16,7 +16,9 @@ internal sealed class FakeKeys(TimeProvider? time = null) : IKeysApi
     private readonly Dictionary<string, (long Written, ITimer Expiry)> _deadlines = new(StringComparer.Ordinal);
     private readonly List<KeyEvent> _events = [];
     private readonly Dictionary<string, RegistrySnapshot> _snapshots = new(StringComparer.Ordinal);
+    private readonly ListingParser _parser = new();
     private TaskCompletionSource _happened = Waiting.NewSignal();
+    private volatile CancellationTokenSource _replaced = new();
     private ulong _index;
     private volatile bool _isWatchHeld;
     private volatile Exception? _failure;
@@ -111,9 +113,8 @@ internal sealed class FakeKeys(TimeProvider? time = null) : IKeysApi
         {
             if (!_snapshots.TryGetValue(paths.Root, out var snapshot))
             {
-                var view = new RegistryView();
-                view.Replace(RegistryTree.Flatten(new() { Key = paths.Root, IsDirectory = true, Nodes = [.. _nodes.Values] }, paths.Root));
-                _snapshots[paths.Root] = snapshot = view.Snapshot();
+                var keys = RegistryTree.Flatten(new() { Key = paths.Root, IsDirectory = true, Nodes = [.. _nodes.Values] }, paths.Root);
+                _snapshots[paths.Root] = snapshot = _parser.Parse(keys);
             }
 
             return snapshot;
@@ -128,8 +129,10 @@ internal sealed class FakeKeys(TimeProvider? time = null) : IKeysApi
     /// <summary>Simulates the removal of the data directory. The next index is 1.</summary>
     public void LoseEverything()
     {
+        var earlier = _replaced;
         lock (_lock)
         {
+            _replaced = new();
             foreach (string key in _nodes.Keys.ToArray())
             {
                 Forget(key);
@@ -138,7 +141,12 @@ internal sealed class FakeKeys(TimeProvider? time = null) : IKeysApi
             _events.Clear();
             _index = 0;
         }
+
+        earlier.Cancel();
     }
+
+    /// <summary>The real clients notice a replaced store by its indexes, so a watch need not have seen the outage.</summary>
+    public CancellationToken Replaced => _replaced.Token;
 
     /// <summary>True: like in etcd 3, an expired key looks like a deleted one, and listings and events contain no TTL.</summary>
     public bool IsEtcd3 { get; init; }
