@@ -90,6 +90,21 @@ public sealed class AdoptedJobTests : IDisposable
     }
 
     [Fact]
+    public void A_job_that_was_marked_as_done_is_done_with_and_without_the_prefix()
+    {
+        _fleet.Type($"deploy {_fleet.Folder(_job)}");
+        string withoutPrefix = _fleet.Registry.Jobs["job.service"].Application.OnceHash!;
+        _fleet.Type($"deploy --app a --adopt {_fleet.Folder(_database, _job)}");
+
+        _fleet.Type("mark-done job");
+
+        var job = _fleet.Registry.Jobs["job.service"];
+        Assert.NotEqual(withoutPrefix, job.Application.OnceHash);
+        Assert.NotNull(job.OnlyRun);
+        Assert.Equal(job.OnlyRun, job.Runs.RunOf(withoutPrefix));
+    }
+
+    [Fact]
     public void A_prefix_in_the_command_is_a_real_change()
     {
         _fleet.Type($"deploy {_fleet.Folder(("job", Text("fill db", "Once=true", After)))}");
