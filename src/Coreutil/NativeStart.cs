@@ -1,4 +1,5 @@
 using Coreutil.Core.Linux;
+using Coreutil.Core.Tls;
 
 namespace Coreutil;
 
@@ -19,6 +20,7 @@ internal static class NativeStart
 
         // .NET asks for the module "legacy" even without a configuration. This directory takes precedence over OPENSSL_MODULES.
         _ = LibC.SetOpenSslModuleDirectory(library: 0, "/dev/null");
+        KeyExchangeGroups.Pin();
     }
 
     /// <summary>Must run before managed code looks up a host, user or group.</summary>

@@ -13,6 +13,24 @@ public static unsafe partial class LibC
     [LibraryImport(OpenSsl, EntryPoint = "OSSL_PROVIDER_set_default_search_path", StringMarshalling = StringMarshalling.Utf8)]
     public static partial int SetOpenSslModuleDirectory(nint library, string directory);
 
+    [LibraryImport(OpenSsl, EntryPoint = "BIO_new_mem_buf")]
+    internal static partial nint OpenMemoryReader(byte* text, int length);
+
+    [LibraryImport(OpenSsl, EntryPoint = "BIO_vfree")]
+    internal static partial void CloseMemoryReader(nint reader);
+
+    [LibraryImport(OpenSsl, EntryPoint = "NCONF_new")]
+    internal static partial nint NewOpenSslConfiguration(nint method);
+
+    [LibraryImport(OpenSsl, EntryPoint = "NCONF_load_bio")]
+    internal static partial int ReadOpenSslConfiguration(nint configuration, nint reader, out nint errorLine);
+
+    [LibraryImport(OpenSsl, EntryPoint = "CONF_modules_load")]
+    internal static partial int ApplyOpenSslConfiguration(nint configuration, nint application, nuint flags);
+
+    [LibraryImport(OpenSsl, EntryPoint = "NCONF_free")]
+    internal static partial void FreeOpenSslConfiguration(nint configuration);
+
     /// <param name="onNew">OpenSSL calls it for each new object of this kind, with the object as its first argument.</param>
     [LibraryImport(OpenSsl, EntryPoint = "CRYPTO_get_ex_new_index")]
     internal static partial int AddOpenSslHook(

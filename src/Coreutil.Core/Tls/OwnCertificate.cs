@@ -61,6 +61,12 @@ internal static class OwnCertificate
             return "the key is protected by a passphrase: write a copy without one with 'openssl pkey'";
         }
 
+        // A named curve is an object identifier, and explicit parameters are a sequence (RFC 5480 §2.1.1).
+        if (certificate.PublicKey is { Oid.Value: EllipticCurve, EncodedParameters.RawData: [0x30, ..] })
+        {
+            return $"the certificate's curve has explicit parameters in place of a name: {CertificateCheck.IssueAnew}";
+        }
+
         return certificate.PublicKey.Oid.Value is Rsa or EllipticCurve
             ? "the key is damaged, or does not belong to the first certificate of the file: give the key for which that one was issued"
             : $"the certificate has neither an RSA nor an ECDSA key: {CertificateCheck.IssueAnew}";

@@ -1,3 +1,7 @@
+using System.Buffers.Binary;
+using System.Net;
+using System.Net.Sockets;
+
 namespace Coreutil.FunctionalTests.Builds;
 
 /// <summary>The OpenSSL inside the binary. The verbs arm64 and debian13 run these tests with their builds.</summary>
@@ -86,6 +90,65 @@ public sealed class LinkedOpenSslTests : IDisposable
 
         Assert.Equal("v\n", written.Of("etcdctl set"));
         Assert.Contains("\"value\":\"v\"", await Published.ShellAsync(Curl($"--tls-max 1.2 {_url}/v2/keys/k")), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_curve_without_a_name_is_refused_with_this_reason()
+    {
+        await MakeCertificateAsync("ec -pkeyopt ec_paramgen_curve:prime256v1 -pkeyopt ec_param_enc:explicit");
+
+        var refused = await Published.RunAsync(Published.Link("etcdctl"), [.. EtcdctlOptions, "ls"]);
+
+        Assert.Contains("explicit parameters", refused.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_client_may_offer_any_one_of_the_default_groups_of_OpenSSL_3_0()
+    {
+        await MakeCertificateAsync("rsa:2048");
+        await using var etcd = await StartEtcdAsync([]);
+
+        foreach (string group in "X25519 P-256 X448 P-521 P-384 ffdhe2048 ffdhe3072 ffdhe4096 ffdhe6144 ffdhe8192".Split(' '))
+        {
+            string health = await Published.ShellAsync(Curl($"--tlsv1.3 --curves {group} {_url}/health"));
+            Assert.Contains("true", health, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task A_server_may_take_only_a_large_finite_field_group()
+    {
+        await MakeCertificateAsync("rsa:2048");
+        Directory.CreateDirectory(_directory["v2"]);
+        await File.WriteAllTextAsync(_directory["v2/members"], """{"members":[{"id":"1","name":"far","peerURLs":[],"clientURLs":[]}]}""");
+        string serve = $"openssl s_server -accept {new Uri(_url).Authority} -cert {Certificate} -key {Key} -tls1_3 -groups ffdhe4096 -WWW";
+        await using var server = await Daemon.StartAsync(
+            "/bin/sh",
+            ["-c", $"cd {_directory.Path} && exec {serve}"],
+            async () => (await Published.RunAsync("/bin/sh", ["-c", Curl($"--curves ffdhe4096 {_url}/v2/members")])).ExitCode == 0);
+
+        var health = await Published.RunAsync(Published.Link("etcdctl"), [.. EtcdctlOptions, "--no-sync", "cluster-health"]);
+
+        Assert.Contains("member 1 ", health.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_first_message_of_a_client_fits_into_one_packet()
+    {
+        await MakeCertificateAsync("rsa:2048");
+        using var server = new TcpListener(IPAddress.Loopback, new Uri(_url).Port);
+        server.Start();
+        byte[] header = new byte[5];
+
+        var asking = Published.RunAsync(Published.Link("etcdctl"), [.. EtcdctlOptions, "ls"]);
+        using (var client = await server.AcceptTcpClientAsync().WaitAsync(TimeSpan.FromMinutes(1)))
+        {
+            await client.GetStream().ReadExactlyAsync(header);
+            server.Stop();
+        }
+
+        await asking;
+        Assert.InRange(BinaryPrimitives.ReadUInt16BigEndian(header.AsSpan(3)), 100, 1200);
     }
 
     [Fact]
