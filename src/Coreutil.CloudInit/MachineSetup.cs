@@ -234,11 +234,13 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
             await TryAsync($"unit {unit.Name}", () => WriteUnitAsync(unit));
         }
 
+        // systemd would read all units again for each one. One reload follows below.
+        string[] withoutReload = IsUnitd ? [] : ["--no-reload"];
         foreach (var unit in present.Where(unit => unit.IsEnabled && !unit.IsNetwork))
         {
             string[] enable = ["enable", "--force", .. unit.IsRuntime && !IsUnitd ? ["--runtime"] : (string[])[], unit.Name];
             await TryAsync($"enable {unit.Name}", () => files.IsThisMachine
-                ? RunAsync(manager[0], [.. manager[1..], .. enable], "", cancel)
+                ? RunAsync(manager[0], [.. manager[1..], .. enable, .. withoutReload], "", cancel)
                 : RunAsync("systemctl", ["--root=" + files.Resolve("/"), .. enable], "", cancel));
         }
 
