@@ -30,22 +30,28 @@ STAGES
 
 # test_long [--list | STAGE …]: a failure ends no other stage, so one run shows all that stands in the way of a release.
 test_long() {
-  local stages stage long_rows=''
-  if [ "$*" = --list ]; then
-    list_long_stages
+  local stages stage long_rows='' is_interrupted=false
+  if [ "${1:-}" = --list ]; then
+    stages=$(choose_long_stages "${@:2}")
+    list_long_stages | grep -E "^(${stages//$'\n'/|}) "
     return
   fi
   stages=$(choose_long_stages "$@")
   [ "$(id -u)" = 0 ] || fail "test-long needs root, because it boots hosts with systemd"
   mkdir -p "${out:?}/test-long"
+  trap is_interrupted=true INT
   for stage in $stages; do
-    run_long_stage "$stage"
+    if $is_interrupted; then
+      long_rows+=$(format_long_row "$stage" - - - - - 'not run')$'\n'
+    else
+      run_long_stage "$stage"
+    fi
   done
   echo
   format_long_row STAGE RESULT TIME PASSED FAILED SKIPPED LOG
   printf %s "$long_rows"
   echo "$passed passed, $failed failed, $skipped skipped"
-  [ "$failed" = 0 ]
+  [ "$failed" = 0 ] && ! $is_interrupted
 }
 
 # choose_long_stages [NAME …]: prints the stages with these names, or all. The word before a dash stands for its group.
@@ -55,23 +61,25 @@ choose_long_stages() {
   [ $# -gt 0 ] || echo "$all"
   for name in "$@"; do
     awk -F- -v name="$name" '$0 == name || $1 == name' <<<"$all" | grep . ||
-      fail "test-long has no stage '$name'; stages: ${all//$'\n'/ }"
+      fail "test-long has no stage '$name'; stages: ${all//$'\n'/ }; the word before a dash runs its group"
   done | awk '!seen[$0]++'
 }
 
 format_long_row() { printf '%-14s %-6s %6s %7s %7s %8s  %s\n' "$@"; }
 
-# run_long_stage STAGE: adds its counts to the totals, and its line to $long_rows.
+# run_long_stage STAGE: adds its counts to the totals, and its line to $long_rows. The log keeps the earlier runs, because only it
+# has their seeds.
 run_long_stage() {
   local log=out/test-long/$1.log begun=$SECONDS commands command result=ok duration
   local stage_passed=0 stage_failed=0 stage_skipped=0
   IFS=';' read -r -a commands < <(list_long_stages | sed -n "s/^$1  *//p")
-  : >"$log"
   for command in "${commands[@]}"; do
     # shellcheck disable=SC2086 # The command has several words.
-    run_long_verb "$log" ${command/SEED/$RANDOM}
+    $is_interrupted || run_long_verb "$log" ${command/SEED/$RANDOM}
   done
-  [ "$stage_failed" = 0 ] || result=FAILED
+  if [ "$stage_failed" != 0 ] || $is_interrupted; then
+    result=FAILED
+  fi
   printf -v duration %d:%02d $(((SECONDS - begun) / 60)) $(((SECONDS - begun) % 60))
   long_rows+=$(format_long_row "$1" "$result" "$duration" "$stage_passed" "$stage_failed" "$stage_skipped" "$log")$'\n'
   passed=$((passed + stage_passed))
@@ -83,7 +91,7 @@ run_long_stage() {
 run_long_verb() {
   local log=$1 first_line code=0 summary passes failures skips
   shift
-  echo "==> ./build.sh $*" | tee -a "$log"
+  echo "==> $(date '+%F %T') ./build.sh $*" | tee -a "$log"
   first_line=$(wc -l <"$log")
   CI=true ./build.sh "$@" 2>&1 | tee -a "$log" || code=$?
   summary=$(tail -n "+$first_line" "$log" | grep -aE '^[0-9]+ passed, [0-9]+ failed, [0-9]+ skipped$' | tail -n 1) || true

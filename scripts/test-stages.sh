@@ -23,6 +23,7 @@ run_stages() {
   done
   begin_phases
   for stage in "$@"; do
+    say "stage $stage"
     run_stage "$stage"
   done
   print_durations stage-times.txt

@@ -54,6 +54,27 @@ public sealed class StageTests : IDisposable
     }
 
     [Fact]
+    public async Task Ctrl_C_ends_the_long_run_with_its_table_and_a_second_attempt_keeps_the_log()
+    {
+        const string Passes = "{ echo 5 passed, 0 failed, 0 skipped; }\n";
+        _repository.Write("fakes", $"vm() {Passes}arm64() {{ echo seed 17; kill -INT $PPID $$; }}\ndebian13() {Passes}");
+        var interrupted = await _repository.BuildAsync("test-long", "vm", "arm64", "debian13");
+        _repository.Write("fakes", $"arm64() {Passes}");
+        (await _repository.BuildAsync("test-long", "arm64")).Of("the second attempt");
+
+        Assert.Equal(1, interrupted.ExitCode);
+        Assert.Matches(@"\nvm +ok .*\narm64 +FAILED .*\ndebian13 .*not run\n", interrupted.Output);
+        Assert.Contains("seed 17", _repository.ReadAll("out/test-long"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("test")]
+    [InlineData("stage")]
+    [InlineData("test-long")]
+    public async Task A_verb_with_a_help_flag_prints_the_usage(string verb) =>
+        Assert.StartsWith("usage: ", (await _repository.BuildAsync(verb, "--help")).Of(verb), StringComparison.Ordinal);
+
+    [Fact]
     public async Task A_group_runs_each_of_its_stages_once_and_a_typo_runs_nothing()
     {
         _repository.Write("tests/releases/0.9.0/commit", "");
