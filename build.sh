@@ -168,9 +168,13 @@ need() { want "$@" || exit 1; }
 # with_large_heap COMMAND …: a compiler keeps most of what it allocates, so collections after each 256 MiB waste less than frequent ones.
 with_large_heap() { DOTNET_GCgen0size=10000000 DOTNET_gcConcurrent=0 DOTNET_GCDynamicAdaptationMode=0 "$@"; }
 
+# with_early_tiering COMMAND …: the runtime optimizes hot methods only after a pause in which no new method is called. A compiler and a run
+# of all tests have few such pauses.
+with_early_tiering() { DOTNET_TC_CallCountingDelayMs=0 DOTNET_TC_CallCountThreshold=400 "$@"; }
+
 build() {
   need_sdk
-  with_large_heap dotnet build coreutil.sln -c $configuration -nodeReuse:false -v quiet
+  with_large_heap with_early_tiering dotnet build coreutil.sln -c $configuration -nodeReuse:false -v quiet
 }
 
 install_tree() {
@@ -393,6 +397,7 @@ clean() {
 
 verb=${1:-}
 [ $# -gt 0 ] && shift
+case ${1:-} in -h | --help) verb=help ;; esac
 case $verb in
   build) build ;;
   check) check ;;

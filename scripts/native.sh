@@ -48,7 +48,7 @@ compile_native() {
   rm -rf "$artifacts"/bin/*/*/native "$artifacts"/obj/*/*/libs
   # The generator of [LoggerMessage] writes its classes in a random order. Debug symbols would carry that order into the ID of each
   # assembly, and so into the binary. The analyzers belong to the verb build.
-  with_libraries with_large_heap dotnet publish src/Coreutil/Coreutil.csproj -c "${configuration:?}" -nodeReuse:false -v quiet \
+  with_libraries with_large_heap with_early_tiering dotnet publish src/Coreutil -c "${configuration:?}" -nodeReuse:false -v quiet \
     -p:DebugType=none -p:RunAnalyzers=false -p:TargetRuntime="$runtime" -p:SysRoot="${sysroot?}" --artifacts-path "$artifacts" -o "$1"
 }
 

@@ -35,10 +35,7 @@ run_system_suite() {
   summary
 }
 
-# The runtime optimizes hot methods only after a pause in which no new method is called, and a run of all tests has few such pauses.
-run_unit_tests() {
-  DOTNET_TC_CallCountingDelayMs=0 DOTNET_TC_CallCountThreshold=400 phase "unit tests" run_tests "$unit_tests" "${without_system[@]}"
-}
+run_unit_tests() { phase "unit tests" with_early_tiering run_tests "$unit_tests" "${without_system[@]}"; }
 
 run_loopback_tests() { phase "end-to-end tests" on_managed_build run_tests "$functional_tests" "${only_loopback[@]}"; }
 
@@ -115,7 +112,7 @@ prepare_system_suite() {
 }
 
 check_format() {
-  dotnet format whitespace --folder --verify-no-changes --exclude out ||
+  with_large_heap dotnet format whitespace --folder --verify-no-changes --exclude out ||
     fail "'dotnet format' has failed; if it names files above, repair them with: dotnet format whitespace --folder"
 }
 
