@@ -67,9 +67,11 @@ public sealed class VirtualMachine : IAsyncLifetime
         string kernel = Directory.GetFiles($"{_packages}/boot", "vmlinuz-*").Single();
         string[] board = _isArm ? ["-machine", "virt", "-cpu", "cortex-a72"] : ["-machine", "q35", "-cpu", "qemu64"];
         string console = _isArm ? "ttyAMA0" : "ttyS0";
+
+        // With a thread for each processor, QEMU 7.2 can miss that the kernel has patched its own code, which ends in "Oops: int3".
         _qemu = Published.Start(_isArm ? "qemu-system-aarch64" : "qemu-system-x86_64",
         [
-            .. board, "-accel", "tcg", "-smp", "2", "-m", "1536", "-no-reboot",
+            .. board, "-accel", "tcg,thread=single", "-smp", "2", "-m", "1536", "-no-reboot",
             "-nodefaults", "-nic", "none", "-display", "none", "-serial", "stdio",
             "-kernel", kernel, "-initrd", _directory["initramfs"], "-append", $"console={console} loglevel=1 panic=-1 cgroup_no_v1=all",
         ]);
