@@ -158,7 +158,6 @@ public sealed class EtcdctlTests : IDisposable
     }
 
     [Fact]
-    [LoopbackTest]
     public async Task A_backup_of_a_running_member_becomes_a_new_cluster()
     {
         string backup = _directory["backup"];

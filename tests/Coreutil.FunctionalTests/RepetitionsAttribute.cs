@@ -16,10 +16,12 @@ internal sealed class RepetitionsAttribute : Attribute, ITraitAttribute
 
 internal static class Repetition
 {
+    public static bool IsLongRun => TestSetting.Of("COREUTIL_REPETITIONS", 0) != 0;
+
     public static void LeaveToLongRun(bool when = true)
     {
         bool isMarked = TestContext.Current.Test!.Traits.Values.Any(values => values.Contains(RepetitionsAttribute.Suite));
         Assert.True(isMarked || !when, "this test needs [Repetitions], because nothing would run it otherwise");
-        Assert.SkipWhen(when && TestSetting.Of("COREUTIL_REPETITIONS", 0) == 0, "./build.sh soak --target repetitions runs this test");
+        Assert.SkipWhen(when && !IsLongRun, "./build.sh soak --target repetitions runs this test");
     }
 }

@@ -86,7 +86,8 @@ public sealed class ContainerUnitTests
     [Repetitions]
     public async Task An_application_runs_on_each_engine(string engine)
     {
-        Repetition.LeaveToLongRun(when: engine == "Docker with containerd");
+        // Most other tests of this folder run their containers on Docker.
+        Repetition.LeaveToLongRun(when: engine != "Podman");
         await using var network = await HostNetwork.StartAsync();
         var hosts = await Task.WhenAll(network.BootAsync(1, binds: FindBinds()), network.BootAsync(2, binds: FindBinds()));
         (_member, _worker) = (hosts[0], hosts[1]);

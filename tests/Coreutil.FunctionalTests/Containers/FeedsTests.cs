@@ -66,6 +66,7 @@ public sealed class FeedsTests
         Directory.GetFiles($"{Published.Root}/examples/feeds", "*.container").Sum(file => File.ReadAllLines(file).Length), 1, 40);
 
     [Fact]
+    [Repetitions]
     public async Task Two_environments_survive_the_loss_of_dockerd_of_the_registry_and_of_a_machine()
     {
         await using var network = await HostNetwork.StartAsync(root: NspawnHost.ShopRoot);

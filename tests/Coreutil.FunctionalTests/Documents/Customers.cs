@@ -10,8 +10,12 @@ internal sealed record Tally(string Step, int Sent, int Lost, int SlowestMillise
 /// <summary>Sends orders to the shop with <c>customers.js</c>. It runs on this machine, so it outlasts a reboot of the hosts.</summary>
 internal sealed class Customers(HostNetwork network, string url, string host) : IDisposable
 {
-    private readonly Process _process = Published.Start(
-        "nsenter", [$"--net=/run/netns/{network.Name}", "node", "tests/Coreutil.FunctionalTests/Documents/customers.js", url, host]);
+    private const string Script = "tests/Coreutil.FunctionalTests/Documents/customers.js";
+
+    private readonly Process _process =
+        Published.Start("nsenter", [$"--net=/run/netns/{network.Name}", "node", Script, url, host, $"{IntervalMilliseconds}"]);
+
+    private static int IntervalMilliseconds => Repetition.IsLongRun ? 20 : 80;
 
     public static async Task ReportAsync(Tally[] tallies, string application)
     {

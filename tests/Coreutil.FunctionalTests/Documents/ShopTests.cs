@@ -22,6 +22,7 @@ public sealed class ShopTests
         ["Change the password", "Deploy a broken version", "Deploy a good version", "Drain a machine"];
 
     [Fact]
+    [Repetitions]
     public async Task The_shop_survives_deployments_and_failures_and_runs_no_job_twice()
     {
         Assert.SkipUnless((await Published.RunAsync("node", ["--version"])).ExitCode == 0, "node is not installed");

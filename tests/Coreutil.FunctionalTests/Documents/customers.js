@@ -1,4 +1,4 @@
-// customers.js URL HOST: places an order every 20 ms, also while earlier ones wait. Each line of the standard input names the next step.
+// customers.js URL HOST MS: places an order every MS milliseconds, also while earlier ones wait. Each line of input names the next step.
 // At the end of the input it prints a line for each order: its step, the answer's status or 0, and its milliseconds.
 const https = require("node:https");
 const readline = require("node:readline");
@@ -6,7 +6,7 @@ const tls = require("node:tls");
 
 const PATIENCE_MS = 30000;
 
-const [url, host] = process.argv.slice(2);
+const [url, host, interval] = process.argv.slice(2);
 // Each waiting order opens a connection, so costly handshakes would turn a short stall into an overload.
 const secureContext = tls.createSecureContext({ ecdhCurve: "X25519" });
 const options = { method: "POST", headers: { host }, rejectUnauthorized: false, secureContext };
@@ -26,7 +26,7 @@ function order(name) {
   });
 }
 
-const timer = setInterval(() => step && orders.push(order(step)), 20);
+const timer = setInterval(() => step && orders.push(order(step)), Number(interval));
 
 const input = readline.createInterface({ input: process.stdin });
 input.on("line", (line) => (step = line));

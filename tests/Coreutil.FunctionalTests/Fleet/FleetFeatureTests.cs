@@ -21,7 +21,7 @@ public abstract class FleetFeatureTests(StoreKind store) : IDisposable
     [Fact]
     public async Task Status_and_journal_come_from_the_machine_that_runs_the_unit()
     {
-        await using var cluster = await FleetCluster.StartAsync(_directory, store, machines: 2);
+        await using var cluster = await StartClusterAsync(machines: 2);
         string unit = await cluster.WriteUnitAsync(
             "far.service", "[Unit]\nDescription=Far away\n\n[Service]\nExecStart=/bin/sh -c 'echo first; sleep 4; echo second; exec sleep 1000'\n\n[X-Fleet]\nMachineMetadata=number=2\n");
         string all = await cluster.WriteUnitAsync("all.service", "[Service]\nExecStart=/bin/sh -c 'echo everywhere; exec sleep 1000'\n\n[X-Fleet]\nGlobal=true\n");
@@ -64,7 +64,7 @@ public abstract class FleetFeatureTests(StoreKind store) : IDisposable
     [Fact]
     public async Task For_a_unit_without_a_machine_the_reason_is_shown_after_two_seconds()
     {
-        await using var cluster = await FleetCluster.StartAsync(_directory, store, machines: 1);
+        await using var cluster = await StartClusterAsync(machines: 1);
         string unit = await cluster.WriteUnitAsync("tape.service", "[Service]\nExecStart=/bin/sleep 1000\n\n[X-Fleet]\nMachineMetadata=disk=tape\n");
         const string Reason = "local Machine metadata insufficient: disk=tape is required";
 
@@ -79,10 +79,9 @@ public abstract class FleetFeatureTests(StoreKind store) : IDisposable
     }
 
     [Fact]
-    [LoopbackTest]
     public async Task Restart_starts_a_new_process_and_destroy_takes_effect_at_once()
     {
-        await using var cluster = await FleetCluster.StartAsync(_directory, store, machines: 1);
+        await using var cluster = await StartClusterAsync(machines: 1);
         string unit = await cluster.WriteUnitAsync("a.service", "[Service]\nExecStart=/bin/sleep 1000\n");
         Assert.Equal(0, (await cluster[0].FleetctlAsync("start", unit)).ExitCode);
         var before = await cluster.MainPidsAsync("a.service");
@@ -101,7 +100,7 @@ public abstract class FleetFeatureTests(StoreKind store) : IDisposable
     [Fact]
     public async Task A_service_that_does_not_stay_active_is_a_failure_with_its_last_lines()
     {
-        await using var cluster = await FleetCluster.StartAsync(_directory, store, machines: 1);
+        await using var cluster = await StartClusterAsync(machines: 1);
         string bad = await cluster.WriteUnitAsync(
             "bad.service", "[Service]\nExecStart=/bin/sh -c 'sleep 0.3; echo cannot open database; exit 3'\nRestart=always\nRestartSec=0\nStartLimitBurst=1000\n");
         string good = await cluster.WriteUnitAsync("good.service", "[Service]\nExecStart=/bin/sleep 1000\n");
@@ -121,7 +120,7 @@ public abstract class FleetFeatureTests(StoreKind store) : IDisposable
     [Fact]
     public async Task A_machine_that_vanishes_is_listed_as_lost_and_its_units_are_not_running()
     {
-        await using var cluster = await FleetCluster.StartAsync(_directory, store, machines: 2);
+        await using var cluster = await StartClusterAsync(machines: 2);
         string unit = await cluster.WriteUnitAsync("far.service", "[Service]\nExecStart=/bin/sleep 1000\n\n[X-Fleet]\nMachineMetadata=number=2\n");
         Assert.Equal(0, (await cluster[0].FleetctlAsync("start", unit)).ExitCode);
 
@@ -141,7 +140,7 @@ public abstract class FleetFeatureTests(StoreKind store) : IDisposable
     [Fact]
     public async Task SIGHUP_reloads_the_configuration_and_keeps_units_and_connections()
     {
-        await using var cluster = await FleetCluster.StartAsync(_directory, store, machines: 0);
+        await using var cluster = await StartClusterAsync(machines: 0);
         string config = await cluster.WriteUnitAsync("fleet.conf", "metadata=\"role=old\"\n");
         await using var machine = new FleetMachine(_directory["m"], new string('b', 32), cluster.Etcd, $"--config={config}");
         await machine.StartAsync();
@@ -192,7 +191,7 @@ public abstract class FleetFeatureTests(StoreKind store) : IDisposable
     [Fact]
     public async Task Listeners_have_permissions_and_may_be_read_only()
     {
-        await using var cluster = await FleetCluster.StartAsync(_directory, store, machines: 0);
+        await using var cluster = await StartClusterAsync(machines: 0);
         int port = FreePorts.Next();
         await using var machine = new FleetMachine(
             _directory["m"], new string('b', 32), cluster.Etcd,
@@ -213,7 +212,7 @@ public abstract class FleetFeatureTests(StoreKind store) : IDisposable
     [Fact]
     public async Task Fleetctl_can_use_the_registry_directly_without_a_fleetd()
     {
-        await using var cluster = await FleetCluster.StartAsync(_directory, store, machines: 1);
+        await using var cluster = await StartClusterAsync(machines: 1);
         string unit = await cluster.WriteUnitAsync("a.service", "[Service]\nExecStart=/bin/sleep 1000\n");
         string[] driver = ["--driver=etcd", $"--endpoint={cluster.Etcd}"];
 
@@ -236,8 +235,15 @@ public abstract class FleetFeatureTests(StoreKind store) : IDisposable
 
     private static Task<Outcome> SignalAsync(FleetMachine machine, string signal) =>
         Published.SignalAsync(signal, machine.Process.ProcessId.ToString(CultureInfo.InvariantCulture));
+
+    private Task<FleetCluster> StartClusterAsync(int machines)
+    {
+        Repetition.LeaveToLongRun(when: store == StoreKind.Etcd35);
+        return FleetCluster.StartAsync(_directory, store, machines);
+    }
 }
 
 public sealed class FleetFeatureOnBuiltInEtcdTests() : FleetFeatureTests(StoreKind.BuiltIn);
 
+[Repetitions]
 public sealed class FleetFeatureOnEtcd35Tests() : FleetFeatureTests(StoreKind.Etcd35);

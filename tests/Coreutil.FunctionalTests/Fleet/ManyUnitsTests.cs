@@ -9,8 +9,10 @@ public sealed class ManyUnitsTests
     [Theory]
     [InlineData("systemd")]
     [InlineData("embedded")]
+    [Repetitions]
     public async Task An_operator_scales_watches_reads_and_destroys_a_service(string manager)
     {
+        Repetition.LeaveToLongRun(when: manager == "embedded");
         NspawnHost.SkipUnlessPossible();
         await using var fleet = await SystemdFleet.StartAsync(Directory.CreateTempSubdirectory("coreutil-fleet-").FullName, $"unit_manager={manager}", "agent_ttl=\"60s\"");
         await RunAsync("""

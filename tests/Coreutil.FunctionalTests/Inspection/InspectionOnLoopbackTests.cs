@@ -15,7 +15,6 @@ public sealed class InspectionOnLoopbackTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
-    [LoopbackTest]
     public async Task Exec_and_top_reach_the_units_of_another_machine()
     {
         await using var cluster = await FleetCluster.StartAsync(_directory, 2, "--agent-ttl=2m", "--etcd-request-timeout=10");

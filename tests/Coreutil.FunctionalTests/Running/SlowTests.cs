@@ -6,6 +6,8 @@ using Coreutil.FunctionalTests.Documents;
 using Coreutil.FunctionalTests.Etcd;
 using Coreutil.FunctionalTests.Firewall;
 using Coreutil.FunctionalTests.Fleet;
+using Coreutil.FunctionalTests.Ingress;
+using Coreutil.FunctionalTests.Laptop;
 using Coreutil.FunctionalTests.Operation;
 using Coreutil.FunctionalTests.Patroni;
 using Coreutil.FunctionalTests.Releases;
@@ -47,6 +49,10 @@ internal static class SlowTests
         new(Pace.Long, typeof(HostShippingTests)),
         new(Pace.Long, typeof(OrdinaryProgramTests)),
         new(Pace.Long, typeof(ClusterUpgradeTests)),
+        new(Pace.Long, typeof(IngressDifferentialTests)),
+        new(Pace.Long, typeof(ImageLayerTests)),
+        new(Pace.Long, typeof(LaptopTests)),
+        new(Pace.Long, typeof(WireGuardTests)),
         new(Pace.Usual, typeof(MemorySoakTests), Turn: nameof(MemorySoakTests)),
         new(Pace.Usual, typeof(ReleasedClusterTests), Turn: nameof(NodePorts)),
         new(Pace.Usual, typeof(NodeTests), Turn: nameof(NodePorts)),
@@ -69,6 +75,7 @@ internal static class SlowTests
         new(Pace.Sleeping, typeof(StaticStabilityOnEtcd3Tests)),
         new(Pace.Sleeping, typeof(RandomUserOnNodesTests)),
         new(Pace.Sleeping, typeof(StuckMemberTests)),
+        new(Pace.Sleeping, typeof(ComebackTests)),
     ];
 
     public static TestNeeds NeedsOf(string className, string method)

@@ -29,7 +29,6 @@ public sealed class MainUnitTests : IDisposable
     }
 
     [Fact]
-    [LoopbackTest]
     public async Task Journals_of_several_units_are_merged()
     {
         Write("a.service", "[Service]\nType=oneshot\nExecStart=/bin/echo first\n");

@@ -79,6 +79,7 @@ internal sealed class NspawnHost : IAsyncDisposable
 
         MaskGenerators(root ?? Root, Path.Combine(directory, "upper"));
         MaskIdleUnits(Path.Combine(directory, "upper"));
+        QuietContainerd(Path.Combine(directory, "upper"));
         await prepare(Path.Combine(directory, "upper"));
 
         // The script uses nsenter, because "ip netns exec" would mount /sys again.
@@ -199,6 +200,21 @@ internal sealed class NspawnHost : IAsyncDisposable
             "systemd-update-utmp-runlevel.service",
         ];
         Mask($"{upper}/etc/systemd/system.control", units);
+    }
+
+    /// <summary>
+    /// An idle containerd wakes the more often, the faster its last collection of garbage was, and these hosts have their files in memory.
+    /// Docker does not use the plugin for Kubernetes.
+    /// </summary>
+    private static void QuietContainerd(string upper)
+    {
+        Directory.CreateDirectory($"{upper}/etc/containerd");
+        File.WriteAllText($"{upper}/etc/containerd/config.toml", """
+            version = 2
+            disabled_plugins = ["io.containerd.grpc.v1.cri"]
+            [plugins."io.containerd.gc.v1.scheduler"]
+            pause_threshold = 0.0005
+            """);
     }
 
     private static void Mask(string directory, IEnumerable<string> names)

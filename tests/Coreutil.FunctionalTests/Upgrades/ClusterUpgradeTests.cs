@@ -11,10 +11,12 @@ public sealed class ClusterUpgradeTests
 
     /// <summary>Each host writes numbered keys through its own member, and notes those that were acknowledged.</summary>
     private const string Writer = """
+        trap "" PIPE
         for i in $(seq 20000); do
           [ ! -e /root/stop ] || break
           key=/upgrade/$HOSTNAME-$i
-          curl -fsm 2 -X PUT 127.0.0.1:2379/v2/keys$key -d value=$i && echo $key >>/root/acknowledged
+          { printf "PUT /v2/keys$key?value=$i HTTP/1.1\r\nHost: etcd\r\nContent-Length: 0\r\n\r\n" >&3 && read -t 2 _ status _ <&3; } \
+            3<>/dev/tcp/127.0.0.1/2379 && [[ $status = 20? ]] && echo $key >>/root/acknowledged
           sleep 0.05
         done
         touch /root/stopped
