@@ -81,7 +81,7 @@ Long tests:
       send random requests through the ingress, nginx and Caddy, and check that each arrives once, alone and unchanged (needs micromamba)
   soak [--rounds N]
       kill etcd under load many times, and check that no acknowledged write is lost; let 10000 watchers return at once
-  soak --target memory
+  soak --target memory [--limit cgroup|machine]
       send the largest requests to full members in a cgroup of 512 MiB and on an imitated machine of 1 GB (needs root, TMPDIR on a disk)
   soak --target growth [--rounds N]
       deploy, upload, run, fire and follow logs 3000 times, and check that descriptors, threads, keys, disk and memory stay flat
@@ -275,8 +275,8 @@ fuzz() {
 }
 
 soak() {
-  local target rounds
-  options target=crashes rounds= -- "$@"
+  local target rounds limit
+  options target=crashes rounds= limit= -- "$@"
   case $target in
     crashes) COREUTIL_SOAK=1 COREUTIL_CRASH_ROUNDS=${rounds:-100} run_long '*EtcdCrashTests' '*.Etcd.WatchTests' ;;
     repetitions) run_repetitions ;;
@@ -284,7 +284,8 @@ soak() {
     memory)
       [ "$(id -u)" = 0 ] || fail "soak --target memory needs root, because it creates cgroups"
       [ "$(stat -f -c %T "${TMPDIR:-/tmp}")" != tmpfs ] || fail "files in ${TMPDIR:-/tmp} count as memory: set TMPDIR=/var/tmp"
-      COREUTIL_SOAK=1 run_long '*.MemorySoakTests' ;;
+      [[ $limit =~ ^(cgroup|machine)?$ ]] || fail "--limit takes cgroup or machine, not '$limit'"
+      COREUTIL_SOAK=1 COREUTIL_MEMORY_LIMIT=$limit run_long '*.MemorySoakTests' ;;
     restarts)
       [ "$(id -u)" = 0 ] || fail "soak --target restarts needs root, because it boots a host with systemd"
       provide_system_peers

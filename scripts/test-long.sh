@@ -8,7 +8,8 @@ list_long_stages() {
 vm             vm
 arm64          arm64
 backups        soak --target backups
-memory         soak --target memory
+memory-cgroup  soak --target memory --limit cgroup
+memory-machine soak --target memory --limit machine
 seeds-etcd     simulate; fuzz; faults --seed SEED
 seeds-fleet    simulate --target fleet --seeds 100
 seeds-user     simulate --target user --seeds 200; simulate --target user-nodes --seeds 4
@@ -17,7 +18,7 @@ mistakes       simulate --target mistakes
 repetitions    soak --target repetitions
 crashes        soak
 restarts       soak --target restarts
-growth         soak --target growth
+growth         soak --target growth --rounds 1000
 alerts         soak --target alerts
 kubernetes     kubernetes
 client         client

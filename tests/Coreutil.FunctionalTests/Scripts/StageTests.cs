@@ -98,7 +98,8 @@ public sealed class StageTests : IDisposable
             grep -rhoP --include '*.cs' '"\./build\.sh \K[-. a-z0-9]+(?= runs this test")' tests
             """);
 
-        Assert.All(named.TrimEnd().Split('\n'), verb => Assert.Matches($@" {Regex.Escape(verb)}[;\n]", stages));
+        string[] verbs = named.TrimEnd().Split('\n');
+        Assert.All(verbs, verb => Assert.Matches($@" {Regex.Escape(verb)}( --(limit|rounds) \w+)?[;\n]", stages));
     }
 
     private string[] ListTests() => Array.FindAll(_repository.Calls, call => call.StartsWith("Coreutil.", StringComparison.Ordinal));

@@ -7,7 +7,10 @@ namespace Coreutil.FunctionalTests.SmallMachines;
 /// </summary>
 public sealed class MemorySoakTests
 {
-    public static MatrixTheoryData<string, int> Cases => new(["cgroup", "machine"], [50, 3_000, 200_000]);
+    public static MatrixTheoryData<string, int> Cases => new(Limits, [50, 3_000, 200_000]);
+
+    private static string[] Limits =>
+        Environment.GetEnvironmentVariable("COREUTIL_MEMORY_LIMIT") is { Length: > 0 } only ? [only] : ["cgroup", "machine"];
 
     [Fact]
     public async Task A_small_heap_survives_many_watchers_the_delete_of_a_full_store_and_its_replay()
