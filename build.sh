@@ -277,6 +277,7 @@ fuzz() {
 soak() {
   local target rounds limit
   options target=crashes rounds= limit= -- "$@"
+  [ -z "$limit" ] || [ "$target" = memory ] || fail "--limit works only with --target memory"
   case $target in
     crashes) COREUTIL_SOAK=1 COREUTIL_CRASH_ROUNDS=${rounds:-100} run_long '*EtcdCrashTests' '*.Etcd.WatchTests' ;;
     repetitions) run_repetitions ;;
