@@ -97,7 +97,7 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
         _isOlder = reply.Units.Any(row => row.LastStart is null);
         return reply.Units.ToImmutableDictionary(
             row => row.Name,
-            row => new UnitState(row.LoadState, row.ActiveState, row.SubState)
+            row => new UnitState(row.LoadState, row.ActiveState, row.SubState).WithJob(row.Job) with
             {
                 Restarts = row.Restarts,
                 LastStart = row.LastStart ?? waited[row.Name].FirstOrDefault(StartResult.Pending),

@@ -34,4 +34,7 @@ public enum EndCause
 public sealed record UnitEnd(EndCause Cause, ImmutableArray<string> Needs, bool RestartsAlways = false)
 {
     public static UnitEnd Unknown { get; } = new(EndCause.Other, []);
+
+    /// <summary>The units whose jobs hold back the queued start of this one.</summary>
+    public string[] Awaited { get => field ?? []; init; }
 }

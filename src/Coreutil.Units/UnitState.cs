@@ -1,6 +1,6 @@
 namespace Coreutil.Units;
 
-/// <summary>Whether a unit is up. These are systemd's active states.</summary>
+/// <summary>Whether a unit is up. These are systemd's active states, and <see cref="Queued"/>.</summary>
 public enum Activity
 {
     /// <summary>A state that coreutil does not know, for example of a newer systemd.</summary>
@@ -11,6 +11,9 @@ public enum Activity
     Reloading,
     Deactivating,
     Failed,
+
+    /// <summary>The start waits for its turn. systemd calls such a unit inactive or failed, but it is neither up nor down.</summary>
+    Queued,
 }
 
 /// <summary>Whether the file of a unit can be used. These are systemd's load states.</summary>
@@ -50,14 +53,20 @@ public readonly record struct UnitState(string LoadState, string ActiveState, st
     /// <summary>Tells an inactive unit that has run from one that never did. The three states are the same for both.</summary>
     public StartResult LastStart { get; init; }
 
+    /// <summary>The unit has no process yet, and its manager has a job to start it.</summary>
+    public bool IsQueued { get; init; }
+
     public static UnitState NotFound { get; } = new("not-found", "inactive", "dead");
 
-    public Activity Activity => ActivityOf(ActiveState);
+    public Activity Activity => IsQueued ? Activity.Queued : ActivityOf(ActiveState);
 
     public LoadStatus Loading => LoadingOf(LoadState);
 
     /// <summary>True for a service that <c>RemainAfterExit=</c> keeps active after its end.</summary>
     public bool HasExited => SubState == "exited";
+
+    /// <param name="type">The type of the unit's job in systemd's words, or empty.</param>
+    public UnitState WithJob(string type) => this with { IsQueued = type is "start" or "restart" && ActivityOf(ActiveState).IsDown() };
 
     public static LoadStatus LoadingOf(string loadState) => loadState switch
     {
@@ -86,4 +95,7 @@ public static class Activities
     public static bool IsUp(this Activity activity) => activity is Activity.Active or Activity.Reloading;
 
     public static bool IsDown(this Activity activity) => activity is Activity.Inactive or Activity.Failed;
+
+    /// <summary>True if the unit may have a process.</summary>
+    public static bool MayRun(this Activity activity) => !activity.IsDown() && activity != Activity.Queued;
 }

@@ -47,7 +47,7 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         }
 
         using var turn = await _turns.TakeAsync(cancel);
-        _isDown[state.UnitName] = state.State.Activity.IsDown();
+        _isDown[state.UnitName] = !state.State.Activity.MayRun();
         if (!isUp)
         {
             _familiar.Add(state.UnitName);
@@ -165,7 +165,7 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
     /// <summary>The endpoint lasts until the unit is down, because a container that stops no longer shows its ports.</summary>
     private void NoteEndpoint(LocalUnit unit, PublishedState state, bool isReachable)
     {
-        if (unit.Service.EndpointPort is not { } port || state.State.Activity.IsDown())
+        if (unit.Service.EndpointPort is not { } port || !state.State.Activity.MayRun())
         {
             _endpoints.TryRemove(state.UnitName, out _);
         }

@@ -258,7 +258,7 @@ public sealed class UnitStatePublisher(
         {
             Instance = watch.Layout == RegistryLayout.Native ? Instance : null,
             Container = container,
-            Start = unit.IsStarted && read.Activity.IsDown() ? read.LastStart : null,
+            Start = unit.IsStarted && !read.Activity.MayRun() ? read.LastStart : null,
         };
 
     private async Task<PublishedState> ObserveAsync(
@@ -272,7 +272,11 @@ public sealed class UnitStatePublisher(
         var state = StateOf(name, unit, read, container);
         var verdict = await health.ObserveAsync(unit, state, cancel);
         var trouble = await retries.ObserveAsync(name, unit, read, cancel) ?? verdict.Trouble;
-        if (unit.IsWaiting && !read.Activity.IsUp())
+        if (read.IsQueued)
+        {
+            trouble = new(TroubleCode.Queued, await DescribeQueueAsync(name, cancel));
+        }
+        else if (unit.IsWaiting && !read.Activity.IsUp())
         {
             string needs = string.Join(" and ", unit.Interruption!.WaitsFor);
             trouble = new(TroubleCode.WaitsForStart, $"waits for the start of {needs}, which it needs");
@@ -283,6 +287,13 @@ public sealed class UnitStatePublisher(
         await runs.ObserveAsync(name, unit, cancel);
         NoteRun(unit, state);
         return state with { IsInCrashLoop = _crashLoops.Observe(name, state.State.Restarts) };
+    }
+
+    private async Task<string> DescribeQueueAsync(string name, CancellationToken cancel)
+    {
+        var end = await manager.ReadEndAsync(name, cancel);
+        string awaited = string.Join(" and ", end.Awaited.Distinct().Order(StringComparer.Ordinal));
+        return $"is queued, and waits for {(awaited.Length > 0 ? awaited : "its unit manager")}";
     }
 
     /// <summary>A new fleetd leaves the endpoint of its predecessor until its own check has an answer.</summary>

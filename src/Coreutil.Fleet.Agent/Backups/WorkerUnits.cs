@@ -138,7 +138,7 @@ public sealed class WorkerUnits(IUnitManager manager, string directory, string s
         string program = LoadedText.Quote(Environment.ProcessPath ?? "coreutil");
         string command = $"@{program} coreutil data-task {LoadedText.Quote(folder.Location)}";
 
-        // Without dependencies the start is immediate, so a unit that is down has ended.
+        // Without dependencies, no slow unit of the host holds the start back.
         string text = $"""
             {Heading}[Unit]
             Description={order.Task.Action} of the data of {order.Task.Unit}

@@ -24,7 +24,7 @@ public sealed record MachineEntry(string Id, string? PrimaryIp, ImmutableSortedD
 
 public sealed record UnitStateEntry(string Name, string MachineId, string Hash, string LoadState, string ActiveState, string SubState)
 {
-    public Activity Activity => UnitState.ActivityOf(ActiveState);
+    public Activity Activity => TroubleCode == Registry.TroubleCode.Queued ? Activity.Queued : UnitState.ActivityOf(ActiveState);
 
     public bool IsLoaded => UnitState.LoadingOf(LoadState) == LoadStatus.Loaded;
 
@@ -39,6 +39,9 @@ public sealed record UnitStateEntry(string Name, string MachineId, string Hash, 
 
     /// <summary>The code of <see cref="Trouble"/>.</summary>
     public TroubleCode? TroubleCode { get; init; }
+
+    /// <inheritdoc cref="PublishedState.Start"/>
+    public StartResult? Start { get; init; }
 }
 
 /// <summary>Explains why a unit is on its machine, or why it has no machine.</summary>

@@ -75,7 +75,7 @@ public static class Readiness
             return null;
         }
 
-        return unit.Activity.IsUp() ? published.Trouble : $"is {unit.ActiveState} ({unit.SubState})";
+        return unit.Activity.IsUp() || unit.IsQueued ? published.Trouble : $"is {unit.ActiveState} ({unit.SubState})";
     }
 
     /// <summary>An instance whose unit is destroyed has no trouble.</summary>

@@ -49,7 +49,8 @@ public static class RestartStages
     /// <summary>True while the unit's own <c>TimeoutStartSec=</c> counts. The timeout follows it, so a job may take its time.</summary>
     public static bool IsInFirstStart(Restart restart, ClusterState state) =>
         state.HasAgent(restart.Machine) && state.Jobs.TryGetValue(restart.Unit, out var job)
-        && state.StateOf(job, restart.Machine)?.State is { Activity: Activity.Activating, Restarts: 0, SubState: not "auto-restart" };
+        && state.StateOf(job, restart.Machine)?.State
+            is { Activity: Activity.Activating or Activity.Queued, Restarts: 0, SubState: not "auto-restart" };
 
     /// <summary>
     /// A restart interrupts its own unit's command, because the user has named it. It waits for the command of any other unit.

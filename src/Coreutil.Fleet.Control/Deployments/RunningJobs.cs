@@ -12,7 +12,7 @@ internal static class RunningJobs
     public static bool IsRunning(ClusterState state, Job job, string? machineId)
     {
         var unit = state.StateOf(job, machineId ?? job.TargetMachine)?.State;
-        bool isStarting = unit is { Activity: Activity.Activating, SubState: not "auto-restart" };
+        bool isStarting = unit is { Activity: Activity.Activating or Activity.Queued, SubState: not "auto-restart" };
         if (job.Requirements.IsOneTime)
         {
             return isStarting || IsOpen(state, job, job.OnlyRun);

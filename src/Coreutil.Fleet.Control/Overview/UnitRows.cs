@@ -54,6 +54,8 @@ internal static class UnitRows
             case Activity.Activating:
                 bool hasEnded = unit.Restarts > 0 || unit.SubState.StartsWith("auto-restart", StringComparison.Ordinal);
                 return hasEnded ? UnitRow.Restarting : UnitRow.Starting;
+            case Activity.Queued:
+                return UnitRow.Starting;
             case Activity.Deactivating:
                 return UnitRow.Stopping;
         }

@@ -10,7 +10,7 @@ namespace Coreutil.Fleet.Jobs;
 public static class RevisionMark
 {
     /// <summary>The revision of this fleetd.</summary>
-    public const int Current = 6;
+    public const int Current = 7;
 
     private const string Prefix = "fleetd=revision-";
 

@@ -12,6 +12,8 @@ public static class Revisions
 
     public const int Release05 = 6;
 
+    public const int Release06 = 7;
+
     /// <summary>Names the first release with this revision or a later one, because users know only releases.</summary>
     public static string Describe(int revision) => revision switch
     {
@@ -19,6 +21,7 @@ public static class Revisions
         <= Release03 => "coreutil 0.3.0",
         Release04 => "coreutil 0.4.0",
         Release05 => "coreutil 0.5.0",
+        Release06 => "coreutil 0.6.0",
         _ => $"revision {revision}",
     };
 }

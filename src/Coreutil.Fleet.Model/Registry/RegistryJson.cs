@@ -27,7 +27,6 @@ public static class RegistryJson
     private const string RevisionMember = "x-revision";
     private const string VersionMember = "x-version";
     private const string LeavingMember = "x-leaving";
-    private const string StartMember = "x-start";
     private const string CrashLoopMember = "x-crash-loop";
     private const string IngressMember = "x-ingress";
     private const string FilterMember = "x-port-filter";
@@ -274,17 +273,16 @@ public static class RegistryJson
         {
             json.WriteBoolean(CrashLoopMember, true);
         }
-
-        if (state.Start is { } start)
-        {
-            json.WriteString(StartMember, start.ToString());
-        }
     });
 
     public static PublishedState? ReadState(string unitName, string machineId, string text) => Read(text, root => new PublishedState(
         unitName,
         machineId,
-        new(Text(root, "loadState") ?? "", Text(root, "activeState") ?? "", Text(root, "subState") ?? "") { Restarts = RestartsJson.Read(root) },
+        new(Text(root, "loadState") ?? "", Text(root, "activeState") ?? "", Text(root, "subState") ?? "")
+        {
+            Restarts = RestartsJson.Read(root),
+            IsQueued = TroubleJson.ReadCode(root) == TroubleCode.Queued,
+        },
         Text(root, "unitHash") ?? "")
     {
         Trouble = TroubleJson.Read(root),
@@ -294,7 +292,7 @@ public static class RegistryJson
         Withdrawal = ReadWithdrawal(root),
         CheckWarning = Text(root, CheckWarningMember),
         Container = ContainerJson.Read(root),
-        Start = Enum.TryParse(Text(root, StartMember), out StartResult start) ? start : null,
+        Start = TroubleJson.ReadStart(root),
         IsInCrashLoop = root.TryGetProperty(CrashLoopMember, out var loop) && loop.GetBoolean(),
         Failures = root.TryGetProperty(FailuresMember, out var failures) ? failures.GetInt32() : 0,
     });

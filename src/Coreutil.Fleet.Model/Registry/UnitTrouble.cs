@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Coreutil.Units;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -17,16 +18,18 @@ public enum TroubleCode
     WaitsForStart,
     WaitsForDependency,
     WaitsForRetry,
+    Queued,
 }
 
 /// <summary>Decisions use the code. The text is for people, and continues a sentence that begins with the unit's name.</summary>
 public sealed record UnitTrouble(TroubleCode Code, string Text);
 
-/// <summary>The members for a <see cref="UnitTrouble"/>, in the registry and in the API. A state without one lacks them.</summary>
+/// <summary>The members for a <see cref="UnitTrouble"/> and the result of a start, in the registry and in the API.</summary>
 public static class TroubleJson
 {
     private const string Member = "x-trouble";
     private const string CodeMember = "x-trouble-code";
+    private const string StartMember = "x-start";
 
     // Before revision 5 a fleetd publishes only a text, which begins with these words.
     private static readonly (string Start, TroubleCode Code)[] _olderTexts =
@@ -52,9 +55,17 @@ public static class TroubleJson
         {
             json.WriteString(CodeMember, code.ToString());
         }
+
+        if (state.Start is { } start)
+        {
+            json.WriteString(StartMember, start.ToString());
+        }
     }
 
     public static string? Read(JsonElement state) => state.TryGetProperty(Member, out var trouble) ? trouble.ToString() : null;
+
+    public static StartResult? ReadStart(JsonElement state) =>
+        state.TryGetProperty(StartMember, out var word) && Enum.TryParse(word.ToString(), out StartResult start) ? start : null;
 
     public static TroubleCode? ReadCode(JsonElement state)
     {

@@ -192,6 +192,12 @@ internal static class TargetCommand
     private static async Task<bool> IsStillRunningAsync(
         IFleetApi api, AppletContext context, UnitWaiter waiter, string name, ImmutableArray<UnitStateEntry> states, CancellationToken cancel)
     {
+        if (states.FirstOrDefault(state => state.Activity == Activity.Queued) is { } queued)
+        {
+            await context.Error.WriteLineAsync($"Unit {name} was started before, and {queued.Trouble}".AsMemory(), cancel);
+            return true;
+        }
+
         if (states.FirstOrDefault(state => state.Activity.IsDown()) is not { } ended
             || await api.FindUnitAsync(name, cancel) is not { } unit || UnitWaiter.IsGlobal(unit) || (ended.Activity == Activity.Inactive && UnitWaiter.IsOneshot(unit)))
         {

@@ -45,6 +45,9 @@ internal sealed class StartWatch
     /// <summary>A oneshot unit is expected to end.</summary>
     public bool IsOneshot { get; init; }
 
+    /// <summary>The API tells how a start has ended, unless the unit's machine is too old for that.</summary>
+    public bool HasResults { get; init; }
+
     /// <summary>How long the unit must stay active.</summary>
     public TimeSpan Length { get; init; }
 
@@ -64,13 +67,20 @@ internal sealed class StartWatch
     /// <param name="now">The time since the unit was launched.</param>
     public StartAnswer Look(UnitStateEntry? state, TimeSpan now)
     {
+        if (state is { Activity: Activity.Queued })
+        {
+            _previous = null;
+            return _open;
+        }
+
         _hasBegun = _hasBegun || !IsOfPreviousRun(state);
         if (!_hasBegun && IsRestarted && state is { Activity: Activity.Active })
         {
             return now >= Length ? _succeeded : _open;
         }
 
-        if (!_hasBegun && now < (IsOneshot || state is { IsLoaded: false } ? _patience : _longPatience))
+        bool mayHaveEnded = IsOneshot && (!HasResults || state?.Start is StartResult.Done or StartResult.Failed);
+        if (!_hasBegun && now < (mayHaveEnded || state is { IsLoaded: false } ? _patience : _longPatience))
         {
             return _open;
         }
@@ -81,6 +91,7 @@ internal sealed class StartWatch
             { Activity: Activity.Active or Activity.Reloading } => JudgeActive(state, now),
             { Activity: Activity.Failed } => Failed("failed"),
             { IsLoaded: false } => Failed($"cannot be loaded ({state.LoadState})"),
+            { Start: StartResult.Failed } when IsOneshot => Failed("has not run, because its start or a unit that it needs has failed"),
             { Activity: Activity.Inactive } => IsOneshot ? _succeeded : Failed(_hasBegun ? "ended" : "is not running"),
 
             // If the unit is not observed, follow fleet 1.0: the unit may still become active within its time limit.

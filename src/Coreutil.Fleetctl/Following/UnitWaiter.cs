@@ -3,7 +3,9 @@ using System.Text;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
@@ -116,7 +118,14 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
 
         var pause = new PollPause(context.Time);
         using var step = context.Progress?.Begin(() => $"Watching the start of {unit.Name}");
-        var watch = new StartWatch { IsOneshot = IsOneshot(unit), Length = policy.Watch, Before = before, IsRestarted = isRestarted };
+        var watch = new StartWatch
+        {
+            IsOneshot = IsOneshot(unit),
+            HasResults = IsOneshot(unit) && await _turns.RunAsync(() => new FleetdRevision(api).HasAsync(Revisions.Release06, cancel)),
+            Length = policy.Watch,
+            Before = before,
+            IsRestarted = isRestarted,
+        };
         string? told = null;
         for (; ; )
         {
@@ -137,7 +146,7 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
                 throw new UnitWaitException($"timed out waiting for unit {unit.Name} to be active");
             }
 
-            if (state is { ActiveState: "activating" or "deactivating" })
+            if (state is { Activity: Activity.Activating or Activity.Deactivating or Activity.Queued })
             {
                 told = await TellStateAsync(state, "be active", pause.Waited, told, cancel);
             }
@@ -246,7 +255,7 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
     /// <summary>Prints the present state of the unit. It is printed again only if it has changed.</summary>
     private async Task<string?> TellStateAsync(UnitStateEntry state, string aim, TimeSpan waited, string? told, CancellationToken cancel)
     {
-        string text = $"{state.ActiveState} ({state.SubState})";
+        string text = state.Activity == Activity.Queued ? $"it {state.Trouble}" : $"{state.ActiveState} ({state.SubState})";
         if (waited < _firstExplanation || text == told)
         {
             return told;

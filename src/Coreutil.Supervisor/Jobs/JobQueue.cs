@@ -128,10 +128,13 @@ public sealed class JobQueue(
             && TryBegin(_jobs.Values.MinBy(job => job.Unit.Name, StringComparer.Ordinal)!);
     }
 
+    /// <summary>Returns the jobs that must end before this one begins.</summary>
+    public IEnumerable<Job> AwaitedBy(Job job) => OrderedWith(job.Unit).Where(other => other != job && Transaction.Waits(
+        job.Unit.Name, job.Unit.Definition.Dependencies, job.Kind, other.Unit.Name, other.Unit.Definition.Dependencies, other.Kind));
+
     private bool IsCurrent(Job job) => _jobs.TryGetValue(job.Unit.Name, out var present) && present == job;
 
-    private bool IsHeldBack(Job job) => OrderedWith(job.Unit).Any(other => other != job && Transaction.Waits(
-        job.Unit.Name, job.Unit.Definition.Dependencies, job.Kind, other.Unit.Name, other.Unit.Definition.Dependencies, other.Kind));
+    private bool IsHeldBack(Job job) => AwaitedBy(job).Any();
 
     private IEnumerable<Job> OrderedWith(SupervisedUnit unit)
     {

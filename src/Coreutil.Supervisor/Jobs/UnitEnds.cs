@@ -17,7 +17,10 @@ internal static class UnitEnds
 
         var dependencies = unit.Definition.Dependencies;
         var cause = units.JobOf(name) is null ? CauseOf(unit) : EndCause.Pending;
-        return new(cause, [.. dependencies.Referred.Where(dependencies.FollowsStopOf)], RestartsAlways(unit));
+        return new(cause, [.. dependencies.Referred.Where(dependencies.FollowsStopOf)], RestartsAlways(unit))
+        {
+            Awaited = units.AwaitedBy(name),
+        };
     }
 
     /// <summary>Records the causes of a transaction's stops, before its jobs are queued. An earlier stop keeps its cause.</summary>

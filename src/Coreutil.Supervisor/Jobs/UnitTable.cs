@@ -87,6 +87,9 @@ public sealed class UnitTable(
 
     public Job? JobOf(string name) => jobs.JobOf(name);
 
+    /// <summary>Returns the units whose jobs must end before that of this unit begins.</summary>
+    public string[] AwaitedBy(string name) => JobOf(name) is { } job ? [.. jobs.AwaitedBy(job).Select(other => other.Unit.Name)] : [];
+
     /// <summary>Queues a job and all jobs that it pulls in. Returns the job, or the reason why it is refused.</summary>
     public (Job? Job, TransactionResult.Refused? Refusal) Enqueue(string name, JobKind kind)
     {

@@ -47,7 +47,7 @@ internal sealed class UnitRequests(UnitSupervisor supervisor, TimeProvider time,
                     Generation = supervisor.Generation,
                     Units = request.Names.Length == 0
                         ? [.. supervisor.Units.All.Select(unit => UnitRow.Of(unit, unit.Name))]
-                        : [.. request.Names.Select(name => UnitRow.Of(supervisor.Units.Find(name), name))],
+                        : [.. request.Names.Select(name => UnitRow.Of(supervisor.Units.Find(name), name, supervisor.Units.JobOf(name)))],
                 });
             case "end":
                 return await supervisor.AskAsync(_ => new UnitdReply { End = UnitEnds.Of(supervisor.Units, request.Names[0]) });

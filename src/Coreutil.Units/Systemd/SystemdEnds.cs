@@ -28,7 +28,11 @@ internal sealed class SystemdEnds(SystemdBus bus, SystemdOptions options)
         if (hasJob || !activity.IsDown())
         {
             _known.TryRemove(name, out _);
-            return new(activity.IsUp() && !hasJob ? EndCause.None : EndCause.Pending, needs);
+            var earlier = activity.IsDown() ? await _calls.ListAsync(NamesIn(unit, "After"), cancel) : [];
+            return new(activity.IsUp() && !hasJob ? EndCause.None : EndCause.Pending, needs)
+            {
+                Awaited = [.. earlier.Where(row => row.JobId != 0).Select(row => row.Name)],
+            };
         }
 
         var cause = await FindCauseAsync(name, NamesIn(unit, _bindings), cancel);

@@ -137,7 +137,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
         foreach (var (name, start) in known)
         {
             var row = rows[name].FirstOrDefault();
-            states[name] = (row?.State ?? UnitState.NotFound) with
+            states[name] = (row?.State.WithJob(row.JobType) ?? UnitState.NotFound) with
             {
                 Restarts = _watched.GetValueOrDefault(SystemdManagerCalls.ObjectPath(name)).Restarts,
                 LastStart = row is null ? StartResult.Pending : await _starts.FindAsync(row, start, cancel),

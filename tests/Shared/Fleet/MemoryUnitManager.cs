@@ -48,8 +48,8 @@ internal sealed class MemoryUnitManager(TimeProvider time) : IUnitManager
     public bool IsActive(string name) => _units.TryGetValue(name, out var unit) && unit.State.ActiveState == "active";
 
     /// <summary>Changes the state of a unit, as if the unit had done this by itself.</summary>
-    public void Become(string name, string activeState, string subState) =>
-        Change(() => _units[name] = _units[name] with { State = new("loaded", activeState, subState) });
+    public void Become(string name, string activeState, string subState, string job = "") =>
+        Change(() => _units[name] = _units[name] with { State = new UnitState("loaded", activeState, subState).WithJob(job) });
 
     /// <summary>Ends the start job of a unit, which keeps its state.</summary>
     public void EndStart(string name, StartResult result) => Change(() => _units[name] = _units[name] with { LastStart = result });

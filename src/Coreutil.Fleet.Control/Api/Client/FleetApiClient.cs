@@ -398,6 +398,7 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
         Restarts = RestartsJson.Read(state),
         Trouble = TroubleJson.Read(state),
         TroubleCode = TroubleJson.ReadCode(state),
+        Start = TroubleJson.ReadStart(state),
         Container = ContainerJson.Read(state),
     };
 

@@ -89,6 +89,7 @@ public sealed class RegistryApi : IFleetApi, IDisposable
             Restarts = state.State.Restarts,
             Trouble = state.Trouble,
             TroubleCode = state.TroubleCode,
+            Start = state.Start,
             Container = state.Container,
         })];
 

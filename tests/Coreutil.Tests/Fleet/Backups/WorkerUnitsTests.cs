@@ -59,6 +59,21 @@ public sealed class WorkerUnitsTests : IDisposable
     }
 
     [Fact]
+    public async Task A_task_whose_start_is_queued_has_not_ended()
+    {
+        var running = _worker.RunAsync(_backup, [], Cancel);
+        await _time.UntilAwaitedAsync(TimeSpan.FromMilliseconds(50));
+        _manager.Become(Unit, "inactive", "dead", job: "start");
+
+        _time.Advance(TimeSpan.FromSeconds(9));
+        await _time.UntilAwaitedAsync(TimeSpan.FromMilliseconds(50));
+        Folder.WriteResult(new());
+
+        await _time.PassUntilAsync(running, TimeSpan.FromSeconds(1));
+        Assert.Null((await running).Error);
+    }
+
+    [Fact]
     public async Task A_result_stays_without_a_second_run_until_its_order_is_withdrawn()
     {
         await _manager.LoadAsync("db.service", "[Service]\n", Cancel);

@@ -14,6 +14,9 @@ internal sealed record FleetPlan(int Seed, int Machines, int Units, bool HasFenc
     /// <summary>The load of a unit takes up to 90 seconds, so an agent's orders grow old while it carries them out.</summary>
     public bool HasSlowLoads { get; init; }
 
+    /// <inheritdoc cref="SimulatedHost.StartDelay"/>
+    public TimeSpan StartDelay { get; init; }
+
     /// <summary>Some writes time out. Their answer is late, or they arrive up to 40 seconds later, after their repetition.</summary>
     public bool HasLateWrites { get; init; }
 
@@ -25,6 +28,7 @@ internal sealed record FleetPlan(int Seed, int Machines, int Units, bool HasFenc
         {
             LosesStore = random.Chance(25),
             HasSlowLoads = seed % 3 == 1,
+            StartDelay = TimeSpan.FromSeconds(seed % 7 == 5 ? 4 : 0),
             HasLateWrites = seed % 2 == 0,
         };
     }

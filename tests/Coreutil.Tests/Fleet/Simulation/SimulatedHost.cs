@@ -56,6 +56,9 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
     /// <inheritdoc cref="FleetPlan.HasSlowLoads"/>
     public bool HasSlowLoads { get; init; }
 
+    /// <summary>How long each start stays queued, as behind a slow reload.</summary>
+    public TimeSpan StartDelay { get; set; }
+
     public bool IsHostStopping { get; set; }
 
     /// <summary>The description of a call that no unit manager should receive.</summary>
@@ -258,7 +261,7 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
         Task.FromResult(Find(name)?.Skipped >= requested);
 
     public Task<UnitEnd> ReadEndAsync(string name, CancellationToken cancel) =>
-        Task.FromResult(Find(name) is { } unit ? new(CauseOf(unit), unit.StopsWith, unit.RestartsAlways) : UnitEnd.Unknown);
+        Task.FromResult(Find(name) is { } unit ? EndOf(unit) : UnitEnd.Unknown);
 
     public Task<ImmutableArray<int>> ReadProcessesAsync(string name, CancellationToken cancel) =>
         throw new NotSupportedException("the simulation has no processes");
@@ -294,6 +297,12 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
             foreach (var needed in unit.Needs.Concat(unit.Wants).Select(Find).OfType<SimulatedUnit>())
             {
                 Start(needed);
+            }
+
+            if (StartDelay > TimeSpan.Zero)
+            {
+                After(StartDelay, unit, () => ContinueStart(unit));
+                return;
             }
 
             ContinueStart(unit);
@@ -541,6 +550,11 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
         var state = isWaiting ? unit.State with { SubState = "waiting" } : unit.State;
         return mistake == Mistake.ReportEveryStartAsDone ? state with { LastStart = StartResult.Done } : state;
     }
+
+    private UnitEnd EndOf(SimulatedUnit unit) => new(CauseOf(unit), unit.StopsWith, unit.RestartsAlways)
+    {
+        Awaited = [.. unit.Needs.Where(name => Find(name) is { LastStart: StartResult.Pending })],
+    };
 
     private EndCause CauseOf(SimulatedUnit unit) => unit.Phase switch
     {

@@ -44,6 +44,7 @@ internal sealed class SimulatedMachine
         Host = new(time, random, isPatient: random.Chance(50), plan.Mistake, () => Link!.IsCut, unit => onStop(this, unit))
         {
             HasSlowLoads = plan.HasSlowLoads,
+            StartDelay = plan.StartDelay,
         };
         Link = new(store, new(_config.EtcdKeyPrefix), Id, time, random, plan.Mistake) { LatePercent = plan.HasLateWrites ? 2 : 0 };
         Downloads = new(time);

@@ -120,7 +120,7 @@ internal sealed class SimulatedUnit
     public int? OwnStartLimit =>
         Values("StartLimitBurst").LastOrDefault() is { } burst ? int.Parse(burst, CultureInfo.InvariantCulture) : null;
 
-    public UnitState State => BareState with { LastStart = LastStart, Restarts = Restarts };
+    public UnitState State => BareState with { LastStart = LastStart, Restarts = Restarts, IsQueued = Phase == UnitPhase.Waiting };
 
     private UnitState BareState => Phase switch
     {
